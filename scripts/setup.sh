@@ -21,6 +21,10 @@ have npm || missing="$missing npm"
 have pdftoppm || missing="$missing poppler-utils"
 have tiffcp || missing="$missing libtiff-tools"
 have openssl || missing="$missing openssl"
+# The signer and the emulator of the state's systems link the system's OpenSSL, and load its GOST engine.
+have pkg-config || missing="$missing pkg-config"
+[ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
+openssl engine gost >/dev/null 2>&1 || missing="$missing libengine-gost-openssl"
 # The tests of alert rules call promtool, which Debian packs with Prometheus itself.
 have promtool || unpacked="$unpacked prometheus"
 # The tests of power supplies watch a made-up one through Network UPS Tools.

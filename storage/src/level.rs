@@ -11,7 +11,7 @@ use crate::planted::{self, Mutant};
 
 /// Highest feature level this release knows. The domain marks what came with a level: fields with `Since`, events and
 /// messages with their `level`.
-pub const FEATURE_LEVEL: u32 = 6;
+pub const FEATURE_LEVEL: u32 = 7;
 
 /// What the first release writes and every later one reads. A cluster below it, whose founders stopped within their first
 /// second, is raised to it before it takes work.

@@ -18,6 +18,8 @@ pub const NUMBERS: u32 = 4;
 pub const CALENDARS: u32 = 5;
 /// From this level on there are files, printed forms, registers, complaints, guides and notices to applicants.
 pub const PAPERS: u32 = 6;
+/// From this level on there are checked signatures, kinds of data, links to ESIA, feeds to the state and quality marks.
+pub const STATE: u32 = 7;
 
 /// May a cluster at `level` have what needs the level `needed`?
 pub const fn allows(level: u32, needed: u32) -> bool {

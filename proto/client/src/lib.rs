@@ -20,6 +20,7 @@ mod mistrust;
 mod resumed;
 #[doc(hidden)]
 pub mod retry;
+pub mod state;
 pub mod tickets;
 mod watch;
 

@@ -1,18 +1,23 @@
 //! Pages in a real browser on three real nodes. One test is one story, with a cluster of its own.
 
 mod day;
+mod esia;
 mod failover;
 mod forms;
 mod handover;
 mod hands;
 mod kiosk;
 mod look;
+mod marks;
 mod notices;
 mod officers;
 mod papers;
 mod pictures;
 mod registers;
+mod reports;
+mod requests;
 mod scans;
+mod signing;
 
 use okno_tests::{accounts, browser::Browser, cluster::Cluster, people};
 

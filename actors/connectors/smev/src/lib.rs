@@ -1,0 +1,1 @@
+//! The connector to SMEV 3.

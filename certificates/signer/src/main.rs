@@ -1,0 +1,3 @@
+//! The program `okno-signer`.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! The contract of the signer's socket, and its client.

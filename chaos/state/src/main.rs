@@ -1,0 +1,3 @@
+//! The program `okno-state`.
+
+fn main() {}

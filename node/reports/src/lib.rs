@@ -1,0 +1,1 @@
+//! Figures from the journal: facts, reports, their files, and signs of trouble.

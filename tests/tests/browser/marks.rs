@@ -1,0 +1,1 @@
+//! Quality marks and public pages.

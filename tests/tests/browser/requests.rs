@@ -1,0 +1,1 @@
+//! An officer asks the state, and prints a payment document.

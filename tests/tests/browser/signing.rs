@@ -1,0 +1,1 @@
+//! An officer signs in the page.

@@ -1,0 +1,1 @@
+//! Proposed requests, answers and payments.

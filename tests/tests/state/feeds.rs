@@ -1,0 +1,1 @@
+//! What the state is told without being asked.

@@ -1,0 +1,1 @@
+//! Every shipped kind of data, there and back.

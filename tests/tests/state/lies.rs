@@ -1,0 +1,1 @@
+//! A state that lies, repeats and loses.

@@ -1,0 +1,1 @@
+//! Signatures of officers, and their checks.
