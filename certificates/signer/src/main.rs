@@ -1,3 +1,83 @@
 //! The program `okno-signer`.
 
-fn main() {}
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Parser, Subcommand};
+use okno_signer::means::Means;
+use okno_signer::settings::Settings;
+use okno_signer::{engine, serve, trial};
+use tracing_subscriber::EnvFilter;
+
+/// Signs and checks signatures by GOST R 34.10-2012 for Okno's nodes and connectors, behind a local socket.
+#[derive(Parser)]
+#[command(name = "okno-signer", version, args_conflicts_with_subcommands = true)]
+struct Arguments {
+    /// The settings: socket, keys, trusted authorities, revocation lists.
+    #[arg(long, value_name = "FILE", default_value = "/etc/okno/signer.toml")]
+    config: PathBuf,
+    /// Read the settings and every file that they name, say what is wrong, and end.
+    #[arg(long)]
+    check: bool,
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Make an authority for trying things out, with keys, good and bad certificates and a signer.toml.
+    Trial {
+        /// The folder. One that has an authority keeps it.
+        #[arg(long)]
+        dir: PathBuf,
+        /// Revoke this holder's certificate as of now.
+        #[arg(long, value_name = "NAME")]
+        revoke: Option<String>,
+        /// Issue the revocation list anew, in force for so many days; a negative number makes it outdated.
+        #[arg(long, value_name = "DAYS", allow_negative_numbers = true)]
+        list_days: Option<i16>,
+    },
+}
+
+fn main() -> ExitCode {
+    run(Arguments::parse()).unwrap_or_else(|error| {
+        eprintln!("okno-signer: {error:#}");
+        ExitCode::FAILURE
+    })
+}
+
+fn run(arguments: Arguments) -> Result<ExitCode> {
+    engine::enter()?;
+    match arguments.command {
+        Some(Command::Trial { dir, revoke, list_days }) => {
+            let made = trial::make(&dir)?;
+            if revoke.is_some() || list_days.is_some() {
+                trial::relist(&dir, revoke.as_deref(), list_days.unwrap_or(3650).into())?;
+                println!("The revocation list was issued anew.");
+            }
+            println!(
+                "A trial authority {} {}. Its signatures have no legal force.",
+                if made { "was made in" } else { "is in" },
+                dir.display()
+            );
+            println!("Serve it: okno-signer --config {}", dir.join("signer.toml").display());
+        }
+        None if arguments.check => {
+            let settings = Settings::load(&arguments.config)?;
+            Means::load(&settings)?.warnings().iter().for_each(|warning| println!("warning: {warning}"));
+            println!("{} can be served; keys: {}.", arguments.config.display(), settings.keys.len());
+        }
+        None => {
+            let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
+            tracing_subscriber::fmt()
+                .with_env_filter(filter)
+                .with_writer(std::io::stderr)
+                .with_ansi(std::io::stderr().is_terminal())
+                .init();
+            serve::serve(Settings::load(&arguments.config)?)?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}

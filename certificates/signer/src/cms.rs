@@ -1,0 +1,191 @@
+//! Detached CMS signatures (RFC 5652) over content that streams by.
+//!
+//! OpenSSL's own CMS calls, as far as they are safe to call, want the content whole in memory and do not say who signed.
+
+use std::io::Read;
+
+use okno_signing::{Algorithm, Reason, Refusal};
+use openssl::x509::X509;
+
+use crate::der::{self, FIRST, INTEGER, Item, OCTETS, SEQUENCE, SET, put};
+use crate::gost::{self, Key, failure};
+
+const DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";
+const SIGNED_DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02";
+const CONTENT_TYPE: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x03";
+const MESSAGE_DIGEST: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x04";
+const SIGNING_TIME: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x05";
+const SIGNING_CERTIFICATE: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x10\x02\x2f";
+
+const MAX_SIGNERS: usize = 8;
+const MAX_CERTIFICATES: usize = 32;
+
+/// Signs with the attributes of CAdES-BES.
+pub fn sign(key: &Key, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
+    let algorithm = gost::algorithm_of(&key.private)?;
+    let digest_name = der::algorithm(&gost::digest_oid(algorithm));
+    let certificate = key.certificate.to_der().map_err(failure)?;
+    let (issuer, serial) =
+        issuer_and_serial(&certificate).ok_or_else(|| failure("the key's certificate cannot be read"))?;
+    let attribute = |name, value: Vec<u8>| put(SEQUENCE, &[&der::oid(name), &put(SET, &[&value])]);
+    let named = put(SEQUENCE, &[&put(SEQUENCE, &[&put(0xa4, &[issuer])]), serial]);
+    let certificate_id = put(
+        SEQUENCE,
+        &[&digest_name, &put(OCTETS, &[&gost::digest(algorithm, &mut &certificate[..])?]), &named],
+    );
+    let mut attributes = [
+        attribute(CONTENT_TYPE, der::oid(DATA)),
+        attribute(SIGNING_TIME, der::time(jiff::Timestamp::now())),
+        attribute(MESSAGE_DIGEST, put(OCTETS, &[&gost::digest(algorithm, content)?])),
+        attribute(SIGNING_CERTIFICATE, put(SEQUENCE, &[&put(SEQUENCE, &[&certificate_id])])),
+    ];
+    attributes.sort();
+    let attributes = attributes.concat();
+    let signature = gost::sign(&key.private, &mut &put(SET, &[&attributes])[..])?;
+    let one = put(INTEGER, &[&[1]]);
+    let signer = put(
+        SEQUENCE,
+        &[
+            &one,
+            &put(SEQUENCE, &[issuer, serial]),
+            &digest_name,
+            &put(FIRST, &[&attributes]),
+            &der::algorithm(&gost::key_oid(algorithm)),
+            &put(OCTETS, &[&signature]),
+        ],
+    );
+    let mut certificates =
+        key.issuers.iter().map(|issuer| issuer.to_der().map_err(failure)).collect::<Result<Vec<_>, _>>()?;
+    certificates.push(certificate.clone());
+    certificates.sort();
+    let signed = put(
+        SEQUENCE,
+        &[
+            &one,
+            &put(SET, &[&digest_name]),
+            &put(SEQUENCE, &[&der::oid(DATA)]),
+            &put(FIRST, &[&certificates.concat()]),
+            &put(SET, &[&signer]),
+        ],
+    );
+    Ok(put(SEQUENCE, &[&der::oid(SIGNED_DATA), &put(FIRST, &[&signed])]))
+}
+
+/// Who signed, and all certificates that came along. Nobody has judged them yet.
+pub struct Signed {
+    pub signers: Vec<X509>,
+    pub certificates: Vec<X509>,
+}
+
+/// Checks that every signature inside is over this content. Content inside the signature is not looked at.
+pub fn verify(signature: &[u8], content: &mut dyn Read) -> Result<Signed, Refusal> {
+    let Parsed { signers, certificates } = parse(signature).ok_or_else(|| {
+        Refusal::new(Reason::Malformed, "not a CMS signature with its signer's certificate inside")
+    })?;
+    let mut algorithms: Vec<Algorithm> = Vec::new();
+    for signer in &signers {
+        let algorithm = gost::algorithm_in(&signer.certificate)?;
+        if !signer.digest_name.is_oid(&gost::digest_oid(algorithm)) {
+            return Err(Refusal::new(
+                Reason::UnsupportedAlgorithm,
+                "the digest is not the GOST R 34.11-2012 of the key's size",
+            ));
+        }
+        if !algorithms.contains(&algorithm) {
+            algorithms.push(algorithm);
+        }
+    }
+    for (algorithm, digest) in algorithms.iter().zip(gost::digests(&algorithms, content)?) {
+        for signer in signers.iter().filter(|signer| signer.digest_name.is_oid(&gost::digest_oid(*algorithm)))
+        {
+            match signer.attributes {
+                None => gost::verify(&signer.certificate, &digest, signer.signature)?,
+                Some((_, stated)) if stated != digest => {
+                    return Err(Refusal::new(Reason::Mismatch, "the signature is over other content"));
+                }
+                Some((all, _)) => gost::verify(
+                    &signer.certificate,
+                    &gost::digest(*algorithm, &mut &put(SET, &[all])[..])?,
+                    signer.signature,
+                )?,
+            }
+        }
+    }
+    Ok(Signed { signers: signers.into_iter().map(|signer| signer.certificate).collect(), certificates })
+}
+
+struct Parsed<'a> {
+    signers: Vec<SignerInfo<'a>>,
+    certificates: Vec<X509>,
+}
+
+struct SignerInfo<'a> {
+    certificate: X509,
+    digest_name: Item<'a>,
+    /// The signed attributes as they came, and the digest of the content that they state.
+    attributes: Option<(&'a [u8], &'a [u8])>,
+    signature: &'a [u8],
+}
+
+fn parse(signature: &[u8]) -> Option<Parsed<'_>> {
+    let [kind, wrapped] = Item::read(signature)?.parts(SEQUENCE)?[..] else { return None };
+    let signed = wrapped.parts(FIRST).filter(|_| kind.is_oid(SIGNED_DATA))?.first()?.parts(SEQUENCE)?;
+    let [_, _, content, carried, .., signers] = signed[..] else { return None };
+    let carried = carried.parts(FIRST).filter(|all| all.len() <= MAX_CERTIFICATES)?;
+    let signers = signers.parts(SET).filter(|all| (1..=MAX_SIGNERS).contains(&all.len()))?;
+    if !content.parts(SEQUENCE)?.first()?.is_oid(DATA) {
+        return None;
+    }
+    let carried: Vec<(&[u8], X509)> =
+        carried.iter().filter_map(|item| Some((item.whole, X509::from_der(item.whole).ok()?))).collect();
+    let signers = signers.into_iter().map(|signer| signer_info(signer, &carried)).collect::<Option<_>>()?;
+    Some(Parsed { signers, certificates: carried.into_iter().map(|(_, certificate)| certificate).collect() })
+}
+
+fn signer_info<'a>(signer: Item<'a>, carried: &[(&[u8], X509)]) -> Option<SignerInfo<'a>> {
+    let (id, digest, attributes, signature) = match signer.parts(SEQUENCE)?[..] {
+        [_, id, digest, attributes, _, signature, ..] if attributes.tag == FIRST => {
+            (id, digest, Some(attributes), signature)
+        }
+        [_, id, digest, _, signature, ..] => (id, digest, None, signature),
+        _ => return None,
+    };
+    let (_, certificate) =
+        carried.iter().find(|(bytes, certificate)| match id.parts(SEQUENCE).as_deref() {
+            Some([issuer, serial]) => issuer_and_serial(bytes) == Some((issuer.whole, serial.whole)),
+            _ => certificate.subject_key_id().is_some_and(|key| key.as_slice() == id.body),
+        })?;
+    let attributes = match attributes {
+        None => None,
+        Some(all) => {
+            only(all, CONTENT_TYPE).filter(|kind| kind.is_oid(DATA))?;
+            Some((all.body, only(all, MESSAGE_DIGEST).filter(|digest| digest.tag == OCTETS)?.body))
+        }
+    };
+    let signature = (signature.tag == OCTETS).then_some(signature.body)?;
+    Some(SignerInfo {
+        certificate: certificate.clone(),
+        digest_name: *digest.parts(SEQUENCE)?.first()?,
+        attributes,
+        signature,
+    })
+}
+
+/// The value of an attribute that must be there exactly once.
+fn only<'a>(attributes: Item<'a>, name: &[u8]) -> Option<Item<'a>> {
+    let mut found = Vec::new();
+    for attribute in attributes.parts(FIRST)? {
+        let [kind, values] = attribute.parts(SEQUENCE)?[..] else { return None };
+        if kind.is_oid(name) {
+            found.extend(values.parts(SET)?);
+        }
+    }
+    found.pop().filter(|_| found.is_empty())
+}
+
+/// The issuer's name and the serial number of a certificate, each as encoded there.
+pub fn issuer_and_serial(certificate: &[u8]) -> Option<(&[u8], &[u8])> {
+    let fields = Item::read(certificate)?.parts(SEQUENCE)?.first()?.parts(SEQUENCE)?;
+    let after_version = usize::from(fields.first()?.tag == FIRST);
+    Some((fields.get(after_version + 2)?.whole, fields.get(after_version)?.whole))
+}

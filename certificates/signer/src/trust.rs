@@ -1,0 +1,232 @@
+//! Judges a certificate for a moment: chain, dates, use, revocation.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+
+use anyhow::{Context as _, Result, anyhow};
+use okno_signing::contract::Base64;
+use okno_signing::{Reason, Refusal, Verified};
+use openssl::stack::Stack;
+use openssl::x509::store::{X509Store, X509StoreBuilder};
+use openssl::x509::verify::X509VerifyFlags;
+use openssl::x509::{X509, X509Crl, X509NameRef, X509StoreContext};
+use x509_parser::prelude::{CertificateRevocationList, FromDer as _, X509Certificate};
+
+use crate::gost::failure;
+use crate::settings::WithoutList;
+
+/// How many issuers' verdicts on one list are remembered.
+const REMEMBERED: usize = 16;
+
+pub struct Trust {
+    store: X509Store,
+    pub lists: Vec<List>,
+    without_list: WithoutList,
+}
+
+/// A revocation list.
+pub struct List {
+    signed: X509Crl,
+    pub issuer: String,
+    /// When the next one is due.
+    pub until: Option<i64>,
+    /// A list of changes alone cannot say that a certificate is good.
+    whole: bool,
+    revoked: HashMap<Vec<u8>, i64>,
+    /// Whether a certificate's key signed this list. Lists have megabytes: each is digested once.
+    signed_by: Mutex<HashMap<Vec<u8>, bool>>,
+}
+
+/// The certificates of a file: DER, or any number in PEM.
+pub fn certificates_in(path: &Path) -> Result<Vec<X509>> {
+    let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let found = X509::from_der(&bytes).map(|one| vec![one]).or_else(|_| X509::stack_from_pem(&bytes));
+    found
+        .ok()
+        .filter(|all| !all.is_empty())
+        .ok_or_else(|| anyhow!("{} holds no certificate (PEM or DER)", path.display()))
+}
+
+impl List {
+    /// The lists of a file: DER, or any number in PEM.
+    pub fn all_in(path: &Path) -> Result<Vec<Self>> {
+        let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let lists: Option<Vec<Self>> = if bytes.first() == Some(&crate::der::SEQUENCE) {
+            Self::of(&bytes).map(|one| vec![one])
+        } else {
+            x509_parser::pem::Pem::iter_from_buffer(&bytes)
+                .map(|block| Self::of(&block.ok()?.contents))
+                .collect()
+        };
+        lists
+            .filter(|all| !all.is_empty())
+            .ok_or_else(|| anyhow!("{} holds no revocation list (PEM or DER)", path.display()))
+    }
+
+    fn of(der: &[u8]) -> Option<Self> {
+        let (signed, (_, list)) =
+            (X509Crl::from_der(der).ok()?, CertificateRevocationList::from_der(der).ok()?);
+        Some(Self {
+            issuer: written(signed.issuer_name()),
+            signed,
+            until: list.next_update().map(|due| due.timestamp()),
+            whole: list.extensions().iter().all(|extension| extension.oid.to_id_string() != "2.5.29.27"),
+            revoked: list
+                .iter_revoked_certificates()
+                .map(|entry| (entry.serial().to_bytes_be(), entry.revocation_date.timestamp()))
+                .collect(),
+            signed_by: Mutex::default(),
+        })
+    }
+
+    /// Serial numbers, and when each was revoked.
+    pub fn revoked(&self) -> &HashMap<Vec<u8>, i64> {
+        &self.revoked
+    }
+
+    fn is_of(&self, issuer: &X509) -> bool {
+        if !self.signed.issuer_name().try_cmp(issuer.subject_name()).is_ok_and(std::cmp::Ordering::is_eq) {
+            return false;
+        }
+        let Ok(der) = issuer.to_der() else { return false };
+        let mut known = self.signed_by.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.len() >= REMEMBERED {
+            known.clear();
+        }
+        *known
+            .entry(der)
+            .or_insert_with(|| issuer.public_key().and_then(|key| self.signed.verify(&key)).unwrap_or(false))
+    }
+}
+
+impl Trust {
+    pub fn new(trusted: Vec<X509>, lists: Vec<List>, without_list: WithoutList) -> Result<Self> {
+        let mut store = X509StoreBuilder::new()?;
+        // Whatever the region names is trusted, root or not. Dates are judged below, for the moment asked about.
+        store.set_flags(X509VerifyFlags::PARTIAL_CHAIN | X509VerifyFlags::NO_CHECK_TIME)?;
+        trusted.into_iter().try_for_each(|certificate| store.add_cert(certificate))?;
+        Ok(Self { store: store.build(), lists, without_list })
+    }
+
+    /// Whose certificate it is, if it was good at `at`. `carried` may help to build the chain and is not trusted.
+    pub fn judge(&self, certificate: &X509, carried: &[X509], at: i64) -> Result<Verified, Refusal> {
+        let chain = self.chain(certificate, carried)?;
+        let encoded =
+            chain.iter().map(|link| link.to_der().map_err(failure)).collect::<Result<Vec<_>, _>>()?;
+        let read = |der| {
+            X509Certificate::from_der(der)
+                .map(|(_, link)| link)
+                .map_err(|error| Refusal::new(Reason::Malformed, error.to_string()))
+        };
+        let facts = encoded.iter().map(|der| read(der)).collect::<Result<Vec<_>, _>>()?;
+        let own = facts.first().ok_or_else(|| failure("an empty chain"))?;
+        for (link, facts) in chain.iter().zip(&facts) {
+            let (from, to) =
+                (facts.validity().not_before.timestamp(), facts.validity().not_after.timestamp());
+            if at < from {
+                return Err(Refusal::new(
+                    Reason::NotYetValid,
+                    format!("{} is valid from {}", written(link.subject_name()), moment(from)),
+                ));
+            }
+            if at > to {
+                return Err(Refusal::new(
+                    Reason::Expired,
+                    format!("{} ran out {}", written(link.subject_name()), moment(to)),
+                ));
+            }
+        }
+        if own
+            .key_usage()
+            .ok()
+            .flatten()
+            .is_some_and(|usage| !usage.value.digital_signature() && !usage.value.non_repudiation())
+        {
+            return Err(Refusal::new(Reason::WrongUsage, "the certificate's key is not for signatures"));
+        }
+        let (mut unlisted, mut revoked_later) = (None, None);
+        for (pair, facts) in chain.windows(2).zip(&facts) {
+            let lists: Vec<&List> = self.lists.iter().filter(|list| list.is_of(&pair[1])).collect();
+            let serial = facts.serial.to_bytes_be();
+            match lists.iter().filter_map(|list| list.revoked.get(&serial).copied()).min() {
+                Some(when) if when <= at => {
+                    return Err(Refusal::new(
+                        Reason::Revoked,
+                        format!("{} was revoked {}", written(pair[0].subject_name()), moment(when)),
+                    ));
+                }
+                Some(when) => revoked_later = revoked_later.or(Some(when)),
+                None => {}
+            }
+            if !lists.iter().any(|list| list.whole && list.until.is_none_or(|until| at <= until)) {
+                let what =
+                    if lists.is_empty() { "no revocation list" } else { "only an outdated revocation list" };
+                unlisted = Some(format!("the signer has {what} of {}", written(pair[1].subject_name())));
+            }
+        }
+        if let (Some(text), WithoutList::Refuse) = (&unlisted, self.without_list) {
+            return Err(Refusal::new(Reason::RevocationUnknown, text));
+        }
+        let subject = certificate.subject_name();
+        let part = |wanted: &str| parts(subject).find(|(name, _)| name == wanted).map(|(_, value)| value);
+        Ok(Verified {
+            subject: written(subject),
+            name: part("SN")
+                .zip(part("GN"))
+                .map(|(surname, given)| format!("{surname} {given}"))
+                .or_else(|| part("CN"))
+                .unwrap_or_default(),
+            issuer: written(certificate.issuer_name()),
+            serial: hex::encode(own.serial.to_bytes_be()),
+            snils: part("SNILS"),
+            ogrn: part("OGRN"),
+            not_before: own.validity().not_before.timestamp(),
+            not_after: own.validity().not_after.timestamp(),
+            certificate: Base64(encoded[0].clone()),
+            revocation_checked: unlisted.is_none() && chain.len() > 1,
+            revoked_later,
+        })
+    }
+
+    /// From the certificate up to a trusted one.
+    fn chain(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
+        let mut others = Stack::new().map_err(failure)?;
+        carried.iter().try_for_each(|other| others.push(other.clone())).map_err(failure)?;
+        let untrusted = |why: &dyn std::fmt::Display| {
+            Refusal::new(
+                Reason::Untrusted,
+                format!("issued by {}: {why}", written(certificate.issuer_name())),
+            )
+        };
+        let found =
+            X509StoreContext::new().map_err(failure)?.init(&self.store, certificate, &others, |context| {
+                Ok(if context.verify_cert()? {
+                    Ok(context.chain().into_iter().flatten().map(ToOwned::to_owned).collect())
+                } else {
+                    Err(context.error())
+                })
+            });
+        found.map_err(|error| untrusted(&error))?.map_err(|error| untrusted(&error))
+    }
+}
+
+fn parts(name: &X509NameRef) -> impl Iterator<Item = (String, String)> {
+    name.entries().map(|entry| {
+        let nid = entry.object().nid();
+        let known = nid.short_name().ok().filter(|_| nid != openssl::nid::Nid::UNDEF);
+        (
+            known.map_or_else(|| entry.object().to_string(), str::to_owned),
+            entry.data().to_string().unwrap_or_default(),
+        )
+    })
+}
+
+/// A name for people to read.
+pub fn written(name: &X509NameRef) -> String {
+    parts(name).map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
+}
+
+pub fn moment(seconds: i64) -> String {
+    jiff::Timestamp::from_second(seconds).map_or_else(|_| seconds.to_string(), |at| at.to_string())
+}

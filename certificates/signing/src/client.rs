@@ -1,0 +1,235 @@
+//! Asking a signer: a few connections, kept between calls and made anew when they break.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::UnixStream;
+use tokio::sync::Semaphore;
+
+use crate::contract::{
+    Algorithm, Answer, Base64, Call, Hello, MAX_CONTENT, MAX_LINE, MAX_SIGNATURE, Reason, Refusal, Request,
+    Value, Verified,
+};
+
+const CONNECTIONS: usize = 8;
+/// What a call may take, its wait for a connection included, before its content counts.
+const PATIENCE: Duration = Duration::from_secs(20);
+/// The slowest means that are waited for, in bytes a second.
+const SLOWEST: u64 = 1 << 20;
+
+/// Why a call gave nothing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// Nothing is known about the signature: the signer is not there, is busy, broke off, or has no revocation list in
+    /// force. Try again.
+    #[error("the signer gives no answer: {0}")]
+    Away(String),
+    /// The signer said no, and would again.
+    #[error("the signer refuses: {0}")]
+    Refused(Refusal),
+}
+
+impl Error {
+    /// Whether the same call may succeed later.
+    pub fn is_away(&self) -> bool {
+        matches!(self, Self::Away(_))
+    }
+
+    /// The reason of a refusal.
+    pub fn reason(&self) -> Option<Reason> {
+        match self {
+            Self::Away(_) => None,
+            Self::Refused(refusal) => Some(refusal.reason),
+        }
+    }
+}
+
+/// A signer behind a socket. Clones share at most eight connections; making one connects to nothing. A call ends within
+/// twenty seconds and one more for each MiB of content.
+#[derive(Clone, Debug)]
+pub struct Signer(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    socket: PathBuf,
+    places: Semaphore,
+    idle: Mutex<Vec<Connection>>,
+}
+
+type Connection = BufReader<UnixStream>;
+
+enum Content<'a> {
+    Bytes(&'a [u8]),
+    Stream(&'a mut (dyn AsyncRead + Unpin + Send), u64),
+}
+
+impl Signer {
+    pub fn new(socket: impl Into<PathBuf>) -> Self {
+        Self(Arc::new(Shared {
+            socket: socket.into(),
+            places: Semaphore::new(CONNECTIONS),
+            idle: Mutex::default(),
+        }))
+    }
+
+    pub fn socket(&self) -> &Path {
+        &self.0.socket
+    }
+
+    /// Who answers.
+    pub async fn hello(&self) -> Result<Hello, Error> {
+        self.call(Call::Hello, Content::Bytes(&[])).await
+    }
+
+    /// The certificate of a key, DER.
+    pub async fn certificate(&self, key: &str) -> Result<Vec<u8>, Error> {
+        self.value(Call::Certificate { key: key.into() }, Content::Bytes(&[])).await
+    }
+
+    /// GOST R 34.11-2012 of 256 bits by the signer's means.
+    pub async fn digest(&self, content: &[u8]) -> Result<Vec<u8>, Error> {
+        self.digest_by(Algorithm::Gost256, content).await
+    }
+
+    pub async fn digest_by(&self, algorithm: Algorithm, content: &[u8]) -> Result<Vec<u8>, Error> {
+        self.value(Call::Digest { algorithm }, Content::Bytes(content)).await
+    }
+
+    /// Digests the content and signs: s‖r, each big-endian, as `SignatureValue` has it.
+    pub async fn sign_raw(&self, key: &str, content: &[u8]) -> Result<Vec<u8>, Error> {
+        self.value(Call::SignRaw { key: key.into() }, Content::Bytes(content)).await
+    }
+
+    /// A detached CMS signature, DER, with the certificate inside.
+    pub async fn sign_cms(&self, key: &str, content: &[u8]) -> Result<Vec<u8>, Error> {
+        self.value(Call::SignCms { key: key.into() }, Content::Bytes(content)).await
+    }
+
+    /// [`Self::sign_cms`] of `length` bytes that are read as they are sent.
+    pub async fn sign_cms_from(
+        &self,
+        key: &str,
+        mut content: impl AsyncRead + Unpin + Send,
+        length: u64,
+    ) -> Result<Vec<u8>, Error> {
+        self.value(Call::SignCms { key: key.into() }, Content::Stream(&mut content, length)).await
+    }
+
+    /// Checks a raw signature, and the certificate's (DER) chain, dates and revocation as of now.
+    pub async fn verify_raw(
+        &self,
+        certificate: &[u8],
+        content: &[u8],
+        signature: &[u8],
+    ) -> Result<Verified, Error> {
+        self.call(
+            Call::VerifyRaw { certificate: bounded(certificate)?, signature: bounded(signature)?, at: None },
+            Content::Bytes(content),
+        )
+        .await
+    }
+
+    /// Checks a detached CMS signature (DER or BER), and its certificate's chain, dates and revocation as of now.
+    pub async fn verify_cms(&self, content: &[u8], signature: &[u8]) -> Result<Verified, Error> {
+        self.call(Call::VerifyCms { signature: bounded(signature)?, at: None }, Content::Bytes(content)).await
+    }
+
+    /// [`Self::verify_cms`] of `length` bytes that are read as they are sent, as of `at` (seconds since 1970) or now.
+    pub async fn verify_cms_from(
+        &self,
+        mut content: impl AsyncRead + Unpin + Send,
+        length: u64,
+        signature: &[u8],
+        at: Option<i64>,
+    ) -> Result<Verified, Error> {
+        self.call(
+            Call::VerifyCms { signature: bounded(signature)?, at },
+            Content::Stream(&mut content, length),
+        )
+        .await
+    }
+
+    async fn value(&self, call: Call, content: Content<'_>) -> Result<Vec<u8>, Error> {
+        self.call::<Value>(call, content).await.map(|answer| answer.value.0)
+    }
+
+    async fn call<T: DeserializeOwned>(&self, call: Call, content: Content<'_>) -> Result<T, Error> {
+        let length = match &content {
+            Content::Bytes(bytes) => bytes.len() as u64,
+            Content::Stream(_, length) => *length,
+        };
+        if length > MAX_CONTENT {
+            return Err(Error::Refused(Refusal::new(
+                Reason::TooLarge,
+                format!("content of more than {MAX_CONTENT} bytes"),
+            )));
+        }
+        let away = |why: &dyn std::fmt::Display| Error::Away(format!("{}: {why}", self.0.socket.display()));
+        let mut line = serde_json::to_vec(&Request { call, length }).map_err(|error| away(&error))?;
+        line.push(b'\n');
+        let patience = PATIENCE + Duration::from_secs(length / SLOWEST);
+        let answer = tokio::time::timeout(patience, self.exchange(&line, content)).await;
+        let answer = answer.map_err(|_| away(&"no answer in time"))?.map_err(|error| away(&error))?;
+        match serde_json::from_slice(&answer)
+            .map_err(|error| away(&format!("an answer outside the contract: {error}")))?
+        {
+            Answer::Ok(value) => Ok(value),
+            Answer::Refused(refusal) if refusal.reason.passes() => Err(away(&refusal)),
+            Answer::Refused(refusal) => Err(Error::Refused(refusal)),
+        }
+    }
+
+    async fn exchange(&self, line: &[u8], mut content: Content<'_>) -> io::Result<Vec<u8>> {
+        let _place = self.0.places.acquire().await.map_err(io::Error::other)?;
+        let kept = self.idle().pop();
+        // A kept connection may have been closed since. Calls change nothing, so bytes can be sent again; a stream cannot
+        // be read twice, and takes a new connection in the kept one's place.
+        if let (Some(mut connection), Content::Bytes(_)) = (kept, &content)
+            && let Ok(answer) = ask(&mut connection, line, &mut content).await
+        {
+            self.idle().push(connection);
+            return Ok(answer);
+        }
+        let mut connection = BufReader::new(UnixStream::connect(&self.0.socket).await?);
+        let answer = ask(&mut connection, line, &mut content).await?;
+        self.idle().push(connection);
+        Ok(answer)
+    }
+
+    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<Connection>> {
+        self.0.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn bounded(bytes: &[u8]) -> Result<Base64, Error> {
+    if bytes.len() > MAX_SIGNATURE {
+        return Err(Error::Refused(Refusal::new(
+            Reason::TooLarge,
+            format!("a signature or certificate of more than {MAX_SIGNATURE} bytes"),
+        )));
+    }
+    Ok(Base64(bytes.to_vec()))
+}
+
+async fn ask(connection: &mut Connection, line: &[u8], content: &mut Content<'_>) -> io::Result<Vec<u8>> {
+    connection.write_all(line).await?;
+    match content {
+        Content::Bytes(bytes) => connection.write_all(bytes).await?,
+        Content::Stream(reader, length) => {
+            let mut pieces = BufReader::with_capacity(64 << 10, (&mut **reader).take(*length));
+            if tokio::io::copy_buf(&mut pieces, connection).await? < *length {
+                return Err(io::Error::other("the content ended before its stated length"));
+            }
+        }
+    }
+    let mut answer = Vec::new();
+    connection.take(MAX_LINE as u64).read_until(b'\n', &mut answer).await?;
+    if answer.last() != Some(&b'\n') {
+        return Err(io::Error::other("the connection ended before a whole answer"));
+    }
+    Ok(answer)
+}
