@@ -4,6 +4,7 @@
 //! certified: a region that needs certified ones replaces the whole program (docs/signer.md).
 
 mod cms;
+pub mod conform;
 mod der;
 pub mod engine;
 mod gost;

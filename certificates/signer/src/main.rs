@@ -8,7 +8,7 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 use okno_signer::means::Means;
 use okno_signer::settings::Settings;
-use okno_signer::{engine, serve, trial};
+use okno_signer::{conform, engine, serve, trial};
 use tracing_subscriber::EnvFilter;
 
 /// Signs and checks signatures by GOST R 34.10-2012 for Okno's nodes and connectors, behind a local socket.
@@ -39,6 +39,18 @@ enum Command {
         #[arg(long, value_name = "DAYS", allow_negative_numbers = true)]
         list_days: Option<i16>,
     },
+    /// Hold a running signer, this one or another make, against the contract. Ends with 1 if a rule is broken.
+    Conform {
+        /// The signer's socket.
+        #[arg(long)]
+        socket: PathBuf,
+        /// A key of that signer whose certificate it trusts.
+        #[arg(long, default_value = "system")]
+        key: String,
+        /// A trial authority whose ca.pem and crl.pem that signer was given: adds the rules about bad certificates.
+        #[arg(long, value_name = "DIR")]
+        trial: Option<PathBuf>,
+    },
 }
 
 fn main() -> ExitCode {
@@ -63,6 +75,26 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
                 dir.display()
             );
             println!("Serve it: okno-signer --config {}", dir.join("signer.toml").display());
+        }
+        Some(Command::Conform { socket, key, trial }) => {
+            let findings = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build()?
+                .block_on(conform::run(&socket, &key, trial.as_deref()));
+            for (rule, outcome) in &findings {
+                match outcome {
+                    Ok(()) => println!("ok      {rule}"),
+                    Err(error) => println!("BROKEN  {rule}: {error:#}"),
+                }
+            }
+            let kept = findings.iter().filter(|(_, outcome)| outcome.is_ok()).count();
+            println!("{kept} of {} rules are kept.", findings.len());
+            if trial.is_none() {
+                println!("Expired, revoked and foreign certificates were not tried: that needs --trial.");
+            }
+            if kept < findings.len() {
+                return Ok(ExitCode::FAILURE);
+            }
         }
         None if arguments.check => {
             let settings = Settings::load(&arguments.config)?;
