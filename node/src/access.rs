@@ -161,6 +161,7 @@ const OTHERS: &[Rule] = &[
     // Leases of messages. The channel decides which connector may work for it.
     stream(rule("/okno.v1.Connectors/AttachConnector", &[Connector])),
     rule("/okno.v1.Connectors/AcknowledgeMessages", &[Connector]),
+    personal(rule("/okno.v1.Connectors/FindCaseByNumber", &[Connector])),
     personal(rule("/okno.v1.Connectors/FetchBody", &[Connector])),
     personal(rule("/okno.v1.ExchangeService/ListExchanges", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ExchangeService/GetMessageBody", &[Operator, Auditor, Admin])),

@@ -60,6 +60,10 @@ pub enum Verdict {
     Reject { reason: String, body: Option<Bytes> },
     /// Other channels first; the message comes again with their answers.
     Ask(Vec<v1::OtherRequest>),
+    /// It was sent under the outside id that was noted ([`crate::notes`]); the answer comes later.
+    Await,
+    /// Not now, however often; or, with `dead`, not before a person has looked.
+    Postpone(v1::PostponeMessage),
 }
 
 impl Verdict {
@@ -82,6 +86,8 @@ impl Verdict {
                 body.as_ref().map_or(0, Bytes::len)
             }
             Self::Ask(requests) => requests.iter().map(|request| request.body.len()).sum(),
+            Self::Postpone(postponed) => postponed.body.as_ref().map_or(0, Bytes::len),
+            Self::Await => 0,
         }
     }
 
@@ -106,6 +112,10 @@ impl Verdict {
             Self::Reject { reason, body } => {
                 Said::Reject(v1::RejectMessage { reason: cut(reason, TEXT_MAX), body })
             }
+            Self::Await => Said::Awaited(v1::AwaitAnswer {}),
+            Self::Postpone(postponed) => {
+                Said::Postpone(v1::PostponeMessage { reason: cut(postponed.reason, TEXT_MAX), ..postponed })
+            }
             Self::Ask(mut requests) => {
                 for request in &mut requests {
                     let subject = cut(std::mem::take(&mut request.subject), PROGRESS_TEXT_MAX);
@@ -119,7 +129,7 @@ impl Verdict {
 }
 
 /// A text as the channel takes it: so long, and without control characters, for one of them would undo the whole verdict.
-pub(crate) fn cut(mut text: String, most: usize) -> String {
+pub fn cut(mut text: String, most: usize) -> String {
     let is_bad = |letter: char| letter.is_ascii_control() && !matches!(letter, '\n' | '\r' | '\t');
     if text.contains(is_bad) {
         text = text.replace(is_bad, " ");
@@ -140,12 +150,21 @@ fn is_break(letter: char) -> bool {
 pub struct Work {
     pub(crate) progress: mpsc::Sender<String>,
     pub(crate) cancelled: CancellationToken,
+    /// Of the delivery: notes and reads of attachments name it.
+    pub token: String,
+    /// If the message may have left before: under which outside id, and in which bytes.
+    pub left: Option<(String, v1::BodyReference)>,
 }
 
 impl Work {
     /// Of nobody: for tests of handlers.
     pub fn detached() -> Self {
-        Self { progress: mpsc::channel(1).0, cancelled: CancellationToken::new() }
+        Self {
+            progress: mpsc::channel(1).0,
+            cancelled: CancellationToken::new(),
+            token: String::new(),
+            left: None,
+        }
     }
 
     /// Tells whoever asked how it gets on. The channel takes 32 reports a message; one that finds no room is left out.

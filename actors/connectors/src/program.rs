@@ -17,13 +17,14 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
 /// Bytes of a connector's file. Far above any real one; a wrong one named by mistake is not read whole.
-pub(crate) const FILE_MAX: u64 = 64 * 1024;
+pub const FILE_MAX: u64 = 64 * 1024;
 /// The longest of its times: an hour.
-pub(crate) const TIME_MAX_MS: u64 = 3_600_000;
+pub const TIME_MAX_MS: u64 = 3_600_000;
 
+/// The section `[okno]`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct OknoV1 {
+pub struct OknoV1 {
     endpoints: Vec<String>,
     cluster: String,
     ca: PathBuf,
@@ -31,9 +32,10 @@ pub(crate) struct OknoV1 {
     key: PathBuf,
 }
 
+/// The section `[connector]`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct ConnectorV1 {
+pub struct ConnectorV1 {
     channel: String,
     #[serde(default = "workers")]
     workers: usize,
@@ -57,7 +59,7 @@ pub struct Attachment {
 
 impl Attachment {
     /// Paths are relative to `folder`.
-    pub(crate) fn of(okno: OknoV1, connector: ConnectorV1, folder: &Path) -> Result<Self> {
+    pub fn of(okno: OknoV1, connector: ConnectorV1, folder: &Path) -> Result<Self> {
         if !(1..=WORKERS_MAX).contains(&connector.workers) {
             bail!("connector.workers: expected 1 to {WORKERS_MAX}");
         }
@@ -79,6 +81,20 @@ impl Attachment {
 
     /// Works until SIGTERM or SIGINT; with `check` it ends once all is ready.
     pub fn serve(self, software: &str, handler: impl Handler, check: bool) -> Result<()> {
+        self.serve_by(software, async |client, setup, stop| {
+            if !check {
+                run(client, setup, handler, stop).await;
+            }
+            Ok(())
+        })
+    }
+
+    /// For a connector that does more than handle messages: `life` is to end once its token is cancelled by a signal.
+    pub fn serve_by(
+        self,
+        software: &str,
+        life: impl AsyncFnOnce(okno_client::Client, Setup, CancellationToken) -> Result<()>,
+    ) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .enable_all()
@@ -91,9 +107,6 @@ impl Attachment {
         }
         runtime.block_on(async {
             let client = okno_client::Client::new(self.client)?;
-            if check {
-                return Ok(());
-            }
             let stop = CancellationToken::new();
             let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
             let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
@@ -105,8 +118,7 @@ impl Attachment {
                 }
                 told.cancel();
             });
-            run(client, setup, handler, stop).await;
-            Ok(())
+            life(client, setup, stop).await
         })
     }
 }

@@ -214,14 +214,11 @@ impl Session {
                 if end.reason == WITHDRAWN {
                     return self.give_up(life, end);
                 }
-                match life.book.lost(&end.message_id, &end.token) {
-                    Some(job) => {
-                        job.stop();
-                        // Its worker is free, and no verdict will ask for the next message.
-                        if self.leaving.is_none() { self.give_credit(1) } else { Ok(()) }
-                    }
-                    None => Ok(()),
-                }
+                let asked_for = life.book.asked_for();
+                let stopped = life.book.lost(&end.message_id, &end.token).inspect(Job::stop);
+                // Its worker is free, and no verdict will ask for the next message: there was none yet, or it is dropped.
+                let freed = stopped.is_some() || life.book.asked_for() < asked_for;
+                if freed && self.leaving.is_none() { self.give_credit(1) } else { Ok(()) }
             }
             Down::State(state) => {
                 tracing::debug!(?state, "why nothing comes");
@@ -397,7 +394,8 @@ fn begin_job<H: Handler>(life: &Life<H>, delivery: v1::Delivery) -> Job {
     let cancelled = CancellationToken::new();
     let (id, token) = (delivery.message_id.clone(), delivery.token.clone());
     let (handler, finished) = (life.handler.clone(), life.finished.clone());
-    let work = Work { progress, cancelled: cancelled.clone() };
+    let left = delivery.left.clone().map(|body| (delivery.outside_id.clone(), body));
+    let work = Work { progress, cancelled: cancelled.clone(), token: token.clone(), left };
     let stopped = cancelled.clone();
     tokio::spawn(async move {
         let job = AssertUnwindSafe(handler.handle(Message::of(delivery), work)).catch_unwind();

@@ -5,7 +5,7 @@
 //! keeps what it sends, a channel what its connectors bring. Everybody else has a [`BodyRef`], which names the holder, the
 //! number there, and the SHA-256 by which the bytes prove themselves whenever they are read back.
 
-use crate::entity::EntityRef;
+use crate::{entity::EntityRef, file::FileId, since::Since};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256};
 use std::fmt;
@@ -25,6 +25,8 @@ pub const SUBREQUESTS_MAX: usize = 8;
 /// Bodies that one answer may name besides its own: those of failed attempts, and of the requests made on its
 /// account. Deeper ones that do not fit are kept for good rather than forgotten too early.
 pub const OTHERS_MAX: usize = 24;
+/// Files that one answer or letter may name, and as many that a message gathers while it waits.
+pub const FILES_MAX: usize = 32;
 
 /// Bytes of a message as an outside system gets or sent them. They are encoded at once, not one by one, and no log shows
 /// them: they hold personal data.
@@ -200,6 +202,9 @@ pub struct ChannelAnswer {
     pub others: Vec<BodyRef>,
     /// The connector that answered; empty: none did.
     pub connector: String,
+    /// Files that the bodies name: whoever keeps those holds these. At most twice [`FILES_MAX`].
+    #[serde(with = "Since::<7>")]
+    pub files: Vec<FileId>,
 }
 
 /// A message that came from outside unasked.
@@ -216,6 +221,9 @@ pub struct Letter {
     pub received_ms: i64,
     /// The connector that brought it.
     pub connector: String,
+    /// Files that the body names; at most [`FILES_MAX`].
+    #[serde(with = "Since::<7>")]
+    pub files: Vec<FileId>,
 }
 
 /// The case a message id belongs to.

@@ -344,6 +344,15 @@ reasons! {
     LETTER_UNADDRESSED FailedPrecondition
         "Неизвестно, к какому делу относится сообщение"
         "The letter names no case; it is parked for a person";
+    ANSWER_UNASKED FailedPrecondition
+        "Пришёл ответ на запрос, которого мы не отправляли"
+        "The answer is to no request that the channel knows; it is parked for a person";
+    OUTSIDE_ID_TAKEN FailedPrecondition
+        "Под этим внешним номером уже отправлено другое сообщение"
+        "Another message of the channel has this outside id";
+    POLLER_OTHER FailedPrecondition
+        "Очередь ответов уже читает другая программа обмена"
+        "Another process has the right to empty this outside queue";
     LETTER_UNKNOWN NotFound
         "Такого входящего сообщения нет"
         "The channel has no such letter";

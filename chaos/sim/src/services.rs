@@ -322,6 +322,8 @@ impl Services {
                 }
                 channel::Event::Configured { .. }
                 | channel::Event::BodiesForgotten { .. }
+                | channel::Event::Remembered { .. }
+                | channel::Event::Polled(_)
                 | channel::Event::Steered { .. }
                 | channel::Event::Accounted(_) => continue,
             });

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use okno_domain::{
     channel::{
         Breaker, Mode, NewLetter, Outgoing, Said, Settled, SubAnswer, SubAsk, SubRequest, Take, Token,
-        Verdict, Which,
+        Verdict, Which, notes::Postponed,
     },
     entity::{EntityRef, Kind},
     exchange::{BODY_BYTES_MAX, BodyRef, CODE_MAX, Content, Outcome},
@@ -66,14 +66,14 @@ pub fn take_from(messages: u32, bytes: u32) -> Converted<Take> {
     Ok(Take { messages: u16::try_from(messages).unwrap_or(okno_domain::channel::TAKE_MAX), bytes })
 }
 
-fn within_call(items: usize) -> Converted<()> {
+pub(super) fn within_call(items: usize) -> Converted<()> {
     if items > ITEMS_MAX {
         return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {ITEMS_MAX}"))));
     }
     Ok(())
 }
 
-fn content(body: Bytes) -> Converted<Content> {
+pub(super) fn content(body: Bytes) -> Converted<Content> {
     if body.len() > BODY_BYTES_MAX {
         return Err(Failure::Refused(
             refuse(BODY_TOO_LARGE).with("bytes", format!("at most {BODY_BYTES_MAX}")),
@@ -83,7 +83,7 @@ fn content(body: Bytes) -> Converted<Content> {
 }
 
 /// A malformed token becomes one that never counts: its verdict is answered like a late one.
-fn token(text: &str) -> Token {
+pub(super) fn token(text: &str) -> Token {
     text.parse().unwrap_or(Token { generation: 0, term: 0, sequence: 0 })
 }
 
@@ -96,7 +96,7 @@ pub fn delivered_from(names: Vec<v1::DeliveryName>) -> Converted<Vec<Delivered>>
 }
 
 /// Bounds the length of an id that is not ours; ours have at most 128 characters.
-fn cut(mut id: String) -> String {
+pub(super) fn cut(mut id: String) -> String {
     if let Some((end, _)) = id.char_indices().nth(160) {
         id.truncate(end);
     }
@@ -124,6 +124,16 @@ fn verdict_from(place: usize, verdict: v1::Verdict) -> Converted<Verdict> {
         Some(Wire::Progress(v1::ReportProgress { text })) => Said::Progress { text },
         Some(Wire::Ask(v1::AskOthers { requests })) => {
             Said::Ask { requests: requests.into_iter().map(sub_ask_from).collect::<Converted<_>>()? }
+        }
+        Some(Wire::Awaited(_)) => Said::Await,
+        Some(Wire::Postpone(v1::PostponeMessage { reason, retry_after_ms, body, anew, dead })) => {
+            Said::Postpone(Postponed {
+                reason,
+                retry_after_ms,
+                body: body.map(content).transpose()?,
+                anew,
+                dead,
+            })
         }
         None => {
             return Err(Failure::field(
@@ -234,6 +244,8 @@ pub fn delivery(
         answers: message.subs.iter().filter_map(sub_answer).collect(),
         acknowledge_within_ms,
         work_within_ms,
+        outside_id: message.outside.current().unwrap_or_default().to_owned(),
+        left: message.outside.left.as_ref().map(body),
     }
 }
 
@@ -296,6 +308,7 @@ pub fn figures(head: &ChannelHead, language: Language) -> v1::ChannelFigures {
         live: root.counts.live,
         out: root.counts.out,
         asking: root.counts.asking,
+        awaiting: root.counts.awaiting,
         dead: root.counts.dead,
         letters: root.counts.letters,
         parked: root.counts.parked,

@@ -28,9 +28,15 @@ fn of_channel(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
     let counts = &head.root.counts;
     let oldest_ms = counts.oldest_ms.map_or(0, |at| now_ms.saturating_sub(at).max(0));
     let label = format!("channel=\"{}\"", head.code);
-    let waiting = counts.live.saturating_sub(counts.out).saturating_sub(counts.asking);
-    let states =
-        [("waiting", waiting), ("out", counts.out), ("asking", counts.asking), ("dead", counts.dead)];
+    let waiting =
+        counts.live.saturating_sub(counts.out).saturating_sub(counts.asking).saturating_sub(counts.awaiting);
+    let states = [
+        ("waiting", waiting),
+        ("out", counts.out),
+        ("asking", counts.asking),
+        ("awaiting", counts.awaiting),
+        ("dead", counts.dead),
+    ];
     let mut samples: Vec<Sample> = states
         .into_iter()
         .map(|(state, count)| {

@@ -8,13 +8,18 @@ use super::{
 };
 use crate::{convert::channels as wire, failure::Failure, front::CallContext};
 use okno_domain::{
-    channel::{Command, Exchanged, MessageState, Outgoing, Reply, Take, Token, Verdict},
+    channel::{Command, Exchanged, MessageState, Outgoing, Reply, Said, Take, Token, Verdict},
     exchange::BodyRef,
+    level,
+    number::CaseNumber,
     refusal::{DELIVERY_LOST, refuse},
     registry::{AnyCommand, AnyReply},
 };
 use okno_proto::v1::{self, connectors_server::Connectors};
-use okno_runtime::channels::{Ask, Delivered, LeaderAnswer};
+use okno_runtime::{
+    CaseFilter,
+    channels::{Ask, Delivered, LeaderAnswer},
+};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -48,6 +53,9 @@ impl Backend {
         (verdicts, take): (Vec<Verdict>, Take),
     ) -> Result<(HandedOut, Option<v1::WriteMeta>), Failure> {
         let target = wire::channel_ref(channel)?;
+        if verdicts.iter().any(|verdict| matches!(verdict.said, Said::Await | Said::Postpone(_))) {
+            self.needs_level(context, level::STATE).await?;
+        }
         let command = AnyCommand::Channel(Command::Exchange { verdicts, take });
         match self.command(context, request, target, command).await? {
             (AnyReply::Channel(Reply::Exchanged(exchanged)), meta) => {
@@ -229,6 +237,38 @@ impl Connectors for ConnectorCalls {
         self.0.handle(request, handler).await
     }
 
+    async fn note_messages(
+        &self,
+        request: Request<v1::NoteMessagesRequest>,
+    ) -> Result<Response<v1::NoteMessagesResponse>, Status> {
+        let handler = |backend: Arc<Backend>, context: CallContext, message: v1::NoteMessagesRequest| async move {
+            let (_, _permit) = backend.connector_call(&context)?;
+            backend.note_messages(&context, message).await
+        };
+        self.0.handle(request, handler).await
+    }
+
+    async fn find_case_by_number(
+        &self,
+        request: Request<v1::FindCaseByNumberRequest>,
+    ) -> Result<Response<v1::FindCaseByNumberResponse>, Status> {
+        let handler = |backend: Arc<Backend>, context: CallContext, message: v1::FindCaseByNumberRequest| async move {
+            let (connector, _permit) = backend.connector_call(&context)?;
+            wire::channel_ref(&message.channel)?;
+            backend.read_point(&context, None).await?;
+            backend.own_channel(&message.channel, &connector)?;
+            let mut case_id = String::new();
+            if let Ok(number) = message.number.parse::<CaseNumber>() {
+                backend.record_read(&context, &format!("number {number}"))?;
+                let found =
+                    backend.long_read(|| backend.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+                case_id.extend(found.cases.first().map(|case| case.value.id().to_string()));
+            }
+            Ok(v1::FindCaseByNumberResponse { case_id, meta: backend.read_meta() })
+        };
+        self.0.handle(request, handler).await
+    }
+
     async fn fetch_body(
         &self,
         request: Request<v1::FetchBodyRequest>,
@@ -278,5 +318,7 @@ impl Connectors for ConnectorCalls {
 fn names(message: &Outgoing, body: &BodyRef) -> bool {
     let answers = message.subs.iter().filter_map(|sub| sub.answer.as_ref());
     let others = answers.flat_map(|answer| answer.body.iter().chain(&answer.others));
-    message.body == *body || others.into_iter().any(|other| other == body)
+    message.body == *body
+        || message.outside.left.as_ref() == Some(body)
+        || others.into_iter().any(|other| other == body)
 }

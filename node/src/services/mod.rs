@@ -23,6 +23,7 @@ mod forms;
 mod guides;
 pub mod hand_out;
 mod handover;
+mod later;
 pub(crate) mod members;
 pub mod notices;
 mod operations;

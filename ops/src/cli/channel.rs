@@ -274,6 +274,7 @@ fn shown(c: &ChannelFigures) -> String {
         ("messages", c.live.to_string()),
         ("out", c.out.to_string()),
         ("asking others", c.asking.to_string()),
+        ("awaiting answers", c.awaiting.to_string()),
         ("dead", c.dead.to_string()),
         ("oldest", moment(c.oldest.as_ref())),
         ("letters", format!("{}, of them {} parked", c.letters, c.parked)),

@@ -14,6 +14,7 @@ use crate::{
     channel::{CALL_BYTES_MAX, by_holder},
     entity::{Context, Decision, EntityRef, Kind, Principal, Refusal, Send, TimerChange},
     exchange::{self, BODY_BYTES_MAX, BodyRef, ChannelAnswer, ChannelRequest, Letter, Outcome},
+    file,
     message::Message,
     refusal::{
         ASK_OPEN, ASK_UNKNOWN, ASK_UNSATISFIED, BODY_TOO_LARGE, CALL_TOO_LARGE, CASE_LIMIT,
@@ -153,6 +154,7 @@ impl Case {
                 answer: None,
                 others: Vec::new(),
                 forgotten: false,
+                files: Vec::new(),
             };
             deal.dealt.requests.push(Arc::new(InteragencyRequest {
                 number,
@@ -267,6 +269,7 @@ impl Case {
                         body: None,
                         others: Vec::new(),
                         connector: String::new(),
+                        files: Vec::new(),
                     };
                     Ok(self.answered_by(exchange, &answer, context))
                 }
@@ -295,8 +298,10 @@ impl Case {
             answer: answer.body.clone(),
             others: answer.others.clone(),
             forgotten: exchange.forgotten && !brings,
+            files: answer.files.clone(),
             ..exchange.as_ref().clone()
         }));
+        deal.sends.extend(answer.files.iter().map(|id| file::held(*id, &self.root.office)));
         if deal.answer_request(exchange.number, &told(answer)) {
             let by = if answer.connector.is_empty() {
                 context.origin.principal.clone()
@@ -337,6 +342,7 @@ impl Case {
         let mut decision = done(vec![Event::LetterTaken(Arc::new(taken))], Reply::None);
         let message = Message::LetterTaken { number: letter.number };
         decision.sends.push(Send { target: source.clone(), message });
+        decision.sends.extend(letter.files.iter().map(|id| file::held(*id, &self.root.office)));
         decision.timers.extend(self.forget_later(context, true));
         Ok(decision)
     }
@@ -402,6 +408,9 @@ impl Case {
         };
         let mut decision = done(vec![event], Reply::None);
         decision.sends = sends.collect();
+        let files = gone.iter().flat_map(|exchange| &exchange.files);
+        let files = files.chain(read.iter().flat_map(|letter| &letter.letter.files));
+        decision.sends.extend(files.map(|id| file::released(*id)));
         if exchanges.next().is_some() || letters.next().is_some() {
             let due_ms = context.now_ms + SWEEP_PAUSE_MS;
             decision.timers.push(TimerChange::Set { name: BODIES_TIMER.to_owned(), due_ms });

@@ -9,6 +9,8 @@ use crate::{
     catalogue::{AskOrder, Wait},
     entity::PartName,
     exchange::{BodyRef, Content, Letter, Outcome},
+    file::FileId,
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -88,6 +90,9 @@ pub struct Exchange {
     pub others: Vec<BodyRef>,
     /// The year is over (R-I2): the bodies are gone, their hashes stay.
     pub forgotten: bool,
+    /// Files that its bodies name; held until they are forgotten.
+    #[serde(with = "Since::<7>")]
+    pub files: Vec<FileId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

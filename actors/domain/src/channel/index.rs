@@ -7,7 +7,7 @@
 //! Invariants:
 //! - `ready` and `delayed` hold exactly the heads in these states;
 //! - `expiring` holds exactly the messages that may expire now ([`Outgoing::may_expire`]);
-//! - `ages` holds exactly the messages that are not dead;
+//! - `ages` holds exactly the messages that are neither dead nor awaited;
 //! - `letters_due` holds exactly the letters that will be forgotten, at the moment they are.
 
 use super::{
@@ -26,13 +26,16 @@ pub(super) type Messages = BTreeMap<u64, Arc<Outgoing>>;
 pub(super) struct Index {
     pub order: Order,
     /// How long ids of letters are remembered.
-    remember_ms: i64,
+    pub remember_ms: i64,
     pub by_id: BTreeMap<String, u64>,
     pub lanes: BTreeMap<String, BTreeSet<u64>>,
     pub ready: BTreeSet<u64>,
     pub delayed: BTreeSet<(i64, u64)>,
     pub out: BTreeSet<u64>,
     pub asking: BTreeSet<u64>,
+    pub awaiting: BTreeSet<u64>,
+    /// Messages by their outside ids.
+    pub named: BTreeMap<String, u64>,
     /// By the time of burial.
     pub dead: BTreeSet<(i64, u64)>,
     /// Those that are not dead, by when they came: a redriven one is older than its place says.
@@ -83,9 +86,13 @@ impl Index {
             MessageState::Dead { at_ms } => {
                 self.dead.insert((at_ms, sequence));
             }
+            MessageState::Awaiting { .. } => {
+                self.awaiting.insert(sequence);
+            }
             MessageState::Ready | MessageState::Delayed { .. } => {}
         }
-        if !matches!(message.state, MessageState::Dead { .. }) {
+        self.named.extend(message.outside.ids.iter().map(|id| (id.clone(), sequence)));
+        if !matches!(message.state, MessageState::Dead { .. } | MessageState::Awaiting { .. }) {
             self.ages.insert((message.accepted_ms, sequence));
         }
         if let Some(at) = message.may_expire() {
@@ -113,6 +120,10 @@ impl Index {
         self.by_id.remove(&message.id);
         self.out.remove(&sequence);
         self.asking.remove(&sequence);
+        self.awaiting.remove(&sequence);
+        for id in &message.outside.ids {
+            self.named.remove(id);
+        }
         self.ages.remove(&(message.accepted_ms, sequence));
         if let MessageState::Dead { at_ms } = message.state {
             self.dead.remove(&(at_ms, sequence));
@@ -142,7 +153,10 @@ impl Index {
             MessageState::Delayed { until_ms } => {
                 self.delayed.insert((until_ms, message.sequence));
             }
-            MessageState::Out { .. } | MessageState::Asking | MessageState::Dead { .. } => {}
+            MessageState::Out { .. }
+            | MessageState::Asking
+            | MessageState::Dead { .. }
+            | MessageState::Awaiting { .. } => {}
         }
     }
 

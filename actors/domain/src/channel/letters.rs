@@ -2,12 +2,13 @@
 
 use super::{
     Channel, Inbox, LetterState, NewLetter, Received, Reply,
-    turn::Turn,
+    turn::{FILE_BYTES, Turn},
     work::{expect_body, expect_call},
 };
 use crate::{
     entity::{Context, Decision, Refusal},
     exchange::{CODE_MAX, LINE_MAX, Letter, case_of},
+    file::FileId,
     message::Message,
     refusal::{
         CHANNEL_FULL, FIELD_INVALID, LETTER_ID_REUSED, LETTER_STATE, LETTER_UNADDRESSED, LETTER_UNKNOWN,
@@ -37,7 +38,7 @@ impl Channel {
         let mut fresh = BTreeMap::new();
         let mut results = Vec::with_capacity(letters.len());
         for letter in letters {
-            let taken = self.take_in(letter, &mut turn, &mut fresh);
+            let taken = self.take_in(letter, (&[], None), &mut turn, &mut fresh);
             if let (Err(refusal), 1) = (&taken, letters.len()) {
                 return Err(refusal.clone());
             }
@@ -50,12 +51,13 @@ impl Channel {
         Ok(turn.finish(Reply::Received { results }))
     }
 
-    /// Its number, and whether it was here before.
-    fn take_in<'l>(
+    /// Its number, and whether it was here before. With `state` it goes to no case.
+    pub(super) fn take_in(
         &self,
-        new: &'l NewLetter,
+        new: &NewLetter,
+        (files, state): (&[FileId], Option<LetterState>),
         turn: &mut Turn<'_>,
-        fresh: &mut BTreeMap<&'l str, (u64, [u8; 32])>,
+        fresh: &mut BTreeMap<String, (u64, [u8; 32])>,
     ) -> Result<(u64, bool), Refusal> {
         if new.outside_id.trim().is_empty() {
             return Err(refuse(FIELD_INVALID).with("outside_id", "not empty"));
@@ -77,9 +79,11 @@ impl Channel {
         if u32::try_from(self.letters.len() + fresh.len()).map_or(true, |have| have >= depth) {
             return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {depth}")));
         }
-        turn.expect_room(new.body.0.len() + LETTER_BYTES)?;
+        turn.expect_room(new.body.0.len() + LETTER_BYTES + files.len() * FILE_BYTES)?;
         let case = case_of(&new.about);
-        let state = if is_case(case) {
+        let state = if let Some(state) = state {
+            state
+        } else if is_case(case) {
             LetterState::Routing { case: case.to_owned() }
         } else {
             LetterState::Parked { reason: LETTER_UNADDRESSED.code.to_owned(), since_ms: turn.now_ms }
@@ -94,8 +98,10 @@ impl Channel {
             received_ms: turn.now_ms,
             connector: turn.context.origin.principal.id.clone(),
             state,
+            files: files.to_vec(),
         };
-        fresh.insert(&new.outside_id, (letter.number, letter.body.sha256));
+        turn.hold(files);
+        fresh.insert(new.outside_id.clone(), (letter.number, letter.body.sha256));
         send(turn, &letter);
         Ok((turn.put_letter(letter).number, false))
     }
@@ -159,11 +165,12 @@ fn send(turn: &mut Turn<'_>, letter: &Inbox) {
         body: letter.body.clone(),
         received_ms: letter.received_ms,
         connector: letter.connector.clone(),
+        files: letter.files.clone(),
     };
     turn.tell(case, Message::ChannelLetter(Box::new(told)));
 }
 
 /// May a case have this id? Cases are named by UUIDs.
-fn is_case(id: &str) -> bool {
+pub(super) fn is_case(id: &str) -> bool {
     uuid::Uuid::try_parse(id).is_ok_and(|uuid| uuid.hyphenated().to_string() == id)
 }

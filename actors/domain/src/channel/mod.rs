@@ -4,10 +4,12 @@
 //! - [`types`]: commands, events, state · [`settings`]: policies · [`files`]: the module's file · `index`: what follows
 //! - `turn`: one decision at work · `work`: connectors · `requests`: cases and other channels · `letters`: from outside ·
 //!   `steer`: operators and the alarm · `policy`: pace, back-off, breaker
+//! - [`notes`], `later`: outside systems that answer later
 //!
 //! Invariants:
 //! - every request taken is answered exactly once, and is in the backlog until then (`messages`);
-//! - a verdict counts only with the token of the message's newest delivery, from the connector that got it;
+//! - a verdict counts only with the token of the message's newest delivery, from the connector that got it; an answer
+//!   that names an outside id needs none;
 //! - of a lane only the first message is out (`index`), and never more than the settings allow;
 //! - tokens, sequences and numbers of bodies and letters only grow;
 //! - bodies are neither in the state nor in events: they lie in rows, by number (`crate::entity::Kept`);
@@ -15,7 +17,9 @@
 
 pub mod files;
 mod index;
+mod later;
 mod letters;
+pub mod notes;
 mod policy;
 mod requests;
 pub mod settings;
@@ -37,10 +41,12 @@ use crate::{
     access,
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row},
     exchange::{BodyRef, Content},
+    level,
     message::Message,
     rows,
 };
 use index::{Index, Messages};
+use notes::{Note, Pasts};
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +59,7 @@ pub struct Channel {
     messages: Messages,
     /// By number.
     letters: BTreeMap<u64, Arc<Inbox>>,
+    pasts: Pasts,
     /// Follows from the others.
     index: Index,
 }
@@ -101,6 +108,7 @@ impl Channel {
             letters: count(self.letters.len()),
             parked: count(self.index.parked.len()),
             oldest_ms: self.index.ages.first().map(|(at, _)| *at),
+            awaiting: count(self.index.awaiting.len()),
         }
     }
 
@@ -110,7 +118,9 @@ impl Channel {
         if let MessageState::Out { token, .. } = &message.state {
             self.root.last_token = self.root.last_token.max(token.sequence);
         }
-        for body in message.subs.iter().map(|sub| &sub.body).chain(&message.received) {
+        for body in
+            message.subs.iter().map(|sub| &sub.body).chain(&message.received).chain(&message.outside.left)
+        {
             self.count_body(body);
         }
         self.messages.insert(message.sequence, Arc::clone(message));
@@ -155,6 +165,10 @@ pub fn letter_part(number: u64) -> PartName {
     format!("letter:{number:020}")
 }
 
+fn past_part(number: u64) -> PartName {
+    format!("past:{number:020}")
+}
+
 const SETTINGS_PART: &str = "settings";
 
 impl Entity for Channel {
@@ -172,6 +186,7 @@ impl Entity for Channel {
             settings: None,
             messages: BTreeMap::new(),
             letters: BTreeMap::new(),
+            pasts: Pasts::default(),
             index: Index::default(),
         }
     }
@@ -191,6 +206,7 @@ impl Entity for Channel {
             Command::Discard { which, reason } => self.discard(which, reason, context),
             Command::AssignLetter { letter, case } => self.assign_letter(*letter, case, context),
             Command::DropLetter { letter, reason } => self.drop_letter(*letter, reason, context),
+            Command::Note { notes } => self.note(notes, context),
         }
     }
 
@@ -219,7 +235,9 @@ impl Entity for Channel {
                     | Move::Progressed
                     | Move::Asked
                     | Move::SubAnswered
-                    | Move::Withdrawn => {}
+                    | Move::Withdrawn
+                    | Move::Leaving
+                    | Move::Awaiting => {}
                 }
             }
             Event::Configured { settings, version } => {
@@ -253,6 +271,8 @@ impl Entity for Channel {
                 self.root.mode_since_ms = meta.time_ms;
             }
             Event::Accounted(account) => self.root.account = *account,
+            Event::Remembered { past, forgotten } => self.pasts.put(past, forgotten),
+            Event::Polled(poller) => self.root.poller.clone_from(poller),
         }
         self.root.changed_ms = meta.time_ms;
         self.root.counts = self.count();
@@ -266,7 +286,22 @@ impl Entity for Channel {
             Event::Redriven { from, message } => vec![message_part(*from), message_part(message.sequence)],
             Event::LetterMoved { letter } => vec![letter_part(letter.number)],
             Event::LettersForgotten { numbers, .. } => numbers.iter().copied().map(letter_part).collect(),
-            Event::BodiesForgotten { .. } | Event::Steered { .. } | Event::Accounted(_) => Vec::new(),
+            Event::Remembered { past, forgotten } => {
+                forgotten.iter().copied().chain([past.number]).map(past_part).collect()
+            }
+            Event::BodiesForgotten { .. }
+            | Event::Steered { .. }
+            | Event::Accounted(_)
+            | Event::Polled(_) => Vec::new(),
+        }
+    }
+
+    fn level(event: &Event) -> u32 {
+        match event {
+            Event::Remembered { .. }
+            | Event::Polled(_)
+            | Event::Moved { why: Move::Leaving | Move::Awaiting, .. } => level::STATE,
+            _ => level::BASE,
         }
     }
 
@@ -283,6 +318,7 @@ impl Entity for Channel {
         match kind {
             "message" => self.messages.get(&number).cloned().map(Part::Message),
             "letter" => self.letters.get(&number).cloned().map(Part::Letter),
+            "past" => self.pasts.by_number.get(&number).cloned().map(Part::Past),
             _ => None,
         }
     }
@@ -298,6 +334,7 @@ impl Entity for Channel {
                     channel.letters.insert(letter.number, letter);
                 }
                 Part::Settings(settings) => channel.settings = Some(settings),
+                Part::Past(past) => channel.pasts.put(&past, &[]),
             }
         }
         channel.reindex();
@@ -330,6 +367,7 @@ impl Entity for Channel {
             Input::Command(Command::Receive { letters }) => {
                 letters.iter().map(|letter| &letter.body).collect()
             }
+            Input::Command(Command::Note { notes }) => notes.iter().filter_map(Note::body).collect(),
             Input::Command(_) | Input::Message(_) | Input::Timer => Vec::new(),
         };
         let digests: Vec<[u8; 32]> = brought.iter().map(|content| content.sha256()).collect();
@@ -346,8 +384,11 @@ impl Entity for Channel {
         for event in events {
             match event {
                 Event::Ended(ended) => ended.body.iter().chain(&ended.received).for_each(&mut put),
-                Event::Moved { message, why: Move::Failed | Move::Buried } => {
-                    message.received.iter().for_each(&mut put);
+                Event::Moved {
+                    message,
+                    why: Move::Failed | Move::Buried | Move::Leaving | Move::Progressed,
+                } => {
+                    message.received.iter().chain(&message.outside.left).for_each(&mut put);
                 }
                 Event::Moved { message, why: Move::Asked } => {
                     message.subs.iter().map(|sub| &sub.body).for_each(&mut put);
@@ -359,7 +400,9 @@ impl Entity for Channel {
                 | Event::LettersForgotten { .. }
                 | Event::BodiesForgotten { .. }
                 | Event::Steered { .. }
-                | Event::Accounted(_) => {}
+                | Event::Accounted(_)
+                | Event::Remembered { .. }
+                | Event::Polled(_) => {}
             }
         }
         for event in events {
@@ -384,7 +427,9 @@ impl Entity for Channel {
             | Command::Redrive { .. }
             | Command::Discard { .. } => access::administrator(context),
             Command::AssignLetter { .. } | Command::DropLetter { .. } => access::staff(context),
-            Command::Exchange { .. } | Command::Receive { .. } => self.own_connector(context),
+            Command::Exchange { .. } | Command::Receive { .. } | Command::Note { .. } => {
+                self.own_connector(context)
+            }
             Command::Lapse { .. } => Ok(()),
         }
     }

@@ -42,6 +42,7 @@ impl Channel {
             }
             (Message::LetterTaken { number }, Kind::Case) => self.letter_taken(source, *number, context),
             (Message::ForgetBodies { numbers }, Kind::Case) => self.forget(source, numbers, context),
+            (Message::FileNoted, Kind::File) => Ok(Turn::begin(self, context)?.finish(Reply::None)),
             (Message::Refused { reason, of }, _) => match of.as_ref() {
                 Message::ChannelRequest(request) => {
                     let what = SubAnswer {
@@ -102,6 +103,7 @@ impl Channel {
             subs: Vec::new(),
             failure: String::new(),
             received: Vec::new(),
+            outside: super::notes::Outside::default(),
         };
         turn.put(message, Move::Accepted);
         Ok(turn.finish(Reply::None))
@@ -124,7 +126,10 @@ impl Channel {
                 MessageState::Out { .. } | MessageState::Asking => {
                     turn.put(withdrawn, Move::Withdrawn);
                 }
-                MessageState::Ready | MessageState::Delayed { .. } | MessageState::Dead { .. } => {
+                MessageState::Ready
+                | MessageState::Delayed { .. }
+                | MessageState::Dead { .. }
+                | MessageState::Awaiting { .. } => {
                     turn.ends_instead(&withdrawn);
                 }
             }
@@ -170,6 +175,7 @@ impl Channel {
     ) -> Result<Decision<Self>, Refusal> {
         let mut turn = Turn::begin(self, context)?;
         let letter = self.routing(source, number)?;
+        turn.release(&letter.files);
         let state = LetterState::Taken { case: source.id.clone(), at_ms: turn.now_ms };
         turn.put_letter(super::Inbox { state, ..letter.clone() });
         Ok(turn.finish(Reply::None))

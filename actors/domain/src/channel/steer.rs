@@ -5,7 +5,7 @@ use super::{
     Settings, Which,
     index::Index,
     policy, settings,
-    turn::{ALARM, Turn},
+    turn::{ALARM, FILE_BYTES, Turn},
     types::SWEEP_MAX,
 };
 use crate::{
@@ -164,11 +164,27 @@ impl Channel {
             .take(SWEEP_MAX)
             .map(|(_, sequence)| *sequence)
             .collect();
+        let mut ended = 0;
         for message in late.iter().filter_map(|sequence| self.messages.get(sequence)) {
+            // Files make an end large.
+            if !message.outside.ids.is_empty() && !turn.has_room_for(message) {
+                break;
+            }
             turn.end(message, Outcome::Expired, "", None, "");
+            ended += 1;
         }
-        let old = self.index.letters_due.iter().take_while(due).take(SWEEP_MAX - late.len());
-        let numbers: Vec<u64> = old.map(|(_, number)| *number).collect();
+        let late = &late[..ended];
+        let mut numbers = Vec::new();
+        for (_, number) in self.index.letters_due.iter().take_while(due).take(SWEEP_MAX - late.len()) {
+            let held =
+                self.letters.get(number).filter(|letter| matches!(letter.state, LetterState::Dropped { .. }));
+            let files = held.map_or(&[][..], |letter| letter.files.as_slice());
+            if turn.expect_room(files.len() * FILE_BYTES).is_err() {
+                break;
+            }
+            turn.release(files);
+            numbers.push(*number);
+        }
         let dropped = |number: &&u64| {
             self.letters.get(number).is_some_and(|letter| matches!(letter.state, LetterState::Dropped { .. }))
         };

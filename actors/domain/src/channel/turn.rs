@@ -3,11 +3,12 @@
 
 use super::{
     Account, Channel, Ended, Event, Inbox, MessageState, Move, Outgoing, RECEIVED_MAX, Reply, Settings,
-    SubRequest, Take, Token, policy, types::TAKE_MAX,
+    SubRequest, Take, Token, notes::Recent, policy, types::TAKE_MAX,
 };
 use crate::{
     entity::{Context, Decision, EntityRef, Kind, Origin, Refusal, Send, TimerChange},
     exchange::{BodyRef, ChannelAnswer, Content, LINE_MAX, OTHERS_MAX, Outcome},
+    file::{self, FileId},
     message::Message,
     refusal::{CALL_FULL, CHANNEL_UNKNOWN, refuse},
 };
@@ -24,6 +25,8 @@ const ROOM_BYTES: usize = 224 * 1024;
 pub(super) const FRAME_BYTES: usize = 400;
 /// What a reference to a body takes.
 const REF_BYTES: usize = 160;
+/// What a file takes: a message to it, and its id wherever that stands.
+pub(super) const FILE_BYTES: usize = 500;
 /// What an end may take: the answer names bodies, and its one-line reason stands in the event and in the message.
 const END_BYTES: usize = 2 * FRAME_BYTES + (OTHERS_MAX + RECEIVED_MAX) * REF_BYTES + 2 * 4 * LINE_MAX;
 
@@ -35,6 +38,7 @@ pub(super) struct Turn<'a> {
     pub events: Vec<Event>,
     pub sends: Vec<Send>,
     pub account: Account,
+    pub recent: Recent,
     /// Messages as they are now; `None`: gone.
     changed: BTreeMap<u64, Option<Arc<Outgoing>>>,
     /// Messages out.
@@ -70,6 +74,7 @@ impl<'a> Turn<'a> {
             events: Vec::new(),
             sends: Vec::new(),
             account: root.account,
+            recent: Recent::default(),
             changed: BTreeMap::new(),
             out: channel.index.out.len(),
             last_sequence: root.last_sequence,
@@ -126,6 +131,18 @@ impl<'a> Turn<'a> {
         }
         received.push(self.keep(content));
         received
+    }
+
+    /// The channel names these files from now on. No office reads them for that.
+    pub fn hold(&mut self, files: &[FileId]) {
+        self.spend(files.len() * FILE_BYTES);
+        self.sends.extend(files.iter().map(|id| file::held(*id, "")));
+    }
+
+    /// It names them no longer. A case that is told of them has a week to hold them.
+    pub fn release(&mut self, files: &[FileId]) {
+        self.spend(files.len() * FILE_BYTES);
+        self.sends.extend(files.iter().map(|id| file::released(*id)));
     }
 
     /// A random number, the same on a retry.
@@ -202,10 +219,30 @@ impl<'a> Turn<'a> {
         body: Option<BodyRef>,
         connector: &str,
     ) {
+        self.end_with(message, outcome, summary, (body, &[]), connector);
+    }
+
+    /// The same with files that the answer's body names.
+    pub fn end_with(
+        &mut self,
+        message: &Outgoing,
+        outcome: Outcome,
+        summary: &str,
+        (body, files): (Option<BodyRef>, &[FileId]),
+        connector: &str,
+    ) {
+        self.remember(message);
+        self.release(&message.outside.files);
+        self.spend(files.len() * size_of::<FileId>());
         self.spend(2 * FRAME_BYTES + summary.len() + 2 * outcome.reason().len());
         self.leave(message.sequence);
         self.changed.insert(message.sequence, None);
-        let others = message.received.iter().chain(message.subs.iter().flat_map(bodies_of));
+        let others = message
+            .outside
+            .left
+            .iter()
+            .chain(&message.received)
+            .chain(message.subs.iter().flat_map(bodies_of));
         let others: Vec<_> = others.take(OTHERS_MAX).cloned().collect();
         self.spend((others.len() + message.received.len()) * REF_BYTES);
         self.sends.push(Send {
@@ -217,6 +254,7 @@ impl<'a> Turn<'a> {
                 body: body.clone(),
                 others,
                 connector: connector.to_owned(),
+                files: [files, &message.outside.files].concat(),
             })),
         });
         self.events.push(Event::Ended(Box::new(Ended {
@@ -364,7 +402,10 @@ impl<'a> Turn<'a> {
                 self.get(*head).is_some_and(|message| match message.state {
                     MessageState::Ready => true,
                     MessageState::Delayed { until_ms } => until_ms <= self.now_ms,
-                    MessageState::Out { .. } | MessageState::Asking | MessageState::Dead { .. } => false,
+                    MessageState::Out { .. }
+                    | MessageState::Asking
+                    | MessageState::Dead { .. }
+                    | MessageState::Awaiting { .. } => false,
                 })
             });
             found.extend(head);
@@ -437,6 +478,7 @@ pub(super) fn weight(message: &Outgoing) -> usize {
         + message.subject.len()
         + message.failure.len()
         + subs.sum::<usize>()
+        + message.outside.weight()
 }
 
 /// A text as it is kept with a message: one line.

@@ -4,11 +4,17 @@
 //! outside is a part, without its body, which lies in a row of its own. [`Event::Moved`] and [`Part::Message`] share
 //! their place in the encoding, so that the bytes of a message's part stand within the bytes of its event.
 
-use super::settings::Settings;
+use super::{
+    notes::{Note, Noted, Outside, Past, Poller, Postponed},
+    settings::Settings,
+};
 use crate::{
     command::{CONNECTOR, KEEPERS, NODE, begins, completes, rows},
     entity::{EntityRef, Principal},
     exchange::{BodyRef, Content, Outcome},
+    file::FileId,
+    level,
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::{fmt, str::FromStr, sync::Arc};
@@ -85,6 +91,8 @@ pub enum Command {
     AssignLetter { letter: u64, case: String },
     /// A parked letter belongs to nobody.
     DropLetter { letter: u64, reason: String },
+    /// A connector says what passes with an outside system that answers later.
+    Note { notes: Vec<Note> },
 }
 
 rows! { Command {
@@ -103,6 +111,7 @@ rows! { Command {
     Self::Discard { .. } => completes(&["/okno.v1.ChannelService/DiscardDeadLetters"], KEEPERS),
     Self::AssignLetter { .. } => completes(&["/okno.v1.ChannelService/AssignLetter"], KEEPERS),
     Self::DropLetter { .. } => completes(&["/okno.v1.ChannelService/DropLetter"], KEEPERS),
+    Self::Note { .. } => completes(&["/okno.v1.Connectors/NoteMessages"], CONNECTOR).since(level::STATE),
 } }
 
 /// How much a connector wants.
@@ -135,6 +144,10 @@ pub enum Said {
     Progress { text: String },
     /// Other channels must be asked first: it is handed out again when all of them have answered.
     Ask { requests: Vec<SubAsk> },
+    /// The outside system has it, and answers later. From [`level::STATE`] on, like the next.
+    Await,
+    /// Not now, however often.
+    Postpone(Postponed),
 }
 
 impl Said {
@@ -145,6 +158,8 @@ impl Said {
             Self::Reject { .. } => "reject",
             Self::Progress { .. } => "progress",
             Self::Ask { .. } => "ask",
+            Self::Await => "await",
+            Self::Postpone(_) => "postpone",
         }
     }
 
@@ -154,7 +169,8 @@ impl Said {
             Self::Complete { body, .. } | Self::Reject { body, .. } | Self::Fail { body, .. } => {
                 body.as_ref()
             }
-            Self::Progress { .. } | Self::Ask { .. } => None,
+            Self::Postpone(postponed) => postponed.body.as_ref(),
+            Self::Progress { .. } | Self::Ask { .. } | Self::Await => None,
         };
         let many = match self {
             Self::Ask { requests } => requests.as_slice(),
@@ -277,6 +293,9 @@ pub struct Outgoing {
     pub failure: String,
     /// What came with failed attempts (R-I2), each body once. Of more than [`RECEIVED_MAX`] the first ones and the newest.
     pub received: Vec<BodyRef>,
+    /// How an outside system that answers later knows it.
+    #[serde(with = "Since::<7>")]
+    pub outside: Outside,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -291,6 +310,8 @@ pub enum MessageState {
     Asking,
     /// A dead letter: waits for a person. The reason is the message's `failure`.
     Dead { at_ms: i64 },
+    /// The outside system has it and has yet to answer. It keeps its place in its lane, and takes no slot.
+    Awaiting { since_ms: i64 },
 }
 
 impl MessageState {
@@ -301,6 +322,7 @@ impl MessageState {
             Self::Out { .. } => "out",
             Self::Asking => "asking",
             Self::Dead { .. } => "dead",
+            Self::Awaiting { .. } => "awaiting",
         }
     }
 }
@@ -309,7 +331,10 @@ impl Outgoing {
     /// When it expires, where that may happen now: not while somebody works on it.
     pub fn may_expire(&self) -> Option<i64> {
         match self.state {
-            MessageState::Ready | MessageState::Delayed { .. } | MessageState::Dead { .. } => self.expires_ms,
+            MessageState::Ready
+            | MessageState::Delayed { .. }
+            | MessageState::Dead { .. }
+            | MessageState::Awaiting { .. } => self.expires_ms,
             MessageState::Out { .. } | MessageState::Asking => None,
         }
     }
@@ -345,6 +370,9 @@ pub struct Inbox {
     pub received_ms: i64,
     pub connector: String,
     pub state: LetterState,
+    /// Files that its body names. The channel holds them until a case has the letter, or it is forgotten.
+    #[serde(with = "Since::<7>")]
+    pub files: Vec<FileId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -445,6 +473,10 @@ pub enum Move {
     /// One of the channels asked has answered.
     SubAnswered,
     Withdrawn,
+    /// It is about to be sent, under an outside id.
+    Leaving,
+    /// It was sent.
+    Awaiting,
 }
 
 impl Move {
@@ -459,6 +491,8 @@ impl Move {
             Self::Asked => "asked",
             Self::SubAnswered => "sub-answered",
             Self::Withdrawn => "withdrawn",
+            Self::Leaving => "leaving",
+            Self::Awaiting => "awaiting",
         }
     }
 }
@@ -497,6 +531,12 @@ pub enum Event {
         reason: String,
     },
     Accounted(Account),
+    /// The outside ids of a message that has ended are remembered; those of the oldest no longer.
+    Remembered {
+        past: Arc<Past>,
+        forgotten: Vec<u64>,
+    },
+    Polled(Option<Poller>),
 }
 
 /// The end of a message.
@@ -535,6 +575,8 @@ pub enum Reply {
         left: u32,
     },
     Letter(Arc<Inbox>),
+    /// One for each note, in their order.
+    Noted(Vec<Noted>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -583,8 +625,11 @@ pub struct Counts {
     pub dead: u32,
     pub letters: u32,
     pub parked: u32,
-    /// When the oldest message came that is not dead; `None`: there is none.
+    /// When the oldest message came that is neither dead nor awaited; `None`: there is none.
     pub oldest_ms: Option<i64>,
+    /// Waiting for the outside system's answer.
+    #[serde(with = "Since::<7>")]
+    pub awaiting: u32,
 }
 
 /// The small part of a channel that every commit writes.
@@ -608,12 +653,16 @@ pub struct Root {
     pub handed_total: u64,
     pub failed_total: u64,
     pub ended_total: u64,
+    /// Who may empty the outside system's queue of answers.
+    #[serde(with = "Since::<7>")]
+    pub poller: Option<Poller>,
 }
 
-/// Parts are named `message:<sequence>` and `letter:<number>`, both with twenty digits, and `settings`.
+/// Parts are named `message:<sequence>`, `letter:<number>` and `past:<number>`, all with twenty digits, and `settings`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Message(Arc<Outgoing>),
     Letter(Arc<Inbox>),
     Settings(Arc<Settings>),
+    Past(Arc<Past>),
 }

@@ -5,7 +5,7 @@
 
 use super::{
     Breaker, CALL_BYTES_MAX, Channel, Exchanged, ITEMS_MAX, Lapse, Lapsed, MessageState, Move, Outgoing,
-    PROGRESS_MAX, Reply, Said, Settled, SubAsk, SubRequest, Take, UNHEARD_MAX, Verdict,
+    PROGRESS_MAX, Reply, Said, Settled, SubAsk, SubRequest, Take, Token, UNHEARD_MAX, Verdict,
     settings::is_code,
     turn::{FRAME_BYTES, Turn, cut, weight},
     types::{RETRY_AFTER_MAX_MS, SUBREQUEST_EXPIRES_MS},
@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 /// What a verdict may take in a commit beside its bodies: twice the longest text, whose characters have up to four bytes,
 /// and for an ask eight requests with their subjects.
-const SAID_BYTES: usize = 20 * 1024;
+pub(super) const SAID_BYTES: usize = 20 * 1024;
 const ASK_BYTES: usize = 40 * 1024;
 
 impl Channel {
@@ -156,23 +156,8 @@ impl Turn<'_> {
     /// Does the verdict count? Then: does nobody need the answer any more?
     fn judge(&mut self, verdict: &Verdict) -> Result<bool, Refusal> {
         let Verdict { id, token, said } = verdict;
-        let message = self.by_id(id).ok_or_else(|| refuse(MESSAGE_UNKNOWN).with("message", id.clone()))?;
-        let connector = match &message.state {
-            MessageState::Out { token: own, connector, .. }
-                if own == token || planted::is(Fault::AcceptOldToken) =>
-            {
-                connector
-            }
-            other => {
-                return Err(refuse(DELIVERY_LOST)
-                    .with("message", id.clone())
-                    .with("token", token.to_string())
-                    .with("state", other.name()));
-            }
-        };
-        if *connector != self.context.origin.principal.id {
-            return Err(refuse(LEASE_FOREIGN).with("message", id.clone()).with("holder", connector.clone()));
-        }
+        let message = self.held(id, token)?;
+        let connector = &self.context.origin.principal.id;
         for body in said.bodies() {
             expect_body(body)?;
         }
@@ -208,8 +193,32 @@ impl Turn<'_> {
             }
             Said::Progress { text } => self.progress(&message, text)?,
             Said::Ask { requests } => self.ask(&message, requests)?,
+            Said::Await => self.wait(&message)?,
+            Said::Postpone(postponed) => self.postpone(&message, postponed)?,
         }
         Ok(message.withdrawn)
+    }
+
+    /// The message, if the caller has its newest delivery.
+    pub(super) fn held(&self, id: &str, token: &Token) -> Result<Arc<Outgoing>, Refusal> {
+        let message = self.by_id(id).ok_or_else(|| refuse(MESSAGE_UNKNOWN).with("message", id))?;
+        let connector = match &message.state {
+            MessageState::Out { token: own, connector, .. }
+                if own == token || planted::is(Fault::AcceptOldToken) =>
+            {
+                connector
+            }
+            other => {
+                return Err(refuse(DELIVERY_LOST)
+                    .with("message", id)
+                    .with("token", token.to_string())
+                    .with("state", other.name()));
+            }
+        };
+        if *connector != self.context.origin.principal.id {
+            return Err(refuse(LEASE_FOREIGN).with("message", id).with("holder", connector.clone()));
+        }
+        Ok(message)
     }
 
     fn progress(&mut self, message: &Arc<Outgoing>, text: &str) -> Result<(), Refusal> {

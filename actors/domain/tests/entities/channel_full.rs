@@ -55,6 +55,7 @@ impl Full {
             subs: Vec::new(),
             failure: String::new(),
             received: Vec::new(),
+            outside: Default::default(),
         };
         self.channel.evolve(&Event::Moved { message: Arc::new(message), why: Move::Accepted }, &self.meta);
     }

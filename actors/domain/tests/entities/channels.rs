@@ -289,7 +289,7 @@ fn verdict(channel: &Channel, names: &Names, text: &str) -> Result<Verdict, Box<
 
 fn show(world: &World, reply: &Reply) -> String {
     match reply {
-        Reply::None => unreachable!("commands are answered"),
+        Reply::None | Reply::Noted(_) => unreachable!("commands are answered, and scripts give no notes"),
         Reply::Configured { version } => format!("version {version}\n"),
         Reply::Exchanged(exchanged) => show_exchanged(world, exchanged),
         Reply::Lapsed { count } => format!("{count} lapsed\n"),
@@ -324,9 +324,10 @@ fn show_exchanged(world: &World, exchanged: &Exchanged) -> String {
 
 fn show_message(world: &World, message: &Outgoing) -> String {
     let state = match &message.state {
-        MessageState::Ready | MessageState::Asking | MessageState::Dead { .. } => {
-            message.state.name().to_owned()
-        }
+        MessageState::Ready
+        | MessageState::Asking
+        | MessageState::Dead { .. }
+        | MessageState::Awaiting { .. } => message.state.name().to_owned(),
         MessageState::Delayed { until_ms } => {
             // How long exactly is chance's: the bounds are a property.
             format!("delayed {}", if *until_ms > world.now_ms { "yet" } else { "no longer" })

@@ -125,7 +125,9 @@ impl Leases {
                 | Event::LettersForgotten { .. }
                 | Event::BodiesForgotten { .. }
                 | Event::Steered { .. }
-                | Event::Accounted(_) => {}
+                | Event::Accounted(_)
+                | Event::Remembered { .. }
+                | Event::Polled(_) => {}
             }
         }
     }
@@ -338,6 +340,7 @@ mod tests {
             subs: Vec::new(),
             failure: String::new(),
             received: Vec::new(),
+            outside: Default::default(),
         })
     }
 

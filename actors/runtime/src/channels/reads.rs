@@ -44,7 +44,7 @@ impl ChannelHead {
     /// An estimate, so that few requests are in vain: the channel alone decides what is handed out.
     pub fn worth_asking(&self, now_ms: i64) -> Worth {
         let counts = &self.root.counts;
-        let busy = counts.out.saturating_add(counts.asking);
+        let busy = counts.out.saturating_add(counts.asking).saturating_add(counts.awaiting);
         if self.root.mode == Mode::Paused || counts.live <= busy {
             return Worth::Moved;
         }
@@ -101,7 +101,7 @@ impl Snapshot {
         let Some(record) = self.view.part(&key, message_part(sequence).as_bytes())? else { return Ok(None) };
         match part(&key, &record)? {
             Part::Message(message) => Ok(Some(message)),
-            Part::Letter(_) | Part::Settings(_) => Ok(None),
+            Part::Letter(_) | Part::Settings(_) | Part::Past(_) => Ok(None),
         }
     }
 
@@ -111,7 +111,7 @@ impl Snapshot {
         let Some(record) = self.view.part(&key, letter_part(number).as_bytes())? else { return Ok(None) };
         match part(&key, &record)? {
             Part::Letter(letter) => Ok(Some(letter)),
-            Part::Message(_) | Part::Settings(_) => Ok(None),
+            Part::Message(_) | Part::Settings(_) | Part::Past(_) => Ok(None),
         }
     }
 }

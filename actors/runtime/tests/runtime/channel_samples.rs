@@ -77,6 +77,7 @@ pub fn others(to: &mut impl Samples) {
         body: Some(received.clone()),
         others: vec![received.clone()],
         connector: "egrn-1".into(),
+        files: Vec::new(),
     };
     let letter = Letter {
         number: 3,
@@ -86,6 +87,7 @@ pub fn others(to: &mut impl Samples) {
         body: received.clone(),
         received_ms: AT_MS,
         connector: "egrn-1".into(),
+        files: Vec::new(),
     };
     let outcomes = [
         exchange::Outcome::Rejected { reason: "нет".into() },
@@ -127,6 +129,7 @@ pub fn others(to: &mut impl Samples) {
         answer: Some(received.clone()),
         others: vec![received],
         forgotten: false,
+        files: Vec::new(),
     });
     let asking = Arc::new(case::Asking {
         number: 1,
@@ -191,6 +194,7 @@ pub fn own(to: &mut impl Samples) {
             progress: 3,
             withdrawn: false,
             state,
+            outside: Default::default(),
             subs: vec![channel::SubRequest {
                 id: "a.1.1".into(),
                 channel: "zags".into(),
@@ -255,6 +259,7 @@ pub fn own(to: &mut impl Samples) {
             received_ms: AT_MS,
             connector: "egrn-1".into(),
             state,
+            files: Vec::new(),
         })
     };
     let dropped = LetterState::Dropped {
@@ -302,10 +307,12 @@ pub fn own(to: &mut impl Samples) {
                 letters: 3,
                 parked: 1,
                 oldest_ms: Some(AT_MS),
+                awaiting: 0,
             },
             handed_total: 9,
             failed_total: 2,
             ended_total: 4,
+            poller: None,
         },
     );
     let exchanged = channel::Exchanged {

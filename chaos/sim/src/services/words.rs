@@ -15,6 +15,8 @@ pub(super) fn token(token: channel::Token) -> exchange::Token {
     (token.generation, token.term, token.sequence)
 }
 
+const ANSWERS_AT_ONCE: &str = "the simulator's outside systems answer at once";
+
 pub(super) fn said(verdict: &channel::Verdict) -> exchange::Verdict {
     let said = match &verdict.said {
         channel::Said::Complete { body, .. } => {
@@ -24,6 +26,7 @@ pub(super) fn said(verdict: &channel::Verdict) -> exchange::Verdict {
         channel::Said::Fail { body, .. } => exchange::Said::Fail(body.as_ref().map(|body| body.sha256())),
         channel::Said::Progress { .. } => exchange::Said::Progress,
         channel::Said::Ask { requests } => exchange::Said::Ask(requests.iter().map(wanted).collect()),
+        channel::Said::Await | channel::Said::Postpone(_) => panic!("{ANSWERS_AT_ONCE}"),
     };
     exchange::Verdict { id: verdict.id.clone(), token: token(verdict.token), said }
 }
@@ -63,6 +66,7 @@ pub(super) fn message(own: &channel::Outgoing) -> exchange::Message {
             }
             MessageState::Asking => exchange::Stand::Asking,
             MessageState::Dead { .. } => exchange::Stand::Dead,
+            MessageState::Awaiting { .. } => panic!("{ANSWERS_AT_ONCE}"),
         },
     }
 }
@@ -78,6 +82,7 @@ pub(super) const fn channel_move(what: channel::Move) -> exchange::Move {
         channel::Move::Asked => exchange::Move::Asked,
         channel::Move::SubAnswered => exchange::Move::SubAnswered,
         channel::Move::Withdrawn => exchange::Move::Withdrawn,
+        channel::Move::Leaving | channel::Move::Awaiting => panic!("{}", ANSWERS_AT_ONCE),
     }
 }
 

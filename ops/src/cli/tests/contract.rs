@@ -109,6 +109,8 @@ const LINES: &[(&str, &str)] = &[
     ("Connectors/AcknowledgeMessages", "call Connectors/AcknowledgeMessages"),
     ("Connectors/SettleMessages", "call Connectors/SettleMessages"),
     ("Connectors/BringLetters", "call Connectors/BringLetters"),
+    ("Connectors/NoteMessages", "call Connectors/NoteMessages"),
+    ("Connectors/FindCaseByNumber", "call Connectors/FindCaseByNumber"),
     ("Connectors/FetchBody", "call Connectors/FetchBody"),
     ("ExchangeService/AskChannels", "case ask CASE extract --body Выписка=FILE"),
     ("ExchangeService/GiveUpAsk", "case give-up CASE 1"),
