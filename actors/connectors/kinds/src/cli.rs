@@ -1,0 +1,212 @@
+//! The commands of `okno-smev` that concern modules, schemas and addresses.
+
+use crate::{About, Error, Kind, Kinds, Setup, XML_BYTES_MAX, gar, schemas};
+use okno_client::state::Answer;
+use std::{
+    collections::BTreeSet,
+    io::Write,
+    path::{Path, PathBuf},
+};
+
+/// To be flattened into a program's commands.
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// The state's schemas, against which all that is sent is checked
+    #[command(subcommand)]
+    Schemas(Schemas),
+    /// Kinds of data
+    #[command(subcommand)]
+    Module(Module),
+    /// The address register (GAR)
+    #[command(subcommand)]
+    Addresses(Addresses),
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Schemas {
+    /// Installs what the modules need from a folder with unpacked schemas, and says what is still missing
+    Install { folder: PathBuf },
+    /// The namespaces that the modules need, and which are installed
+    List,
+    /// Checks an XML file against the installed schemas
+    Check { file: PathBuf },
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Module {
+    /// All kinds of data, with their namespaces
+    List,
+    /// Shows the XML that a kind makes of fields, or what an officer would read of an answer. Sends nothing
+    Try {
+        /// The code of the kind, such as fns.egrul
+        kind: String,
+        /// A JSON object; left out: the module's sample
+        #[arg(long, value_name = "JSON")]
+        fields: Option<String>,
+        /// An XML file with the primary content of an answer
+        #[arg(long, value_name = "FILE", conflicts_with_all = ["fields", "incoming"])]
+        answer: Option<PathBuf>,
+        /// An XML file with the primary content of a request that comes to us
+        #[arg(long, value_name = "FILE", conflicts_with = "fields")]
+        incoming: Option<PathBuf>,
+    },
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Addresses {
+    /// Takes one region out of gar_xml.zip, in place of what was imported before
+    Import {
+        archive: PathBuf,
+        /// The region's number, such as 42
+        #[arg(long, value_parser = clap::value_parser!(u8).range(1..=99))]
+        region: u8,
+    },
+    /// Applies gar_delta_xml.zip files, the oldest first
+    Update {
+        #[arg(required = true)]
+        archives: Vec<PathBuf>,
+    },
+    /// Looks an address up, as an officer would
+    Find {
+        #[arg(required = true)]
+        text: Vec<String>,
+    },
+}
+
+impl Command {
+    /// Does it, and says what came of it. Blocks; an import may take minutes.
+    pub fn run(&self, setup: &Setup, out: &mut dyn Write) -> Result<(), Error> {
+        let mut lines = Vec::new();
+        let done = match self {
+            Self::Schemas(command) => command.run(setup, &mut lines),
+            Self::Module(command) => command.run(setup, &mut lines),
+            Self::Addresses(command) => command.run(setup, &mut lines),
+        };
+        let printed = lines.iter().try_for_each(|line| writeln!(out, "{line}"));
+        done.and(printed.map_err(|error| Error::Setup(format!("cannot print: {error}"))))
+    }
+}
+
+fn folder<'a>(path: &'a Option<PathBuf>, key: &str) -> Result<&'a Path, Error> {
+    path.as_deref().ok_or_else(|| Error::Setup(format!("the settings name no folder `{key}` in [kinds]")))
+}
+
+fn text_of(file: &Path) -> Result<String, Error> {
+    okno_client::text::read_text(file, XML_BYTES_MAX as u64).map_err(|error| Error::at(file, error))
+}
+
+fn schema_of(kind: &Kind) -> String {
+    match kind.has_schema() {
+        Ok(true) if kind.brings_schema() => "in the module".to_owned(),
+        Ok(true) => "installed".to_owned(),
+        Ok(false) => "NOT INSTALLED".to_owned(),
+        Err(error) => format!("BROKEN ({error})"),
+    }
+}
+
+impl Schemas {
+    fn run(&self, setup: &Setup, lines: &mut Vec<String>) -> Result<(), Error> {
+        let kinds = Kinds::open(setup)?;
+        let travelling = || kinds.iter().filter(|kind| !kind.is_local());
+        match self {
+            Self::List => {
+                let said = travelling().map(|kind| format!("{}: {}", kind.namespace(), schema_of(kind)));
+                lines.extend(said.collect::<BTreeSet<_>>());
+            }
+            Self::Check { file } => {
+                schemas::check(folder(&setup.schemas, "schemas")?, &text_of(file)?)?;
+                lines.push(format!("{} is valid", file.display()));
+            }
+            Self::Install { folder: from } => {
+                let wanted =
+                    travelling().filter(|kind| !kind.brings_schema()).map(|kind| kind.namespace().to_owned());
+                let done = schemas::install(from, folder(&setup.schemas, "schemas")?, &wanted.collect())?;
+                lines.extend(done.unreadable.iter().map(|told| format!("skipped {told}")));
+                lines.extend(
+                    done.installed
+                        .iter()
+                        .map(|(namespace, files)| format!("installed {namespace} (files: {files})")),
+                );
+                for (namespace, why) in &done.missing {
+                    let needy: Vec<_> = travelling().filter(|kind| kind.namespace() == namespace).collect();
+                    if needy.iter().all(|kind| kind.has_schema() == Ok(true)) {
+                        lines.push(format!("kept {namespace}"));
+                    } else {
+                        let codes = needy.iter().map(|kind| kind.code()).collect::<Vec<_>>().join(", ");
+                        lines.push(format!("MISSING {namespace}, for {codes}: {why}"));
+                    }
+                }
+                if done.installed.is_empty() {
+                    return Err(Error::at(from, "nothing was installed; archives must be unpacked first"));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Module {
+    fn run(&self, setup: &Setup, lines: &mut Vec<String>) -> Result<(), Error> {
+        let kinds = Kinds::open(setup)?;
+        let Self::Try { kind, fields, answer, incoming } = self else {
+            lines.extend(kinds.iter().map(|kind| match kind.is_local() {
+                true => format!("{:<28} answered here", kind.code()),
+                false => format!("{:<28} {}, schema {}", kind.code(), kind.namespace(), schema_of(kind)),
+            }));
+            return Ok(());
+        };
+        let kind = kinds.get(kind).ok_or_else(|| {
+            let known = kinds.iter().map(Kind::code).collect::<Vec<_>>().join(", ");
+            Error::Setup(format!("there is no kind {kind}; there are: {known}"))
+        })?;
+        if let Some(file) = answer {
+            show(&kind.answer(&text_of(file)?)?, lines);
+        } else if let Some(file) = incoming {
+            let came = kind.read(&text_of(file)?)?;
+            lines.push(came.fields.to_string());
+            show(&came.answer, lines);
+        } else {
+            let given = fields.as_deref().map(serde_json::from_str).transpose();
+            let fields =
+                given.map_err(|error| Error::Fields(error.to_string()))?.unwrap_or_else(|| kind.sample());
+            let about =
+                About { id: uuid::Uuid::new_v4().to_string(), now: jiff::Timestamp::now(), test: true };
+            match (kind.is_local(), kind.asks()) {
+                (true, _) => show(&kind.answer_here(&fields)?, lines),
+                (_, true) => lines.push(kind.request(&fields, &about)?),
+                _ => lines.push(kind.respond(&fields, &about)?),
+            }
+            if !kind.is_local() && !kind.has_schema()? {
+                lines.push(format!("<!-- not checked: the schema {} is not installed -->", kind.namespace()));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Addresses {
+    fn run(&self, setup: &Setup, lines: &mut Vec<String>) -> Result<(), Error> {
+        let folder = folder(&setup.addresses, "addresses")?;
+        match self {
+            Self::Import { archive, region } => lines.push(gar::import(archive, *region, folder)?),
+            Self::Update { archives } => gar::update(archives, folder, lines)?,
+            Self::Find { text } => {
+                show(&gar::Register::at(Some(folder.to_owned())).answer(&text.join(" "))?, lines)
+            }
+        }
+        Ok(())
+    }
+}
+
+fn show(answer: &Answer, lines: &mut Vec<String>) {
+    lines.push(format!("{:?}: {}", answer.outcome, answer.summary));
+    for section in &answer.sections {
+        lines.push(format!("\n{}", section.title));
+        lines.extend(section.rows.iter().map(|row| format!("  {}: {}", row.label, row.value)));
+    }
+    lines.extend(answer.charges.iter().map(|charge| format!("charge {}", serde_json::json!(charge))));
+    lines.extend(answer.payments.iter().map(|payment| format!("payment {}", serde_json::json!(payment))));
+    if answer.more {
+        lines.push("there is a further page".to_owned());
+    }
+}

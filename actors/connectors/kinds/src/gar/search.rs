@@ -1,0 +1,145 @@
+//! From what people type to the addresses that it may mean. Every word must be accounted for: by a place, by those in which it
+//! lies, or by a house. A house that the register lacks is said to be lacking, never replaced by its neighbour.
+
+use super::{Entry, Region, words};
+use okno_client::state::{Answer, Outcome, Row, Section};
+use std::collections::BTreeMap;
+
+/// Characters of what is looked up.
+pub(super) const TEXT_MAX: usize = 300;
+/// Addresses in an answer.
+const SHOWN: usize = 10;
+/// Places within places. It also ends a circle in damaged data.
+const DEPTH_MAX: usize = 12;
+
+#[derive(Debug)]
+pub(super) struct Index {
+    region: Region,
+    names: BTreeMap<u64, Vec<String>>,
+    /// By the place in which they stand.
+    houses: BTreeMap<u64, Vec<u64>>,
+}
+
+struct Found {
+    score: i32,
+    place: u64,
+    house: Option<u64>,
+    /// A house was named, and the place has none such.
+    lacking: bool,
+}
+
+impl Index {
+    pub fn of(region: Region) -> Self {
+        let names = region.places.iter().map(|(id, place)| (*id, words::of_name(&place.name))).collect();
+        let mut houses = BTreeMap::<u64, Vec<u64>>::new();
+        for id in region.houses.keys() {
+            if let Some((_, parent)) = region.parents.get(id) {
+                houses.entry(*parent).or_default().push(*id);
+            }
+        }
+        Self { region, names, houses }
+    }
+
+    /// The place, then those in which it lies.
+    fn chain(&self, place: u64) -> impl Iterator<Item = (u64, &Entry)> {
+        let ids =
+            std::iter::successors(Some(place), |id| self.region.parents.get(id).map(|(_, parent)| *parent));
+        ids.take(DEPTH_MAX).map_while(|id| Some((id, self.region.places.get(&id)?)))
+    }
+
+    pub fn answer(&self, text: &str) -> Answer {
+        let (typed, spare) = (words::of(text), words::kinds_as_names(text));
+        let mut found: Vec<Found> =
+            self.names.keys().flat_map(|place| self.weigh(*place, &typed, &spare)).collect();
+        // What fits worse than the best by a whole word is noise.
+        let best = found.iter().map(|one| one.score).max().unwrap_or(0);
+        found.retain(|one| one.score > best - 4);
+        found.sort_by_key(|one| (-one.score, one.place, one.house));
+        let as_of = self.region.version.split('.').rev().collect::<Vec<_>>().join(".");
+        let sections: Vec<_> = found.iter().take(SHOWN).map(|one| self.section(one, &as_of)).collect();
+        let (outcome, summary) = match (found.as_slice(), sections.first()) {
+            ([first, ..], Some(shown)) if first.lacking => {
+                (Outcome::NoData, format!("Такого дома в ГАР нет. Есть: {}", shown.title))
+            }
+            ([_], Some(shown)) => (Outcome::Data, shown.title.clone()),
+            (_, None) => (Outcome::NoData, format!("Такого адреса в ГАР на {as_of} нет")),
+            (all, _) if all.len() > SHOWN => (
+                Outcome::Data,
+                format!("Подходит адресов: {}, показаны первые {SHOWN}. Уточните адрес", all.len()),
+            ),
+            (all, _) => (Outcome::Data, format!("Подходит адресов: {}", all.len())),
+        };
+        Answer { outcome, summary, sections, ..Answer::default() }
+    }
+
+    fn weigh(&self, place: u64, typed: &words::Words, spare: &[String]) -> Vec<Found> {
+        let is_named = |word: &String| {
+            spare.contains(word) || typed.words.iter().any(|typed| words::fit(typed, word) > 0)
+        };
+        let own = &self.names[&place];
+        // A number alone names a place only if its name has nothing else.
+        let only_numbers = own.iter().all(|word| words::is_number(word));
+        if !own.iter().filter(|word| only_numbers || !words::is_number(word)).any(is_named) {
+            return Vec::new();
+        }
+        let mut left: Vec<&str> = typed.words.iter().map(String::as_str).collect();
+        let mut score = 0;
+        for (id, entry) in self.chain(place) {
+            let before = score;
+            for word in &self.names[&id] {
+                let fits = left.iter().enumerate().map(|(at, typed)| (words::fit(typed, word), at));
+                match fits.filter(|(fit, _)| *fit > 0).min_by_key(|(fit, at)| (-fit, *at)) {
+                    Some((fit, at)) => {
+                        left.remove(at);
+                        score += 2 * fit;
+                    }
+                    None if spare.contains(word) => score += 4,
+                    None if id == place => score -= 1,
+                    None => {}
+                }
+            }
+            let kind = words::kind(entry.kind.to_lowercase().trim_end_matches('.'));
+            if score > before && kind.is_some_and(|kind| typed.kinds.contains(&kind)) {
+                score += 4;
+            }
+        }
+        if !left.iter().all(|word| words::is_number(word)) {
+            return Vec::new();
+        }
+        let houses = self.houses.get(&place).filter(|_| !left.is_empty()).into_iter().flatten();
+        let houses = houses.filter_map(|id| {
+            let number = words::of(&self.region.houses[id].name).words;
+            let begins =
+                number.len() >= left.len() && number.iter().zip(&left).all(|(its, typed)| its == typed);
+            let score = score + if number.len() == left.len() { 8 } else { 4 };
+            begins.then_some(Found { score, place, house: Some(*id), lacking: false })
+        });
+        let found: Vec<_> = houses.collect();
+        if found.is_empty() {
+            vec![Found { score, place, house: None, lacking: !left.is_empty() }]
+        } else {
+            found
+        }
+    }
+
+    fn section(&self, found: &Found, as_of: &str) -> Section {
+        let house = found.house.map(|id| (id, &self.region.houses[&id]));
+        let parts: Vec<_> = house.into_iter().chain(self.chain(found.place)).collect();
+        let names = parts.iter().rev().map(|(_, entry)| match entry.kind.trim_end_matches('.') {
+            "обл" | "р-н" | "край" => format!("{} {}", entry.name, entry.kind),
+            _ => format!("{} {}", entry.kind, entry.name).trim().to_owned(),
+        });
+        let title = names.collect::<Vec<_>>().join(", ");
+        let row = |label: &str, value: String| Row { label: label.to_owned(), value };
+        let mut rows = Vec::new();
+        if let Some((id, entry)) = parts.first() {
+            rows.extend(self.region.postcodes.get(id).map(|(_, code)| row("Индекс", format!("{code:06}"))));
+            rows.push(row("Идентификатор в ГАР (ФИАС)", entry.guid.to_string()));
+        }
+        if found.lacking {
+            rows.push(row("Дом", "с таким номером в реестре нет".to_owned()));
+        }
+        rows.push(row("Сведения на", as_of.to_owned()));
+        Section { title, rows }
+    }
+}

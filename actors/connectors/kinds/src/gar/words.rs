@@ -1,0 +1,162 @@
+//! How people type addresses: in any case and order, with `е` for `ё`, a Latin letter here and there, kinds cut short or left out.
+
+/// Kinds of places, each in its usual spellings. They choose among places of one name, and never rule one out.
+const KINDS: [&[&str]; 17] = [
+    &["ул", "улица"],
+    &["пр-кт", "пр-т", "пр", "просп", "проспект"],
+    &["пер", "переулок"],
+    &["б-р", "бул", "бульвар"],
+    &["пл", "площадь"],
+    &["ш", "шоссе"],
+    &["наб", "набережная"],
+    &["пр-д", "проезд"],
+    &["туп", "тупик"],
+    &["мкр", "мкрн", "мкр-н", "микрорайон"],
+    &["г", "гор", "город"],
+    &["с", "село"],
+    &["п", "пос", "поселок", "пгт", "рп"],
+    &["дер", "деревня"],
+    &["р-н", "район"],
+    &["обл", "область", "край", "респ", "республика"],
+    &["тер", "территория", "снт"],
+];
+/// Words that say nothing which the numbers after them do not.
+const IDLE: [&str; 20] = [
+    "россия",
+    "рф",
+    "российская",
+    "федерация",
+    "им",
+    "имени",
+    "д",
+    "дом",
+    "к",
+    "корп",
+    "корпус",
+    "стр",
+    "строение",
+    "влд",
+    "двлд",
+    "зд",
+    "соор",
+    "лит",
+    "литер",
+    "литера",
+];
+/// With the number after them they name a part of a house, and the register's flats are not imported.
+const WITHIN: [&str; 8] = ["кв", "квартира", "оф", "офис", "пом", "помещение", "ком", "комната"];
+/// What follows the dash in `1-я`, `40-летия` aside.
+const ENDINGS: [&str; 9] = ["я", "й", "ая", "ья", "ый", "ой", "ий", "го", "ти"];
+
+/// A text as it is compared.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Words {
+    pub words: Vec<String>,
+    /// Places in the table of kinds.
+    pub kinds: Vec<usize>,
+}
+
+pub(super) fn kind(word: &str) -> Option<usize> {
+    KINDS.iter().position(|spellings| spellings.contains(&word))
+}
+
+pub(super) fn is_number(word: &str) -> bool {
+    word.starts_with(|c: char| c.is_ascii_digit())
+}
+
+fn letter(c: char) -> char {
+    let alike = "ёabcehkmoptxy\\".chars().zip("еавсенкмортху/".chars());
+    alike.into_iter().find(|(typed, _)| *typed == c).map_or(c, |(_, meant)| meant)
+}
+
+/// Splits `д5к2` into `д`, `5`, `к`, `2`, and keeps `5а` and `5/1`.
+fn pieces(text: &str) -> Vec<String> {
+    let plain: String = text.to_lowercase().chars().map(letter).collect();
+    let mut pieces: Vec<String> = Vec::new();
+    for word in plain.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '/')) {
+        if kind(word).is_some() {
+            pieces.push(word.to_owned());
+            continue;
+        }
+        let mut runs: Vec<String> = Vec::new();
+        for part in word.split('-') {
+            let chars: Vec<char> = part.chars().collect();
+            runs.extend(
+                chars
+                    .chunk_by(|a, b| a.is_alphabetic() == b.is_alphabetic())
+                    .map(|run| run.iter().collect::<String>()),
+            );
+        }
+        if let [.., number, last] = runs.as_slice()
+            && is_number(number)
+        {
+            if ENDINGS.contains(&last.as_str()) {
+                runs.pop();
+            } else if last.chars().count() == 1 && !is_number(last) {
+                let joined = format!("{number}{last}");
+                runs.truncate(runs.len() - 2);
+                runs.push(joined);
+            }
+        }
+        pieces.extend(runs.into_iter().filter(|run| run != "/"));
+    }
+    pieces
+}
+
+pub(super) fn of(text: &str) -> Words {
+    let mut found = Words::default();
+    let mut pieces = pieces(text).into_iter().peekable();
+    while let Some(piece) = pieces.next() {
+        let ends = pieces.peek().is_none_or(|next| WITHIN.contains(&next.as_str()));
+        let is_letter = piece.chars().count() == 1 && !is_number(&piece);
+        let may_be_kind = kind(&piece).is_some() || IDLE.contains(&piece.as_str());
+        let number = found.words.last_mut().filter(|last| last.ends_with(|c: char| c.is_ascii_digit()));
+        if let Some(number) = number.filter(|_| is_letter && (ends || !may_be_kind)) {
+            number.push_str(&piece);
+        } else if WITHIN.contains(&piece.as_str()) {
+            pieces.next_if(|next| is_number(next));
+        } else if let Some(kind) = kind(&piece) {
+            found.kinds.push(kind);
+        } else if !may_be_kind && !(piece.len() == 6 && piece.bytes().all(|byte| byte.is_ascii_digit())) {
+            found.words.push(piece);
+        }
+    }
+    found
+}
+
+/// The words of a place's name. A street may be called `Набережная`: then that is its name.
+pub(super) fn of_name(name: &str) -> Vec<String> {
+    let words = of(name).words;
+    if words.is_empty() { pieces(name) } else { words }
+}
+
+/// The spellings of the kinds in a text that may be a name as well.
+pub(super) fn kinds_as_names(text: &str) -> Vec<String> {
+    pieces(text).into_iter().filter(|piece| kind(piece).is_some() && piece.chars().count() > 5).collect()
+}
+
+/// How well a typed word fits a word of a name: 4 the same, 2 its beginning, 1 but for one slip, 0 not.
+pub(super) fn fit(typed: &str, word: &str) -> i32 {
+    if typed == word {
+        4
+    } else if is_number(typed) {
+        0
+    } else if word.starts_with(typed) {
+        2
+    } else {
+        i32::from(typed.chars().count() >= 5 && one_slip(typed, word))
+    }
+}
+
+/// One letter wrong, missing or too many, or two swapped.
+fn one_slip(typed: &str, word: &str) -> bool {
+    let same: usize =
+        typed.chars().zip(word.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum();
+    let (typed, word) = (&typed[same..], &word[same..]);
+    let after = |text: &'_ str, skipped| text.chars().take(skipped).map(char::len_utf8).sum::<usize>();
+    let (typed_rest, word_rest) = (&typed[after(typed, 1)..], &word[after(word, 1)..]);
+    let swapped = typed.chars().next() == word_rest.chars().next()
+        && word.chars().next() == typed_rest.chars().next()
+        && typed[after(typed, 2)..] == word[after(word, 2)..];
+    typed_rest == word_rest || typed_rest == word || typed == word_rest || swapped
+}

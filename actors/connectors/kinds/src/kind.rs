@@ -1,0 +1,230 @@
+//! One kind of data: fields become XML, and XML becomes what an officer reads.
+
+use crate::{
+    Error,
+    error::cut,
+    module::{Declared, Local, Module, Serves},
+    reading, tree,
+};
+use minijinja::{Value, value::Serde};
+use okno_client::state::Answer;
+use std::{path::Path, sync::Arc};
+
+/// What a template knows of the message that it writes.
+#[derive(Clone, Debug)]
+pub struct About {
+    /// The same with every attempt: SMEV's message id.
+    pub id: String,
+    pub now: jiff::Timestamp,
+    /// It is a test message.
+    pub test: bool,
+}
+
+/// A request that came to us.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Incoming {
+    /// An object of texts.
+    pub fields: serde_json::Value,
+    /// The request as an officer reads it.
+    pub answer: Answer,
+}
+
+/// A kind of data.
+#[derive(Debug)]
+pub struct Kind {
+    declared: Declared,
+    module: Arc<Module>,
+    with: Value,
+}
+
+impl Kind {
+    pub(crate) fn new(declared: Declared, module: Arc<Module>) -> Self {
+        Self { with: Value::from(Serde(&declared.connector.with)), declared, module }
+    }
+
+    pub fn code(&self) -> &str {
+        &self.declared.code
+    }
+
+    /// The code of its module.
+    pub fn module(&self) -> &str {
+        &self.module.code
+    }
+
+    /// Its module's folder.
+    pub fn folder(&self) -> &Path {
+        &self.module.folder
+    }
+
+    /// Of its requests and answers; empty for a local kind.
+    pub fn namespace(&self) -> &str {
+        &self.declared.connector.namespace
+    }
+
+    /// The local name of a request's root element.
+    pub fn root(&self) -> &str {
+        &self.declared.connector.root
+    }
+
+    /// It is answered by [`Self::answer_here`], and never travels.
+    pub fn is_local(&self) -> bool {
+        self.declared.connector.local.is_some()
+    }
+
+    /// No officer reads its answers: a refusal must come before an operator.
+    pub fn is_feed(&self) -> bool {
+        self.declared.connector.feed
+    }
+
+    /// We can send requests of it.
+    pub fn asks(&self) -> bool {
+        self.declared.connector.request.is_some()
+    }
+
+    /// `None`: no requests of it come to us.
+    pub fn serves(&self) -> Option<Serves> {
+        self.declared.connector.serves
+    }
+
+    /// Made-up fields that the module gives for a trial.
+    pub fn sample(&self) -> serde_json::Value {
+        serde_json::to_value(&self.declared.connector.sample).unwrap_or_default()
+    }
+
+    /// Is there a schema to check it against? An error: there is one, and it is broken or lacks a part.
+    pub fn has_schema(&self) -> Result<bool, Error> {
+        Ok(self.module.schemas.find(self.namespace())?.is_some())
+    }
+
+    /// Its schema lies in its module.
+    pub fn brings_schema(&self) -> bool {
+        self.module.schemas.is_own(self.namespace())
+    }
+
+    /// The primary content of a request: one element, without a declaration, checked against the schema.
+    pub fn request(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
+        self.check_fields(fields)?;
+        self.write(
+            self.template(&self.declared.connector.request, "request")?,
+            fields,
+            about,
+            Some(self.root()),
+        )
+        .map_err(|error| match error {
+            // Nobody typed a feed's fields: the module is at fault, and the message must wait until it is mended.
+            Error::Fields(_) | Error::Invalid(_) if self.is_feed() => Error::at(self.folder(), error),
+            _ => error,
+        })
+    }
+
+    /// The primary content of our answer to a request that came.
+    pub fn respond(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
+        self.write(self.template(&self.declared.connector.respond, "respond")?, fields, about, None)
+    }
+
+    /// Reads the primary content of an answer, of at most [`crate::XML_BYTES_MAX`].
+    pub fn answer(&self, xml: &str) -> Result<Answer, Error> {
+        self.answer_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())
+    }
+
+    /// [`Self::answer`] for an element within an envelope.
+    pub fn answer_node(&self, node: roxmltree::Node<'_, '_>) -> Result<Answer, Error> {
+        Ok(self.take(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
+    }
+
+    /// Reads the primary content of a request that came.
+    pub fn read(&self, xml: &str) -> Result<Incoming, Error> {
+        self.read_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())
+    }
+
+    /// [`Self::read`] for an element within an envelope.
+    pub fn read_node(&self, node: roxmltree::Node<'_, '_>) -> Result<Incoming, Error> {
+        self.take(self.template(&self.declared.connector.read, "read")?, node)
+    }
+
+    /// Answers a local kind. The first call after an import reads the register from disk, which may take seconds.
+    pub fn answer_here(&self, fields: &serde_json::Value) -> Result<Answer, Error> {
+        self.check_fields(fields)?;
+        match self.declared.connector.local {
+            Some(Local::Addresses) => {
+                self.module.addresses.answer(fields["text"].as_str().unwrap_or_default())
+            }
+            None => Err(Error::Fields(format!("вид сведений {} запрашивается через СМЭВ", self.code()))),
+        }
+    }
+
+    fn template<'a>(&self, name: &'a Option<String>, key: &str) -> Result<&'a str, Error> {
+        name.as_deref()
+            .ok_or_else(|| Error::Fields(format!("у вида сведений {} нет шаблона {key}", self.code())))
+    }
+
+    fn check_fields(&self, fields: &serde_json::Value) -> Result<(), Error> {
+        if !fields.is_object() {
+            return Err(Error::Fields("ожидается объект JSON".to_owned()));
+        }
+        let given = |name: &str| match &fields[name] {
+            serde_json::Value::Null => false,
+            serde_json::Value::String(text) => !text.trim().is_empty(),
+            serde_json::Value::Array(list) => !list.is_empty(),
+            _ => true,
+        };
+        if let Some(field) = self.declared.field.iter().find(|field| field.required && !given(&field.name)) {
+            return Err(Error::Fields(format!("не заполнено поле {}", field.name)));
+        }
+        let one_of = &self.declared.one_of;
+        if !one_of.is_empty() && one_of.iter().filter(|name| given(name)).count() != 1 {
+            return Err(Error::Fields(format!("нужно ровно одно из полей {}", one_of.join(", "))));
+        }
+        Ok(())
+    }
+
+    fn context(&self) -> Vec<(&'static str, Value)> {
+        vec![
+            ("settings", self.module.settings.clone()),
+            ("with", self.with.clone()),
+            ("ns", Value::from(self.namespace())),
+            ("root", Value::from(self.root())),
+        ]
+    }
+
+    fn write(
+        &self,
+        name: &str,
+        fields: &serde_json::Value,
+        about: &About,
+        root: Option<&str>,
+    ) -> Result<String, Error> {
+        let zone = format!("{:+03}:00", self.module.offset.seconds() / 3600);
+        let now = format!("{:.3}{zone}", self.module.offset.to_datetime(about.now));
+        let about = serde_json::json!({ "id": about.id, "now": now, "zone": zone, "test": about.test });
+        let mut context = self.context();
+        context.extend([("fields", Value::from(Serde(fields))), ("about", Value::from(Serde(&about)))]);
+        let xml = self.module.templates.write(name, Value::from_pairs(context))?;
+        let broken = |told: String| Error::at(&self.folder().join(name), told);
+        {
+            let document = tree::parse(&xml).map_err(|told| broken(format!("it makes no XML: {told}")))?;
+            let made = document.root_element().tag_name();
+            let named =
+                made.namespace() == Some(self.namespace()) && root.is_none_or(|root| root == made.name());
+            if !named || document.root_element().range().len() != xml.len() {
+                let expected = root.unwrap_or("one element");
+                return Err(broken(format!(
+                    "it should make {expected} of {}, and nothing around it",
+                    self.namespace()
+                )));
+            }
+        }
+        self.module.schemas.check(self.namespace(), &xml)?;
+        Ok(xml)
+    }
+
+    fn take(&self, name: &str, node: roxmltree::Node<'_, '_>) -> Result<Incoming, Error> {
+        let found = node.tag_name().namespace().unwrap_or_default();
+        if found != self.namespace() {
+            return Err(Error::Version { expected: self.namespace().to_owned(), found: cut(found, 200) });
+        }
+        let mut context = self.context();
+        context.push(("xml", tree::of(node).map_err(Error::Unreadable)?));
+        reading::read(&self.module.templates, name, context)
+    }
+}

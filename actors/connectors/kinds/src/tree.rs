@@ -1,0 +1,127 @@
+//! XML as templates see it: elements by their local names, reached by paths such as `Payee/OrgAccount/@accountNumber`.
+
+use minijinja::{
+    Error, ErrorKind, State, Value,
+    value::{Object, from_args},
+};
+use quick_xml::events::Event;
+use std::sync::Arc;
+
+/// Of one message's XML.
+pub const XML_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Elements within elements. Parsing and copying recurse, so this bounds the stack.
+const DEPTH_MAX: usize = 64;
+/// Elements and texts of one message.
+const NODES_MAX: u32 = 1_000_000;
+
+/// Parses within the bounds. A document type is refused, so there are no entities.
+pub(crate) fn parse(xml: &str) -> Result<roxmltree::Document<'_>, String> {
+    if xml.len() > XML_BYTES_MAX {
+        return Err(format!("more than {XML_BYTES_MAX} bytes"));
+    }
+    let mut reader = quick_xml::Reader::from_str(xml);
+    let mut depth = 0_usize;
+    loop {
+        match reader.read_event().map_err(|error| crate::error::cut(&error.to_string(), 200))? {
+            Event::Start(_) if depth == DEPTH_MAX => return Err(too_deep()),
+            Event::Start(_) => depth += 1,
+            Event::End(_) => depth = depth.saturating_sub(1),
+            Event::DocType(_) => return Err("it has a document type".to_owned()),
+            Event::Eof => break,
+            _ => {}
+        }
+    }
+    let options = roxmltree::ParsingOptions { nodes_limit: NODES_MAX, ..Default::default() };
+    roxmltree::Document::parse_with_options(xml, options)
+        .map_err(|error| crate::error::cut(&error.to_string(), 200))
+}
+
+fn too_deep() -> String {
+    format!("elements lie more than {DEPTH_MAX} deep")
+}
+
+/// An element for a template.
+pub(crate) fn of(node: roxmltree::Node<'_, '_>) -> Result<Value, String> {
+    if node.range().len() > XML_BYTES_MAX {
+        return Err(format!("more than {XML_BYTES_MAX} bytes"));
+    }
+    Ok(Value::from_dyn_object(Element::of(node, 0)?))
+}
+
+#[derive(Debug)]
+struct Element {
+    name: String,
+    text: String,
+    attributes: Vec<(String, String)>,
+    children: Vec<Arc<Element>>,
+}
+
+impl Element {
+    fn of(node: roxmltree::Node<'_, '_>, depth: usize) -> Result<Arc<Self>, String> {
+        if depth > DEPTH_MAX {
+            return Err(too_deep());
+        }
+        let text: String =
+            node.children().filter(roxmltree::Node::is_text).filter_map(|text| text.text()).collect();
+        let children = node.children().filter(roxmltree::Node::is_element);
+        Ok(Arc::new(Self {
+            name: node.tag_name().name().to_owned(),
+            text: text.trim().to_owned(),
+            attributes: node
+                .attributes()
+                .map(|one| (one.name().to_owned(), one.value().to_owned()))
+                .collect(),
+            children: children.map(|child| Self::of(child, depth + 1)).collect::<Result<_, _>>()?,
+        }))
+    }
+
+    /// Steps are names, `*` for any element, `.` for the one reached.
+    fn all<'a>(self: &'a Arc<Self>, path: &str) -> Vec<&'a Arc<Self>> {
+        let steps = path.split('/').filter(|step| !matches!(*step, "" | "."));
+        steps.fold(vec![self], |reached, step| {
+            let children = reached.into_iter().flat_map(|element| &element.children);
+            children.filter(|child| step == "*" || child.name == step).collect()
+        })
+    }
+
+    fn text_at<'a>(self: &'a Arc<Self>, path: &str) -> Option<&'a str> {
+        let Some((path, name)) = path.split_once('@') else {
+            return self.all(path).first().map(|element| element.text.as_str());
+        };
+        let mut attributes = self.all(path).into_iter().flat_map(|element| &element.attributes);
+        attributes.find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+}
+
+impl Object for Element {
+    /// What is not there is empty: most of an answer is optional.
+    fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
+        Some(Value::from(self.text_at(key.as_str()?).unwrap_or_default()))
+    }
+
+    fn is_true(self: &Arc<Self>) -> bool {
+        true
+    }
+
+    fn call_method(
+        self: &Arc<Self>,
+        _: &mut State<'_, '_>,
+        method: &str,
+        args: &[Value],
+    ) -> Result<Value, Error> {
+        let value = |element: &Arc<Self>| Value::from_dyn_object(Arc::clone(element));
+        match method {
+            "name" => Ok(Value::from(self.name.as_str())),
+            "attributes" => Ok(Value::from_pairs(self.attributes.iter().cloned())),
+            "all" => {
+                let (path,): (&str,) = from_args(args)?;
+                Ok(Value::from(self.all(path).into_iter().map(value).collect::<Vec<_>>()))
+            }
+            "one" => {
+                let (path,): (&str,) = from_args(args)?;
+                Ok(self.all(path).into_iter().next().map_or(Value::from(()), value))
+            }
+            _ => Err(Error::from(ErrorKind::UnknownMethod)),
+        }
+    }
+}

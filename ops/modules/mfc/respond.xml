@@ -1,0 +1,1 @@
+<ResultResponse xmlns="{{ ns }}"><Accepted>true</Accepted></ResultResponse>
