@@ -1,0 +1,162 @@
+//! GOST R 34.10-2012 and 34.11-2012 through OpenSSL's engine, with the keys that `okno-signer trial` makes.
+
+use anyhow::Context;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use openssl::asn1::Asn1Time;
+use openssl::cms::{CMSOptions, CmsContentInfo};
+use openssl::hash::{MessageDigest, hash};
+use openssl::pkey::{PKey, Private, Public};
+use openssl::sign::{Signer, Verifier};
+use openssl::stack::Stack;
+use openssl::x509::store::X509StoreBuilder;
+use openssl::x509::{CrlStatus, X509, X509Crl};
+use std::path::Path;
+
+/// What `OPENSSL_CONF` must name. Without a path OpenSSL looks for the engine in its own folder of engines.
+pub const OPENSSL_CONF: &str = "openssl_conf = conf\n[conf]\nengines = engines\n[engines]\ngost = gost\n\
+                                [gost]\nengine_id = gost\ndefault_algorithms = ALL\ninit = 1\n";
+
+fn streebog() -> anyhow::Result<MessageDigest> {
+    openssl::init();
+    MessageDigest::from_name("md_gost12_256")
+        .context("OpenSSL has no GOST engine: install libengine-gost-openssl (`make setup` does)")
+}
+
+/// The 256-bit digest.
+pub fn digest(bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
+    Ok(hash(streebog()?, bytes)?.to_vec())
+}
+
+/// Base64 as XML has it: blanks and ends of lines do not count.
+pub fn unbase(text: &str) -> Option<Vec<u8>> {
+    let text = text.trim();
+    STANDARD.decode(text).or_else(|_| STANDARD.decode(text.split_ascii_whitespace().collect::<String>())).ok()
+}
+
+pub fn base(bytes: &[u8]) -> String {
+    STANDARD.encode(bytes)
+}
+
+/// A certificate, read once.
+pub struct Certificate {
+    pub der: Vec<u8>,
+    x509: X509,
+    public: PKey<Public>,
+}
+
+impl Certificate {
+    pub fn from_der(der: &[u8]) -> anyhow::Result<Self> {
+        streebog()?;
+        let x509 = X509::from_der(der)?;
+        Ok(Self { der: der.to_vec(), public: x509.public_key()?, x509 })
+    }
+
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
+        streebog()?;
+        Self::from_der(&X509::from_pem(&read(path)?)?.to_der()?)
+    }
+
+    /// Whether its key made this raw signature (s‖r).
+    pub fn signed(&self, bytes: &[u8], signature: &[u8]) -> bool {
+        let verifier = streebog().ok().and_then(|digest| Verifier::new(digest, &self.public).ok());
+        verifier.is_some_and(|mut verifier| verifier.verify_oneshot(signature, bytes).unwrap_or(false))
+    }
+
+    /// Whether its key made this detached PKCS#7.
+    pub fn signed_detached(&self, bytes: &[u8], der: &[u8]) -> bool {
+        let check = || {
+            let mut only = Stack::new()?;
+            only.push(self.x509.clone())?;
+            let flags = CMSOptions::BINARY | CMSOptions::NOINTERN | CMSOptions::NO_SIGNER_CERT_VERIFY;
+            let store = X509StoreBuilder::new()?.build();
+            CmsContentInfo::from_der(der)?.verify(Some(&only), Some(&store), Some(bytes), None, flags)
+        };
+        check().is_ok()
+    }
+}
+
+/// A key with its certificate.
+pub struct Key {
+    pub certificate: Certificate,
+    private: PKey<Private>,
+}
+
+impl Key {
+    /// `NAME.key` and `NAME.pem` of a folder.
+    pub fn read(folder: &Path, name: &str) -> anyhow::Result<Self> {
+        let certificate = Certificate::read(&folder.join(format!("{name}.pem")))?;
+        let private = PKey::private_key_from_pem(&read(&folder.join(format!("{name}.key")))?)?;
+        Ok(Self { certificate, private })
+    }
+
+    /// A raw signature, s‖r.
+    pub fn sign(&self, bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
+        Ok(Signer::new(streebog()?, &self.private)?.sign_oneshot_to_vec(bytes)?)
+    }
+
+    /// A detached PKCS#7, as DER.
+    pub fn sign_detached(&self, bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
+        let flags = CMSOptions::DETACHED | CMSOptions::BINARY | CMSOptions::NOSMIMECAP;
+        let own = Some(&*self.certificate.x509);
+        Ok(CmsContentInfo::sign(own, Some(&self.private), None, Some(bytes), flags)?.to_der()?)
+    }
+}
+
+/// What the state thinks of a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    Good,
+    Foreign,
+    Expired,
+    Revoked,
+}
+
+/// Everything that is read from the trial authority's folder.
+pub struct Keys {
+    authority: Certificate,
+    revoked: X509Crl,
+    /// The one system that is registered. Its key is not read.
+    pub system: Certificate,
+    pub smev: Key,
+    pub esia: Key,
+    pub provider: Key,
+    pub foreign: Key,
+    pub expired: Key,
+    pub withdrawn: Key,
+}
+
+impl Keys {
+    pub fn read(folder: &Path) -> anyhow::Result<Self> {
+        Ok(Self {
+            authority: Certificate::read(&folder.join("ca.pem"))?,
+            revoked: X509Crl::from_pem(&read(&folder.join("crl.pem"))?)?,
+            system: Certificate::read(&folder.join("system.pem"))?,
+            smev: Key::read(folder, "smev")?,
+            esia: Key::read(folder, "esia")?,
+            provider: Key::read(folder, "provider")?,
+            foreign: Key::read(folder, "foreign")?,
+            expired: Key::read(folder, "expired")?,
+            withdrawn: Key::read(folder, "revoked")?,
+        })
+    }
+
+    pub fn standing(&self, certificate: &Certificate) -> Standing {
+        let x509 = &certificate.x509;
+        let current = Asn1Time::days_from_now(0).is_ok_and(|now| x509.not_before() <= now && now <= x509.not_after());
+        // The registered one is known by its bytes: that saves a check with every message.
+        if certificate.der != self.system.der && !x509.verify(&self.authority.public).unwrap_or(false) {
+            Standing::Foreign
+        } else if !current {
+            Standing::Expired
+        } else if matches!(self.revoked.get_by_serial(x509.serial_number()), CrlStatus::Revoked(_)) {
+            Standing::Revoked
+        } else {
+            Standing::Good
+        }
+    }
+}
+
+fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
+    std::fs::read(path).with_context(|| format!("{} (`okno-signer trial --dir` makes it)", path.display()))
+}

@@ -1,0 +1,37 @@
+//! Made-up authorities. What they answer follows from the request alone, so that a test knows what to expect.
+
+pub mod fns;
+pub mod gmp;
+pub mod small;
+
+use crate::smev::message::Said;
+use roxmltree::Node;
+
+/// The answer to a request's primary content. `None`: SMEV knows no such kind of data.
+pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Said> {
+    let namespace = request.tag_name().namespace()?;
+    let (family, version) = namespace.rsplit_once('/')?;
+    let only = |known: &str, said| if version == known { said } else { unknown() };
+    Some(match family {
+        _ if family.starts_with("urn://roskazna.ru/gisgmp/xsd/services/export-") => {
+            only(gmp::VERSION, gmp::answer(request, charges)?)
+        }
+        "urn://x-artefacts-fns-vipul-tosmv-ru/311-14" => only("4.0.6", fns::company(request)),
+        "urn://x-artefacts-fns-vipip-tosmv-ru/311-15" => only("4.0.5", fns::trader(request)),
+        _ => small::answer(request)?,
+    })
+}
+
+/// What a provider says to a version or a form that it does not know.
+pub fn unknown() -> Said {
+    Said::Rejected("UNKNOWN_REQUEST_DESCRIPTION", "Запрос не распознан: другая версия или форма".into())
+}
+
+/// A number that is always the same for a text (FNV-1a).
+fn number_of(text: &str) -> u64 {
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, |sum, byte| (sum ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+}
+
+fn today() -> jiff::civil::Date {
+    jiff::tz::Offset::constant(3).to_datetime(jiff::Timestamp::now()).date()
+}

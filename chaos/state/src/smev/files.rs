@@ -1,0 +1,76 @@
+//! Files that come with our messages: that each is there, whole, and signed by us if it says so.
+
+use crate::control::Way;
+use crate::gost;
+use crate::server::Emulator;
+use crate::smev::fault::Fault;
+use crate::smev::hub::ReceivedFile;
+use crate::smev::message::made_at;
+use crate::smev::mtom::Parts;
+use crate::xml::{child, text};
+use roxmltree::Node;
+
+/// More than this in one message must go by FTP.
+const IN_MESSAGE_MAX: usize = 5 << 20;
+
+fn amiss(why: String) -> Fault {
+    Fault::new("AttachmentContentMiscoordination", why)
+}
+
+fn list<'a, 'i>(parent: Node<'a, 'i>, name: &str) -> Vec<Node<'a, 'i>> {
+    child(parent, name).iter().flat_map(Node::children).filter(Node::is_element).collect()
+}
+
+/// `call`: the operation's element; `data`: its signed part.
+pub fn check(
+    emulator: &Emulator,
+    call: Node<'_, '_>,
+    data: Node<'_, '_>,
+    parts: &Parts<'_>,
+) -> Result<Vec<ReceivedFile>, Fault> {
+    let note = |header, name: &str, way, bytes: &[u8]| {
+        let signature = text(header, "SignaturePKCS7");
+        let der = gost::unbase(signature).unwrap_or_default();
+        let signed = !signature.is_empty();
+        if signed && !emulator.keys.system.signed_detached(bytes, &der) {
+            return Err(Fault::new("SignatureIsInvalid", format!("подпись вложения {name} неверна")));
+        }
+        let sha256 = hex::encode(openssl::sha::sha256(bytes));
+        Ok(ReceivedFile { name: name.into(), way, bytes: bytes.len(), sha256, signed })
+    };
+    let (headers, contents) = (list(data, "AttachmentHeaderList"), list(call, "AttachmentContentList"));
+    if headers.len() != contents.len() {
+        return Err(amiss(format!("заголовков {}, вложений {}", headers.len(), contents.len())));
+    }
+    let mut files = Vec::new();
+    for header in headers {
+        let id = text(header, "contentId");
+        let content = contents.iter().find(|content| text(**content, "Id") == id);
+        let content = content.and_then(|content| child(*content, "Content"));
+        let content = content.ok_or_else(|| amiss(format!("нет вложения {id}")))?;
+        files.push(match child(content, "Include").and_then(|include| include.attribute("href")) {
+            Some(href) => {
+                let wanted = href.trim_start_matches("cid:").replace("%40", "@");
+                let part = parts.files.iter().find(|(id, _)| *id == wanted);
+                note(header, id, Way::Mtom, part.ok_or_else(|| amiss(format!("нет части {href}")))?.1)?
+            }
+            None => {
+                let bytes = gost::unbase(content.text().unwrap_or_default());
+                note(header, id, Way::Inline, &bytes.ok_or_else(|| amiss(format!("{id}: не base64")))?)?
+            }
+        });
+    }
+    if files.iter().map(|file| file.bytes).sum::<usize>() > IN_MESSAGE_MAX {
+        return Err(Fault::new("AttachmentSizeLimitExceeded", "вложения больше 5 МиБ передаются по FTP"));
+    }
+    for header in list(data, "RefAttachmentHeaderList") {
+        let uuid = text(header, "uuid");
+        let stored = made_at(uuid).and_then(|_| emulator.store.file_in(uuid));
+        let (name, bytes) = stored.ok_or_else(|| amiss(format!("в хранилище нет каталога {uuid} с файлом")))?;
+        if gost::unbase(text(header, "Hash")) != Some(gost::digest(&bytes)?) {
+            return Err(amiss(format!("хеш файла {name} не совпадает")));
+        }
+        files.push(note(header, &name, Way::Ftp, &bytes)?);
+    }
+    Ok(files)
+}

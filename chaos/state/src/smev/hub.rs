@@ -1,0 +1,274 @@
+//! What SMEV remembers: queues, ids, orders, and the record of what came and went.
+
+use crate::control::{Lie, Manner, Operation, Order, Rules, Truth, Way, What};
+use crate::smev::fault::Fault;
+use crate::smev::message::{File, Message, Said};
+use crate::smev::queue::Queue;
+use crate::{ftp, providers, xml};
+use serde::Serialize;
+use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Messages in all queues together; beyond it `DestinationOverflow`.
+const QUEUED_MAX: usize = 250_000;
+/// Ids that are known as sent, and lines of each record: the newest.
+const IDS_MAX: usize = 1_000_000;
+const RECORD_MAX: usize = 10_000;
+
+/// A message of ours that SMEV took, or a call that it refused.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Received {
+    pub operation: Operation,
+    pub id: String,
+    /// Of an answer: the request's id.
+    pub answers: String,
+    pub namespace: String,
+    pub root: String,
+    /// The primary content, or a rejection or status, after the transform; its first 16 KiB.
+    pub xml: String,
+    pub test: bool,
+    pub personal_signature: bool,
+    pub files: Vec<ReceivedFile>,
+    /// Empty: it was taken.
+    pub fault: String,
+    pub why: String,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct ReceivedFile {
+    pub name: String,
+    pub way: Way,
+    pub bytes: usize,
+    pub sha256: String,
+    pub signed: bool,
+}
+
+/// One delivery to us.
+#[derive(Clone, Debug, Serialize)]
+pub struct Delivered {
+    pub id: String,
+    pub original: String,
+    pub lie: Option<Lie>,
+    /// `accepted` of its Ack; none yet.
+    pub accepted: Option<bool>,
+}
+
+/// Since the start.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Counts {
+    pub requests: u64,
+    pub responses: u64,
+    pub polls: u64,
+    pub delivered: u64,
+    pub accepted: u64,
+    pub rejected: u64,
+    pub lost: u64,
+    pub faults: BTreeMap<&'static str, u64>,
+    /// Somebody followed an external entity.
+    pub entity_fetched: u64,
+}
+
+#[derive(Default)]
+pub struct Hub {
+    pub rules: Rules,
+    pub slow: Duration,
+    pub redeliver: Duration,
+    pub charges: u32,
+    pub counts: Counts,
+    pub received: VecDeque<Received>,
+    pub delivered: VecDeque<Delivered>,
+    answers: Queue,
+    requests: Queue,
+    statuses: VecDeque<Arc<Message>>,
+    holding: bool,
+    held: Vec<Arc<Message>>,
+    ids: HashSet<String>,
+    ids_in_order: VecDeque<String>,
+}
+
+fn keep<T>(record: &mut VecDeque<T>, line: T) {
+    if record.len() >= RECORD_MAX {
+        record.pop_front();
+    }
+    record.push_back(line);
+}
+
+impl Hub {
+    pub fn new(redeliver: Duration) -> Self {
+        Self { redeliver, charges: providers::gmp::USUAL_CHARGES, ..Self::default() }
+    }
+
+    /// Does or notes an order. Gives the id of a request that it has put into our queue.
+    pub fn order(&mut self, order: Order, store: &ftp::Store) -> Result<Option<String>, String> {
+        order.check()?;
+        match &order.what {
+            What::Slow { ms } => self.slow = Duration::from_millis(*ms),
+            What::Redeliver { ms } => self.redeliver = Duration::from_millis(*ms),
+            What::Charges { count } => self.charges = *count,
+            What::Hold {} => self.holding = true,
+            What::Release {} => self.release(),
+            What::Behave {} => {
+                (self.rules, self.slow) = Default::default();
+                self.charges = providers::gmp::USUAL_CHARGES;
+                self.release();
+            }
+            What::Ask { xml } => return self.ask(xml, store).map(Some),
+            What::AskProgress { number } => return self.ask(&providers::small::progress(number), store).map(Some),
+            What::SendResult { number } => return self.ask(&providers::small::result(number), store).map(Some),
+            _ => self.rules.add(order)?,
+        }
+        Ok(None)
+    }
+
+    fn release(&mut self) {
+        self.holding = false;
+        self.held.drain(..).for_each(|message| self.answers.push(message));
+    }
+
+    fn ask(&mut self, content: &str, store: &ftp::Store) -> Result<String, String> {
+        self.room().map_err(|fault| fault.why)?;
+        let document = roxmltree::Document::parse(content).map_err(|error| format!("xml: {error}"))?;
+        let root = document.root_element();
+        let kind = (root.tag_name().namespace().unwrap_or_default().into(), root.tag_name().name().into());
+        let message = Message::new("", &kind, Said::Request(xml::transform(root)?));
+        let id = message.id.clone();
+        self.post(message, content, store);
+        Ok(id)
+    }
+
+    fn room(&self) -> Result<(), Fault> {
+        let queues = [&self.answers, &self.requests].map(|queue| queue.waiting() + queue.out());
+        if queues[0] + queues[1] + self.held.len() + self.statuses.len() >= QUEUED_MAX {
+            return Err(Fault::new("DestinationOverflow", "очередь переполнена"));
+        }
+        Ok(())
+    }
+
+    /// Takes a message of ours, once.
+    pub fn take(&mut self, line: &Received) -> Result<(), Fault> {
+        if self.ids.contains(&line.id) {
+            return Err(Fault::new("MessageIsAlreadySent", format!("сообщение {} было послано ранее", line.id)));
+        }
+        self.room()?;
+        self.ids.insert(line.id.clone());
+        self.ids_in_order.push_back(line.id.clone());
+        if self.ids_in_order.len() > IDS_MAX
+            && let Some(oldest) = self.ids_in_order.pop_front()
+        {
+            self.ids.remove(&oldest);
+        }
+        match line.operation {
+            Operation::SendResponse => self.counts.responses += 1,
+            _ => self.counts.requests += 1,
+        }
+        keep(&mut self.received, line.clone());
+        Ok(())
+    }
+
+    pub fn refused(&mut self, line: Received, fault: &Fault) {
+        *self.counts.faults.entry(fault.name).or_default() += 1;
+        keep(&mut self.received, Received { fault: fault.name.into(), why: fault.why.clone(), ..line });
+    }
+
+    /// Queues what a provider says to a request, or what it was ordered to say instead.
+    pub fn answer(&mut self, request: &Received, said: Said, store: &ftp::Store) {
+        let kind = (request.namespace.clone(), request.root.clone());
+        let message = |said| Message::new(&request.id, &kind, said);
+        let by_smev = || Said::Smev("requestIsRejectedBySmev", "сообщение не соответствует схеме".into());
+        let ordered = self.rules.take(&request.xml, |what| match what {
+            What::Answer { with, code } => Some((*with, *code)),
+            _ => None,
+        });
+        let said = match ordered {
+            None => said,
+            Some((Manner::Silence, _)) => return,
+            Some((Manner::NoData, _)) => Said::Rejected("NO_DATA", "Сведения не найдены".into()),
+            Some((Manner::AccessDenied, _)) => Said::Rejected("ACCESS_DENIED", "Нет права на эти сведения".into()),
+            Some((Manner::UnknownRequest, _)) => providers::unknown(),
+            Some((Manner::Failure, _)) => Said::Rejected("FAILURE", "Сбой у поставщика сведений".into()),
+            Some((Manner::RejectedBySmev, _)) => by_smev(),
+            Some((Manner::RejectedInStatusQueue, _)) => return self.statuses.push_back(message(by_smev()).into()),
+            Some((Manner::Status, code)) => Said::Status(code, format!("Статус поставщика {code}")),
+            Some((Manner::Interim, code)) => {
+                self.answers.push(message(Said::Smev("requestIsAcceptedBySmev", String::new())).into());
+                self.answers.push(message(Said::Status(code, "Запрос принят в обработку".into())).into());
+                said
+            }
+            Some((Manner::AskAgain, _)) => providers::gmp::ask_again(said),
+        };
+        self.post(message(said), &request.xml, store);
+    }
+
+    fn post(&mut self, mut message: Message, about: &str, store: &ftp::Store) {
+        let request = matches!(message.said, Said::Request(_));
+        if request || matches!(message.said, Said::Data(_)) {
+            message.file = self.rules.take(about, |what| match what {
+                What::Attach { way, bytes } => Some((*way, *bytes)),
+                _ => None,
+            }).map(|(way, bytes)| File::made_up(way, bytes));
+        }
+        if let Some(file) = message.file.as_ref().filter(|file| file.way == Way::Ftp) {
+            store.put(&format!("{}/{}", file.uuid, File::NAME), file.bytes.clone());
+        }
+        message.repeats = self.rules.take(about, |what| matches!(what, What::Repeat {}).then_some(())).is_some();
+        let lie = self.rules.take(about, |what| match what {
+            What::Lie { lie, truth } => Some((*lie, *truth)),
+            _ => None,
+        });
+        let false_one = lie.map(|(lie, _)| (message.falsified(lie), false));
+        let true_one = match lie {
+            Some((_, Truth::Never)) => None,
+            _ => Some((message, matches!(lie, Some((_, Truth::Held))))),
+        };
+        for (message, held) in false_one.into_iter().chain(true_one) {
+            match (request, held || self.holding) {
+                (true, _) => self.requests.push(message.into()),
+                (false, true) => self.held.push(message.into()),
+                (false, false) => self.answers.push(message.into()),
+            }
+        }
+    }
+
+    /// The next message of a queue, of one kind if that is named. A status has no id by which it could be acknowledged.
+    pub fn next(&mut self, operation: Operation, kind: Option<(&str, &str)>) -> Option<Arc<Message>> {
+        self.counts.polls += 1;
+        let wanted = |message: &Message| kind.is_none_or(|kind| kind == (&message.kind.0, &message.kind.1));
+        let message = match operation {
+            Operation::GetRequest => self.requests.take(self.redeliver, wanted)?,
+            Operation::GetStatus => self.statuses.pop_front()?,
+            _ => self.answers.take(self.redeliver, wanted)?,
+        };
+        self.counts.delivered += 1;
+        let (id, original) = (message.id.clone(), message.original.clone());
+        keep(&mut self.delivered, Delivered { id, original, lie: message.lie, accepted: None });
+        Some(message)
+    }
+
+    /// Accepted or not, the message leaves its queue.
+    pub fn acknowledge(&mut self, id: &str, accepted: bool) -> Result<(), Fault> {
+        let found = [&mut self.answers, &mut self.requests].into_iter().find_map(|queue| {
+            let message = queue.acknowledge(id)?;
+            if message.repeats {
+                queue.push(Arc::new(Message { repeats: false, ..(*message).clone() }));
+            }
+            Some(())
+        });
+        found.ok_or_else(|| Fault::new("TargetMessageIsNotFound", format!("сообщение {id} не ждёт подтверждения")))?;
+        *if accepted { &mut self.counts.accepted } else { &mut self.counts.rejected } += 1;
+        if let Some(line) = self.delivered.iter_mut().rfind(|line| line.id == id) {
+            line.accepted = Some(accepted);
+        }
+        Ok(())
+    }
+
+    /// The counts, and what is in the queues now.
+    pub fn figures(&self) -> serde_json::Value {
+        let mut figures = serde_json::json!(self.counts);
+        figures["waiting"] = (self.answers.waiting() + self.requests.waiting() + self.statuses.len()).into();
+        figures["unacknowledged"] = (self.answers.out() + self.requests.out()).into();
+        figures["held"] = self.held.len().into();
+        figures["orders"] = self.rules.waiting().into();
+        figures
+    }
+}

@@ -1,0 +1,295 @@
+//! A message that waits in a queue, and the signed envelope in which it is delivered: truthfully, or with a lie.
+
+use crate::control::{Lie, Way};
+use crate::gost::{self, Keys};
+use crate::smev::{Reply, Version, mtom};
+use crate::xml::{escape, now};
+use crate::{dsig, ftp};
+use std::sync::Arc;
+
+const HUGE_BYTES: usize = 50_000_000;
+/// What a changed message shows, so that a test can look for it.
+pub const FORGED: &str = "ПОДДЕЛКА";
+/// From the start of the Gregorian calendar to 1970, in 100 ns.
+const GREGORIAN: i128 = 0x01b2_1dd2_1381_4000;
+
+/// A new lower-case UUID of version 1.
+pub fn new_id() -> String {
+    let ticks = u64::try_from(jiff::Timestamp::now().as_nanosecond() / 100 + GREGORIAN).unwrap_or_default();
+    uuid::Builder::from_gregorian_timestamp(ticks, rand::random(), &rand::random()).into_uuid().to_string()
+}
+
+/// When an id was made. `None`: it is no lower-case UUID of version 1.
+pub fn made_at(id: &str) -> Option<jiff::Timestamp> {
+    let uuid = uuid::Uuid::try_parse(id).ok()?;
+    if uuid.get_version_num() != 1 || uuid.get_variant() != uuid::Variant::RFC4122 || uuid.to_string() != id {
+        return None;
+    }
+    let (ticks, _) = uuid.get_timestamp()?.to_gregorian();
+    jiff::Timestamp::from_nanosecond((i128::from(ticks) - GREGORIAN) * 100).ok()
+}
+
+/// What a message says.
+#[derive(Clone, Debug)]
+pub enum Said {
+    /// Primary content of an answer.
+    Data(String),
+    Rejected(&'static str, String),
+    Status(i32, String),
+    /// SMEV's own status: its category, and the description of a fault if there is one.
+    Smev(&'static str, String),
+    /// Primary content of a request to us.
+    Request(String),
+}
+
+/// A file that goes with a message.
+#[derive(Clone, Debug)]
+pub struct File {
+    pub way: Way,
+    /// Its folder in the file store, and the password of that.
+    pub uuid: String,
+    pub bytes: Arc<Vec<u8>>,
+}
+
+impl File {
+    pub const NAME: &str = "attachment.txt";
+
+    /// The digits 0 to 9 again and again: whoever gets it can tell that it is whole.
+    pub fn made_up(way: Way, length: usize) -> Self {
+        let mut bytes = b"0123456789".repeat(length.div_ceil(10));
+        bytes.truncate(length);
+        Self { way, uuid: new_id(), bytes: Arc::new(bytes) }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Message {
+    pub id: String,
+    /// The request that it answers; empty for a request.
+    pub original: String,
+    /// Namespace and name of the request's root element.
+    pub kind: (String, String),
+    pub sent: String,
+    pub said: Said,
+    pub lie: Option<Lie>,
+    pub file: Option<File>,
+    /// Its acknowledgement is forgotten once.
+    pub repeats: bool,
+}
+
+impl Message {
+    pub fn new(original: &str, kind: &(String, String), said: Said) -> Self {
+        let (original, kind) = (original.to_owned(), kind.clone());
+        Self { id: new_id(), original, kind, sent: now(), said, lie: None, file: None, repeats: false }
+    }
+
+    /// What an answer to this request must name as `To`.
+    pub fn reply_to(id: &str) -> String {
+        gost::base(format!("{{\"mid\":\"{id}\"}}").as_bytes())
+    }
+
+    /// A false copy, under an id of its own.
+    pub fn falsified(&self, lie: Lie) -> Self {
+        let mut copy = Self { id: new_id(), lie: Some(lie), repeats: false, ..self.clone() };
+        match (lie, &mut copy.said) {
+            (Lie::Unasked, _) => copy.original = new_id(),
+            (Lie::UnknownVersion, Said::Data(xml) | Said::Request(xml)) => {
+                let version = self.kind.0.rsplit('/').next().unwrap_or_default();
+                *xml = xml.replace(&format!("/{version}\""), "/99.0.0\"");
+            }
+            _ => {}
+        }
+        copy
+    }
+
+    fn status(&self, category: &str, fault: &str) -> String {
+        let fault = match escape(&fault.chars().take(500).collect::<String>()) {
+            text if text.is_empty() => text,
+            text => format!(
+                "<StatusDetails>{text}</StatusDetails><SmevFault><b:Code>InvalidContent</b:Code>\
+                 <b:Description>SMEV-403: {text}</b:Description></SmevFault>"
+            ),
+        };
+        format!(
+            "<AsyncProcessingStatus><OriginalMessageId>{}</OriginalMessageId><StatusCategory>{category}</StatusCategory>\
+             {fault}</AsyncProcessingStatus>",
+            self.original
+        )
+    }
+
+    fn content(&self, keys: &Keys) -> anyhow::Result<String> {
+        Ok(match &self.said {
+            Said::Data(xml) | Said::Request(xml) => {
+                let mut xml = xml.clone();
+                if self.lie == Some(Lie::Huge) {
+                    let filler = format!("<p:Filler xmlns:p=\"urn:okno:emulator\">{}</p:Filler>", "x".repeat(50_000));
+                    xml.insert_str(xml.rfind("</").unwrap_or(0), &filler.repeat(HUGE_BYTES / 50_000));
+                }
+                format!("<b:MessagePrimaryContent>{xml}</b:MessagePrimaryContent>{}", self.file_header(keys)?)
+            }
+            Said::Rejected(code, why) => format!(
+                "<RequestRejected><RejectionReasonCode>{code}</RejectionReasonCode>\
+                 <RejectionReasonDescription>{}</RejectionReasonDescription></RequestRejected>",
+                escape(why)
+            ),
+            Said::Status(code, why) => format!(
+                "<RequestStatus><StatusCode>{code}</StatusCode><StatusDescription>{}</StatusDescription></RequestStatus>",
+                escape(why)
+            ),
+            Said::Smev(category, fault) => self.status(category, fault),
+        })
+    }
+
+    fn file_header(&self, keys: &Keys) -> anyhow::Result<String> {
+        let Some(file) = &self.file else { return Ok(String::new()) };
+        let signature = gost::base(&keys.provider.sign_detached(&file.bytes)?);
+        let tail = format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
+        Ok(match file.way {
+            Way::Ftp => format!(
+                "<b:RefAttachmentHeaderList><b:RefAttachmentHeader><b:uuid>{}</b:uuid><b:Hash>{}</b:Hash>{tail}\
+                 </b:RefAttachmentHeader></b:RefAttachmentHeaderList>",
+                file.uuid,
+                gost::base(&gost::digest(&file.bytes)?),
+            ),
+            Way::Inline | Way::Mtom => format!(
+                "<b:AttachmentHeaderList><b:AttachmentHeader><b:contentId>{}</b:contentId>{tail}\
+                 </b:AttachmentHeader></b:AttachmentHeaderList>",
+                File::NAME
+            ),
+        })
+    }
+
+    /// The element that SMEV signs, as a document of its own.
+    fn signed_part(&self, version: Version, keys: &Keys) -> anyhow::Result<String> {
+        let Self { id, original, sent, .. } = self;
+        let (spaces, content) = (version.declarations(), self.content(keys)?);
+        let request = matches!(self.said, Said::Request(_));
+        let data = if request {
+            format!(
+                "<SenderProvidedRequestData {spaces} Id=\"SIGNED_BY_CONSUMER\"><MessageID>{id}</MessageID>{content}\
+                 </SenderProvidedRequestData>"
+            )
+        } else {
+            format!(
+                "<SenderProvidedResponseData {spaces} Id=\"SIGNED_BY_PROVIDER\"><MessageID>{id}</MessageID>\
+                 <To>{}</To>{content}</SenderProvidedResponseData>",
+                Self::reply_to(original)
+            )
+        };
+        let sender = match self.said {
+            Said::Smev(..) => String::new(),
+            _ => format!(
+                "<SenderInformationSystemSignature>{}</SenderInformationSystemSignature>",
+                dsig::sign(&data, &keys.provider)?
+            ),
+        };
+        let stored = self.file.as_ref().filter(|file| file.way == Way::Ftp).map(|File { uuid, .. }| {
+            format!(
+                "<b:FSAttachmentsList><b:FSAttachment><b:uuid>{uuid}</b:uuid><b:UserName>{}</b:UserName>\
+                 <b:Password>{uuid}</b:Password><b:FileName>/{}</b:FileName></b:FSAttachment></b:FSAttachmentsList>",
+                ftp::READER,
+                File::NAME
+            )
+        });
+        let middle = format!(
+            "{data}<MessageMetadata><MessageId>{id}</MessageId><MessageType>{}</MessageType>\
+             <Sender><Mnemonic>TRIAL01</Mnemonic><HumanReadableName>Учебное ведомство</HumanReadableName></Sender>\
+             <SendingTimestamp>{sent}</SendingTimestamp><DeliveryTimestamp>{}</DeliveryTimestamp>\
+             <Status>messageIsDelivered</Status></MessageMetadata>{}",
+            if request { "REQUEST" } else { "RESPONSE" },
+            now(),
+            stored.unwrap_or_default(),
+        );
+        Ok(if request {
+            let to = Self::reply_to(id);
+            format!("<Request {spaces} Id=\"SIGNED_BY_SMEV\">{middle}<ReplyTo>{to}</ReplyTo>{sender}</Request>")
+        } else {
+            format!(
+                "<Response {spaces} Id=\"SIGNED_BY_SMEV\"><OriginalMessageId>{original}</OriginalMessageId>\
+                 {middle}{sender}</Response>"
+            )
+        })
+    }
+
+    /// The answer to `GetStatus`.
+    pub fn deliver_status(&self, version: Version, keys: &Keys) -> anyhow::Result<Reply> {
+        let (spaces, content) = (version.declarations(), self.content(keys)?);
+        let data =
+            format!("<AsyncProcessingStatusData {spaces} Id=\"SIGNED_BY_SMEV\">{content}</AsyncProcessingStatusData>");
+        Ok(Reply::soap(&format!(
+            "<GetStatusResponse {spaces}><SmevAsyncProcessingMessage>{data}<SMEVSignature>{}</SMEVSignature>\
+             </SmevAsyncProcessingMessage></GetStatusResponse>",
+            dsig::sign(&data, &keys.smev)?
+        )))
+    }
+
+    /// The answer to `GetResponse` or `GetRequest`. `entity`: the address, of the emulator itself, that an external entity names.
+    pub fn deliver(&self, version: Version, keys: &Keys, entity: &str) -> anyhow::Result<Reply> {
+        let honest = self.signed_part(version, keys)?;
+        let key = match self.lie {
+            Some(Lie::ForeignCertificate) => &keys.foreign,
+            Some(Lie::ExpiredCertificate) => &keys.expired,
+            Some(Lie::RevokedCertificate) => &keys.withdrawn,
+            Some(Lie::OtherSigner) => &keys.provider,
+            _ => &keys.smev,
+        };
+        let decoy = "<d:Decoy xmlns:d=\"urn:okno:emulator\" Id=\"DECOY\">1</d:Decoy>";
+        let (header, signed) = match self.lie {
+            Some(Lie::WrongElement) => (format!("<soap:Header>{decoy}</soap:Header>"), decoy),
+            Some(Lie::Wrapped) => (format!("<soap:Header>{honest}</soap:Header>"), honest.as_str()),
+            _ => (String::new(), honest.as_str()),
+        };
+        let signature = match self.lie {
+            Some(Lie::Unsigned) => String::new(),
+            _ => format!("<SMEVSignature>{}</SMEVSignature>", dsig::sign(signed, key)?),
+        };
+        let (doctype, shown) = match self.lie {
+            Some(Lie::ChangedBody | Lie::WrongElement | Lie::Wrapped) => (String::new(), change(&honest, FORGED)),
+            Some(Lie::XmlBomb) => (bomb(), change(&honest, "&e9;")),
+            Some(Lie::ExternalEntity) => {
+                (format!("<!DOCTYPE soap:Envelope [<!ENTITY e SYSTEM \"{entity}\">]>"), change(&honest, "&e;"))
+            }
+            _ => (String::new(), honest),
+        };
+        let carried = self.file.as_ref().filter(|file| file.way != Way::Ftp).map(|file| {
+            let content = match file.way {
+                Way::Mtom => "<xop:Include xmlns:xop=\"http://www.w3.org/2004/08/xop/include\" \
+                              href=\"cid:file%40emulator\"/>"
+                    .to_owned(),
+                _ => gost::base(&file.bytes),
+            };
+            format!(
+                "<b:AttachmentContentList><b:AttachmentContent><b:Id>{}</b:Id><b:Content>{content}</b:Content>\
+                 </b:AttachmentContent></b:AttachmentContentList>",
+                File::NAME
+            )
+        });
+        let word = if matches!(self.said, Said::Request(_)) { "Request" } else { "Response" };
+        let body = format!(
+            "<Get{word}Response {}><{word}Message>{shown}{}{signature}</{word}Message></Get{word}Response>",
+            version.declarations(),
+            carried.unwrap_or_default(),
+        );
+        let envelope = doctype + &Reply::envelope(&header, &body);
+        Ok(match &self.file {
+            Some(file) if file.way == Way::Mtom => {
+                let (content_type, body) = mtom::join(&envelope, "file@emulator", &file.bytes);
+                Reply { fault: false, content_type, body }
+            }
+            _ => Reply::xml(envelope),
+        })
+    }
+}
+
+/// Puts a word where an officer would read it, and the message stays well-formed.
+fn change(signed: &str, word: &str) -> String {
+    let places = [" purpose=\"", " НаимЮЛПолн=\"", " Фамилия=\"", "<HumanReadableName>"];
+    let place = places.into_iter().find(|place| signed.contains(place)).unwrap_or_default();
+    signed.replacen(place, &format!("{place}{word} "), 1)
+}
+
+/// Entities of which the last stands for 3 GB.
+fn bomb() -> String {
+    let entities = (1..=9).map(|n| format!("<!ENTITY e{n} \"{}\">", format!("&e{};", n - 1).repeat(10)));
+    format!("<!DOCTYPE soap:Envelope [<!ENTITY e0 \"lol\">{}]>", entities.collect::<String>())
+}

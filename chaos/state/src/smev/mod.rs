@@ -1,0 +1,282 @@
+//! The six operations of SMEV 3. A call is judged in this order: envelope, signature, sender, schema, id, files, repeat.
+
+pub mod fault;
+mod files;
+pub mod hub;
+pub mod message;
+pub mod mtom;
+mod queue;
+pub mod schemas;
+
+use crate::control::{Loss, Operation, What};
+use crate::gost::{self, Certificate, Standing};
+use crate::server::Emulator;
+use crate::xml::{self, child, text};
+use crate::{dsig, providers};
+use fault::Fault;
+use hub::Received;
+use message::Said;
+use roxmltree::{Document, Node};
+
+const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
+const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/";
+/// An id older than this is stale; one from so far ahead shows a wrong clock.
+const ID_AGE_MAX_S: i64 = 48 * 3600;
+const ID_AHEAD_MAX_S: i64 = 3600;
+const RECORDED_XML_MAX: usize = 16 << 10;
+
+/// The children of the signed parts, in the order of the schema.
+const OF_REQUEST: &str = "MessageID ReferenceMessageID TransactionCode NodeID EOL b:MessagePrimaryContent \
+    PersonalSignature b:AttachmentHeaderList b:RefAttachmentHeaderList BusinessProcessMetadata TestMessage";
+const OF_RESPONSE: &str = "MessageID To b:MessagePrimaryContent PersonalSignature b:AttachmentHeaderList \
+    b:RefAttachmentHeaderList RequestRejected RequestStatus AsyncProcessingStatus";
+
+/// The version of the envelopes. Everybody is answered in his own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Version(&'static str);
+
+impl Version {
+    pub const NEWEST: Self = Self("1.3");
+
+    fn of(namespace: &str) -> Option<Self> {
+        let version = namespace.strip_prefix(TYPES)?;
+        ["1.1", "1.2", "1.3"].into_iter().find(|known| *known == version).map(Self)
+    }
+
+    /// `part`: nothing, `basic/` or `faults/`.
+    pub fn namespace(self, part: &str) -> String {
+        format!("{TYPES}{part}{}", self.0)
+    }
+
+    /// The types as the default namespace, and the basic ones as `b`.
+    pub fn declarations(self) -> String {
+        format!("xmlns=\"{}\" xmlns:b=\"{}\"", self.namespace(""), self.namespace("basic/"))
+    }
+}
+
+/// What goes back over HTTP: 200, or 500 for a fault.
+pub struct Reply {
+    pub fault: bool,
+    pub content_type: String,
+    pub body: Vec<u8>,
+}
+
+impl Reply {
+    pub fn envelope(header: &str, body: &str) -> String {
+        format!("<soap:Envelope xmlns:soap=\"{SOAP}\">{header}<soap:Body>{body}</soap:Body></soap:Envelope>")
+    }
+
+    fn xml(envelope: String) -> Self {
+        Self { fault: false, content_type: "text/xml; charset=UTF-8".into(), body: envelope.into_bytes() }
+    }
+
+    fn soap(body: &str) -> Self {
+        Self::xml(Self::envelope("", body))
+    }
+}
+
+/// Serves one call. `None`: the connection is to break.
+pub fn serve(emulator: &Emulator, action: &str, content_type: &str, body: &[u8]) -> Option<Reply> {
+    let mut call = Call { emulator, version: Version::NEWEST, line: Received::default(), loss: None };
+    let outcome = call.serve(action, content_type, body);
+    if call.loss.is_some() {
+        emulator.hub.lock().counts.lost += 1;
+        return None;
+    }
+    Some(outcome.unwrap_or_else(|fault| {
+        tracing::info!(operation = ?call.line.operation, id = call.line.id, fault.name, fault.why, "refused");
+        emulator.hub.lock().refused(call.line, &fault);
+        Reply { fault: true, ..Reply::soap(&fault.xml(call.version)) }
+    }))
+}
+
+struct Call<'a> {
+    emulator: &'a Emulator,
+    version: Version,
+    line: Received,
+    loss: Option<Loss>,
+}
+
+fn poor(why: impl Into<String>) -> Fault {
+    Fault::new("PoorSOAPEnvelopeFormat", why)
+}
+
+fn invalid(why: impl Into<String>) -> Fault {
+    Fault::new("InvalidContent", why)
+}
+
+impl Call<'_> {
+    fn serve(&mut self, action: &str, content_type: &str, body: &[u8]) -> Result<Reply, Fault> {
+        let parts = mtom::split(content_type, body).ok_or_else(|| poor("MIME не читается"))?;
+        let source = std::str::from_utf8(parts.envelope).map_err(|_| poor("не UTF-8"))?;
+        let document = Document::parse(source).map_err(|error| poor(error.to_string()))?;
+        let envelope = Some(document.root_element()).filter(|root| root.has_tag_name((SOAP, "Envelope")));
+        let body = envelope.and_then(|root| root.children().find(|node| node.has_tag_name((SOAP, "Body"))));
+        let call = body.and_then(|body| body.first_element_child()).ok_or_else(|| poor("нет soap:Body"))?;
+        let namespace = call.tag_name().namespace().unwrap_or_default();
+        self.version = Version::of(namespace).ok_or_else(|| poor(format!("неизвестно: {namespace}")))?;
+        let (operation, part, signed) = match call.tag_name().name() {
+            "SendRequestRequest" => (Operation::SendRequest, "", "SenderProvidedRequestData"),
+            "SendResponseRequest" => (Operation::SendResponse, "", "SenderProvidedResponseData"),
+            "GetResponseRequest" => (Operation::GetResponse, "basic/", "MessageTypeSelector"),
+            "GetRequestRequest" => (Operation::GetRequest, "basic/", "MessageTypeSelector"),
+            "AckRequest" => (Operation::Ack, "basic/", "AckTargetMessage"),
+            "GetStatusRequest" if self.version.0 != "1.1" => (Operation::GetStatus, "basic/", "Timestamp"),
+            other => return Err(poor(format!("нет операции {other}"))),
+        };
+        self.line.operation = operation;
+        if action.trim_matches('"') != format!("urn:{operation:?}") {
+            return Err(poor(format!("SOAPAction должен быть urn:{operation:?}")));
+        }
+        let data = call.first_element_child();
+        let data = data.filter(|data| data.has_tag_name((self.version.namespace(part).as_str(), signed)));
+        let data = data.ok_or_else(|| invalid(format!("первым должен стоять {signed}")))?;
+        self.line.id = text(data, "MessageID").chars().take(64).collect();
+        self.caller(call, data)?;
+        self.ordered(source)?;
+        if parts.files.is_empty()
+            && let Some(objection) = self.emulator.schemas.objection(call)
+        {
+            return Err(invalid(objection));
+        }
+        match operation {
+            Operation::SendRequest | Operation::SendResponse => self.send(call, data, &parts),
+            Operation::Ack => {
+                self.line.id = data.text().unwrap_or_default().trim().chars().take(64).collect();
+                let accepted = !matches!(data.attribute("accepted"), Some("false" | "0"));
+                self.emulator.hub.lock().acknowledge(&self.line.id, accepted)?;
+                Ok(Reply::soap(&format!("<AckResponse {}/>", self.version.declarations())))
+            }
+            _ => self.get(data),
+        }
+    }
+
+    /// A loss or a fault that was ordered for this call.
+    fn ordered(&mut self, source: &str) -> Result<(), Fault> {
+        let operation = self.line.operation;
+        let order = self.emulator.hub.lock().rules.take(source, |what| match what {
+            What::Lose { what, on } if *on == operation => Some(Ok(*what)),
+            What::Fault { fault, on } if *on == operation => fault::named(fault).map(Err),
+            _ => None,
+        });
+        self.loss = order.and_then(Result::ok);
+        match order {
+            Some(Err(name)) => Err(Fault::new(name, format!("{name}: так велено эмулятору"))),
+            Some(Ok(Loss::Request)) => Err(Fault::new("SMEVFailure", "потеряно")),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks a signature and its certificate; gives that, unless it is the registered system's.
+    fn signer(&self, holder: Option<Node<'_, '_>>, of: Node<'_, '_>) -> Result<Option<Certificate>, Fault> {
+        let keys = &self.emulator.keys;
+        let other = dsig::verify(holder, of, Some(&keys.system)).map_err(|flaw| Fault::new(flaw.name, flaw.why))?;
+        match keys.standing(other.as_ref().unwrap_or(&keys.system)) {
+            Standing::Good => Ok(other),
+            Standing::Expired => Err(Fault::new("CertificateIsExpired", "срок сертификата истёк")),
+            Standing::Revoked => Err(Fault::new("CertificateIsNotFound", "сертификат отозван")),
+            Standing::Foreign => Err(Fault::new("CertificateIsNotFound", "сертификат выдан неизвестным центром")),
+        }
+    }
+
+    fn caller(&self, call: Node<'_, '_>, data: Node<'_, '_>) -> Result<(), Fault> {
+        match self.signer(child(call, "CallerInformationSystemSignature"), data)? {
+            None => Ok(()),
+            Some(_) => Err(Fault::new("SenderIsNotRegistered", "система с этим сертификатом не зарегистрирована")),
+        }
+    }
+
+    fn get(&self, selector: Node<'_, '_>) -> Result<Reply, Fault> {
+        let (operation, emulator) = (self.line.operation, self.emulator);
+        let time = match operation {
+            Operation::GetStatus => selector.text().unwrap_or_default(),
+            _ => text(selector, "Timestamp"),
+        };
+        time.parse::<jiff::Timestamp>().map_err(|_| invalid("Timestamp: не время"))?;
+        let kind = (text(selector, "NamespaceURI"), text(selector, "RootElementLocalName"));
+        let message = emulator.hub.lock().next(operation, Some(kind).filter(|kind| !kind.0.is_empty()));
+        Ok(match message {
+            None => Reply::soap(&format!("<{operation:?}Response {}/>", self.version.declarations())),
+            Some(message) if operation == Operation::GetStatus => {
+                message.deliver_status(self.version, &emulator.keys)?
+            }
+            Some(message) => message.deliver(self.version, &emulator.keys, &emulator.entity)?,
+        })
+    }
+
+    /// What can be told of a signed part without the schemas: names, namespaces and order of its children.
+    fn in_order(&self, data: Node<'_, '_>, order: &str) -> Result<(), Fault> {
+        let basic = self.version.namespace("basic/");
+        let mut rest = order.split(' ').peekable();
+        for element in data.children().filter(Node::is_element) {
+            let name = match element.tag_name() {
+                tag if tag.namespace() == Some(&basic) => format!("b:{}", tag.name()),
+                tag if tag.namespace() == data.tag_name().namespace() => tag.name().to_owned(),
+                tag => format!("{tag:?}"),
+            };
+            while rest.next_if(|expected| *expected != name).is_some() {}
+            rest.peek().ok_or_else(|| invalid(format!("элемент {name} не на своём месте")))?;
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, call: Node<'_, '_>, data: Node<'_, '_>, parts: &mtom::Parts<'_>) -> Result<Reply, Fault> {
+        let emulator = self.emulator;
+        let request = self.line.operation == Operation::SendRequest;
+        self.in_order(data, if request { OF_REQUEST } else { OF_RESPONSE })?;
+        let now = jiff::Timestamp::now();
+        let made = message::made_at(&self.line.id);
+        let made = made.ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
+        if !(-ID_AHEAD_MAX_S..ID_AGE_MAX_S).contains(&(now.as_second() - made.as_second())) {
+            return Err(Fault::new("StaleMessageId", format!("идентификатор создан {made}")));
+        }
+        if text(data, "EOL").parse::<jiff::Timestamp>().is_ok_and(|end| end < now) {
+            return Err(Fault::new("EndOfLifeReached", "срок жизни сообщения истёк"));
+        }
+        let primary = child(data, "MessagePrimaryContent").and_then(|holder| holder.first_element_child());
+        let instead = || child(data, "RequestRejected").or_else(|| child(data, "RequestStatus"));
+        let content = primary.or_else(instead).ok_or_else(|| invalid("нет содержимого"))?;
+        if let Some(holder) = child(data, "PersonalSignature") {
+            self.signer(Some(holder), content)?;
+            self.line.personal_signature = true;
+        }
+        self.line.namespace = content.tag_name().namespace().unwrap_or_default().into();
+        self.line.root = content.tag_name().name().into();
+        self.line.xml = xml::transform(content).map_err(invalid)?;
+        self.line.xml.truncate(self.line.xml.floor_char_boundary(RECORDED_XML_MAX));
+        self.line.test = child(data, "TestMessage").is_some();
+        self.line.files = files::check(emulator, call, data, parts)?;
+        let objection = primary.and_then(|primary| emulator.schemas.objection(primary));
+        if request {
+            let charges = emulator.hub.lock().charges;
+            let said = match objection {
+                Some(objection) => Said::Smev("requestIsRejectedBySmev", objection),
+                None => providers::answer(content, charges).ok_or_else(|| {
+                    Fault::new("BusinessDataTypeIsNotSupported", format!("нет вида сведений {:?}", content.tag_name()))
+                })?,
+            };
+            let mut hub = emulator.hub.lock();
+            hub.take(&self.line)?;
+            hub.answer(&self.line, said, &emulator.store);
+        } else {
+            objection.map_or(Ok(()), |objection| Err(invalid(objection)))?;
+            let to = gost::unbase(text(data, "To")).unwrap_or_default();
+            let to: serde_json::Value = serde_json::from_slice(&to).unwrap_or_default();
+            let asked = to["mid"].as_str().ok_or_else(|| Fault::new("RecipientIsNotFound", "To — не ReplyTo запроса"))?;
+            self.line.answers = asked.into();
+            emulator.hub.lock().take(&self.line)?;
+        }
+        let (kind, status) = if request { ("REQUEST", "request") } else { ("RESPONSE", "response") };
+        let (operation, spaces) = (self.line.operation, self.version.declarations());
+        let metadata = format!(
+            "<MessageMetadata {spaces} Id=\"SIGNED_BY_SMEV\"><MessageId>{}</MessageId><MessageType>{kind}</MessageType>\
+             <SendingTimestamp>{}</SendingTimestamp><Status>{status}IsQueued</Status></MessageMetadata>",
+            self.line.id,
+            xml::now(),
+        );
+        Ok(Reply::soap(&format!(
+            "<{operation:?}Response {spaces}>{metadata}<SMEVSignature>{}</SMEVSignature></{operation:?}Response>",
+            dsig::sign(&metadata, &emulator.keys.smev)?
+        )))
+    }
+}
