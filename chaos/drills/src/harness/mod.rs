@@ -14,6 +14,7 @@
 //! | [`plan`] | which binary, at which addresses, with data where, launched by what |
 //! | [`process`] | one node's process and its end |
 //! | [`queue`] | settings of a queue, and a window as it is |
+//! | [`rig`] | the state beside a cluster: signer, emulator, connector, modules |
 //! | [`station`] | workstations and connectors that are processes of their own |
 //! | [`wire`] | calls by their bytes alone |
 //! | [`pki`] | certificates no development cluster hands out: of other authorities, kinds and clusters; revocations |
@@ -34,6 +35,7 @@ pub mod pki;
 pub mod plan;
 pub mod process;
 pub mod queue;
+pub mod rig;
 pub mod station;
 pub mod ups;
 pub mod wire;
