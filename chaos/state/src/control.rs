@@ -28,11 +28,17 @@ fn once() -> u32 {
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum What {
     /// Every call takes so long.
-    Slow { ms: u64 },
+    Slow {
+        ms: u64,
+    },
     /// What is not acknowledged comes again after so long.
-    Redeliver { ms: u64 },
+    Redeliver {
+        ms: u64,
+    },
     /// Every payer has so many charges.
-    Charges { count: u32 },
+    Charges {
+        count: u32,
+    },
     Hold {},
     Release {},
     /// Forgets all orders that wait, is quick again and releases.
@@ -60,12 +66,23 @@ pub enum What {
         #[serde(default)]
         code: i32,
     },
-    Attach { way: Way, bytes: usize },
+    Attach {
+        way: Way,
+        bytes: usize,
+    },
     /// A request to us, with any primary content.
-    Ask { xml: String },
-    AskProgress { number: String },
-    SendResult { number: String },
-    EsiaLie { lie: TokenLie },
+    Ask {
+        xml: String,
+    },
+    AskProgress {
+        number: String,
+    },
+    SendResult {
+        number: String,
+    },
+    EsiaLie {
+        lie: TokenLie,
+    },
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

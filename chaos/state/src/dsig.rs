@@ -55,8 +55,10 @@ pub fn verify(
     target: Node<'_, '_>,
     known: Option<&Certificate>,
 ) -> Result<Option<Certificate>, Flaw> {
-    let signature = holder.and_then(|holder| holder.children().find(|node| node.has_tag_name((DS, "Signature"))));
-    let signature = signature.ok_or_else(|| Flaw { name: "NoSignatureFound", why: "подписи нет".into() })?;
+    let signature =
+        holder.and_then(|holder| holder.children().find(|node| node.has_tag_name((DS, "Signature"))));
+    let signature =
+        signature.ok_or_else(|| Flaw { name: "NoSignatureFound", why: "подписи нет".into() })?;
     let info = child(signature, "SignedInfo").ok_or_else(|| invalid("нет SignedInfo"))?;
     let references: Vec<_> = xml::all(info, "Reference").map(|node| node.attribute("URI")).collect();
     let id = target.attribute("Id").unwrap_or_default();
@@ -74,7 +76,8 @@ pub fn verify(
     if gost::unbase(deep(info, "DigestValue")) != Some(digest) {
         return Err(invalid("хеш не совпадает"));
     }
-    let missing = || Flaw { name: "CertificateIsNotFound", why: "сертификат не читается".into() };
+    let missing =
+        || Flaw { name: "CertificateIsNotFound", why: "сертификат не читается".into() };
     let der = gost::unbase(deep(signature, "X509Certificate")).ok_or_else(missing)?;
     let other = match known {
         Some(known) if known.der == der => None,

@@ -33,11 +33,36 @@ pub struct Person {
 
 /// The fourth is the first's namesake: whoever links by name takes one for the other.
 pub const PEOPLE: [Person; 5] = [
-    Person { oid: 1_000_000_001, name: ["Образцова", "Анна", "Примеровна"], snils: "000-000-001 01", trusted: true },
-    Person { oid: 1_000_000_002, name: ["Пробный", "Борис", "Тестович"], snils: "000-000-002 02", trusted: true },
-    Person { oid: 1_000_000_003, name: ["Учебная", "Вера", "Макетовна"], snils: "000-000-003 03", trusted: true },
-    Person { oid: 1_000_000_004, name: ["Образцова", "Анна", "Примеровна"], snils: "000-000-004 04", trusted: true },
-    Person { oid: 1_000_000_005, name: ["Черновой", "Глеб", "Эскизович"], snils: "000-000-005 05", trusted: false },
+    Person {
+        oid: 1_000_000_001,
+        name: ["Образцова", "Анна", "Примеровна"],
+        snils: "000-000-001 01",
+        trusted: true,
+    },
+    Person {
+        oid: 1_000_000_002,
+        name: ["Пробный", "Борис", "Тестович"],
+        snils: "000-000-002 02",
+        trusted: true,
+    },
+    Person {
+        oid: 1_000_000_003,
+        name: ["Учебная", "Вера", "Макетовна"],
+        snils: "000-000-003 03",
+        trusted: true,
+    },
+    Person {
+        oid: 1_000_000_004,
+        name: ["Образцова", "Анна", "Примеровна"],
+        snils: "000-000-004 04",
+        trusted: true,
+    },
+    Person {
+        oid: 1_000_000_005,
+        name: ["Черновой", "Глеб", "Эскизович"],
+        snils: "000-000-005 05",
+        trusted: false,
+    },
 ];
 
 /// How our system is registered, and what it was granted.
@@ -68,7 +93,9 @@ impl Esia {
         }
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
         matches!(uri.scheme_str(), Some("http" | "https"))
-            && (host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback()))
+            && (host == "localhost"
+                || host.ends_with(".localhost")
+                || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback()))
     }
 }
 
@@ -84,7 +111,9 @@ enum Generation {
 }
 
 pub fn routes() -> Router<Arc<Emulator>> {
-    let page = |generation| get(move |State(e): Shared, Query(f): Query<Fields>| async move { page(&e, generation, &f) });
+    let page = |generation| {
+        get(move |State(e): Shared, Query(f): Query<Fields>| async move { page(&e, generation, &f) })
+    };
     let token = |generation| {
         post(move |State(e): Shared, Form(f): Form<Fields>| async move {
             tokens(&e, generation, &f).map(Json).map_err(|refusal| refuse(StatusCode::BAD_REQUEST, refusal))
@@ -131,9 +160,10 @@ fn client(emulator: &Emulator, generation: Generation, fields: &Fields) -> Resul
     }
     let (system, secret) = (&emulator.keys.system, unbase(get("client_secret")));
     let signed = match generation {
-        Generation::Older => {
-            system.signed_detached(["scope", "timestamp", "client_id", "state"].map(get).concat().as_bytes(), &secret)
-        }
+        Generation::Older => system.signed_detached(
+            ["scope", "timestamp", "client_id", "state"].map(get).concat().as_bytes(),
+            &secret,
+        ),
         Generation::Current => {
             // In which order CryptoPro prints the bytes of this hash is not known: both pass.
             let own = gost::digest(&system.der).unwrap_or_default();
@@ -145,7 +175,11 @@ fn client(emulator: &Emulator, generation: Generation, fields: &Fields) -> Resul
             system.signed(parts.map(get).concat().as_bytes(), &secret)
         }
     };
-    if signed { Ok(()) } else { Err(("invalid_client", "ESIA-008010: подпись в client_secret неверна".into())) }
+    if signed {
+        Ok(())
+    } else {
+        Err(("invalid_client", "ESIA-008010: подпись в client_secret неверна".into()))
+    }
 }
 
 fn query(pairs: &(impl serde::Serialize + ?Sized)) -> String {
@@ -156,18 +190,25 @@ fn query(pairs: &(impl serde::Serialize + ?Sized)) -> String {
 fn page(emulator: &Emulator, generation: Generation, fields: &Fields) -> Response {
     let (redirect, state) = (field(fields, "redirect_uri"), field(fields, "state"));
     if !emulator.esia.registered(redirect) {
-        return refuse(StatusCode::BAD_REQUEST, ("invalid_request", "ESIA-007023: чужой redirect_uri".into()));
+        return refuse(
+            StatusCode::BAD_REQUEST,
+            ("invalid_request", "ESIA-007023: чужой redirect_uri".into()),
+        );
     }
     let back = |pairs: &[(&str, &str)]| {
         let joint = if redirect.contains('?') { '&' } else { '?' };
-        Redirect::to(&format!("{redirect}{joint}{}&{}", query(pairs), query(&[("state", state)]))).into_response()
+        Redirect::to(&format!("{redirect}{joint}{}&{}", query(pairs), query(&[("state", state)])))
+            .into_response()
     };
     if let Err((error, description)) = client(emulator, generation, fields) {
         tracing::info!(error, description, "ESIA refuses");
         return back(&[("error", error), ("error_description", &description)]);
     }
     if field(fields, "response_type") != "code" {
-        return back(&[("error", "unsupported_response_type"), ("error_description", "ESIA-007009: нужен code")]);
+        return back(&[
+            ("error", "unsupported_response_type"),
+            ("error_description", "ESIA-007009: нужен code"),
+        ]);
     }
     let Some(picked) = fields.get("person") else { return Html(choice(fields)).into_response() };
     let Some(person) = PEOPLE.iter().find(|person| person.oid.to_string() == *picked) else {
@@ -209,11 +250,17 @@ fn tokens(emulator: &Emulator, generation: Generation, fields: &Fields) -> Resul
     let now = jiff::Timestamp::now().as_second();
     let grant = {
         let mut codes = emulator.esia.codes.lock();
-        codes.iter().position(|grant| grant.code == field(fields, "code")).and_then(|place| codes.remove(place))
+        codes
+            .iter()
+            .position(|grant| grant.code == field(fields, "code"))
+            .and_then(|place| codes.remove(place))
     };
-    let grant = grant.filter(|grant| now - grant.at <= CODE_LIFE && grant.redirect == field(fields, "redirect_uri"));
-    let Grant { oid, scope, .. } =
-        grant.ok_or(("invalid_grant", "ESIA-007011: код неверен, использован или выдан для другого адреса".into()))?;
+    let grant =
+        grant.filter(|grant| now - grant.at <= CODE_LIFE && grant.redirect == field(fields, "redirect_uri"));
+    let Grant { oid, scope, .. } = grant.ok_or((
+        "invalid_grant",
+        "ESIA-007011: код неверен, использован или выдан для другого адреса".into(),
+    ))?;
     let lie = emulator.hub.lock().rules.take("", |what| match what {
         What::EsiaLie { lie } => Some(*lie),
         _ => None,
@@ -263,10 +310,17 @@ fn bearer(emulator: &Emulator, headers: &HeaderMap) -> Option<Value> {
 /// As much of a person as the token's scope allows.
 async fn person(State(emulator): Shared, Path(oid): Path<u64>, headers: HeaderMap) -> Response {
     let Some(claims) = bearer(&emulator, &headers) else {
-        return refuse(StatusCode::UNAUTHORIZED, ("invalid_token", "ESIA-005013: маркер недействителен".into()));
+        return refuse(
+            StatusCode::UNAUTHORIZED,
+            ("invalid_token", "ESIA-005013: маркер недействителен".into()),
+        );
     };
-    let Some(person) = PEOPLE.iter().find(|person| person.oid == oid && claims["urn:esia:sbj_id"] == oid) else {
-        return refuse(StatusCode::FORBIDDEN, ("access_denied", "ESIA-005029: маркер другого человека".into()));
+    let Some(person) = PEOPLE.iter().find(|person| person.oid == oid && claims["urn:esia:sbj_id"] == oid)
+    else {
+        return refuse(
+            StatusCode::FORBIDDEN,
+            ("access_denied", "ESIA-005029: маркер другого человека".into()),
+        );
     };
     let mut data = json!({ "trusted": person.trusted, "status": "REGISTERED" });
     for scope in claims["scope"].as_str().unwrap_or_default().split(' ') {
@@ -287,10 +341,12 @@ async fn person(State(emulator): Shared, Path(oid): Path<u64>, headers: HeaderMa
 
 async fn logout(State(emulator): Shared, Query(fields): Query<Fields>) -> Response {
     match field(&fields, "redirect_url") {
-        _ if field(&fields, "client_id") != emulator.esia.client => {
-            refuse(StatusCode::BAD_REQUEST, ("invalid_client", "ESIA-008010: система не зарегистрирована".into()))
-        }
+        _ if field(&fields, "client_id") != emulator.esia.client => refuse(
+            StatusCode::BAD_REQUEST,
+            ("invalid_client", "ESIA-008010: система не зарегистрирована".into()),
+        ),
         back if emulator.esia.registered(back) => Redirect::to(back).into_response(),
-        _ => Html("<!doctype html><meta charset=\"utf-8\"><title>Учебная ЕСИА</title>Вы вышли.").into_response(),
+        _ => Html("<!doctype html><meta charset=\"utf-8\"><title>Учебная ЕСИА</title>Вы вышли.")
+            .into_response(),
     }
 }

@@ -29,7 +29,8 @@ impl Store {
         let mut files = self.0.lock();
         files.retain(|(known, _)| known != path);
         files.push_back((path.into(), bytes));
-        while files.len() > FILES_MAX || files.iter().map(|(_, bytes)| bytes.len()).sum::<usize>() > STORE_MAX {
+        while files.len() > FILES_MAX || files.iter().map(|(_, bytes)| bytes.len()).sum::<usize>() > STORE_MAX
+        {
             files.pop_front();
         }
     }
@@ -41,7 +42,9 @@ impl Store {
     /// Name and bytes of the file in a folder.
     pub fn file_in(&self, folder: &str) -> Option<(String, Arc<Vec<u8>>)> {
         let files = self.0.lock();
-        files.iter().find_map(|(path, bytes)| Some((path.strip_prefix(folder)?.strip_prefix('/')?.into(), bytes.clone())))
+        files.iter().find_map(|(path, bytes)| {
+            Some((path.strip_prefix(folder)?.strip_prefix('/')?.into(), bytes.clone()))
+        })
     }
 }
 

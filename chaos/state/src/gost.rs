@@ -143,7 +143,8 @@ impl Keys {
 
     pub fn standing(&self, certificate: &Certificate) -> Standing {
         let x509 = &certificate.x509;
-        let current = Asn1Time::days_from_now(0).is_ok_and(|now| x509.not_before() <= now && now <= x509.not_after());
+        let current =
+            Asn1Time::days_from_now(0).is_ok_and(|now| x509.not_before() <= now && now <= x509.not_after());
         // The registered one is known by its bytes: that saves a check with every message.
         if certificate.der != self.system.der && !x509.verify(&self.authority.public).unwrap_or(false) {
             Standing::Foreign

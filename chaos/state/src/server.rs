@@ -92,7 +92,9 @@ impl Bound {
         anyhow::ensure!(host.is_loopback(), "--listen {host}: the emulator serves on loopback only");
         let keys = Keys::read(&options.keys)?;
         let schemas = options.schemas.as_deref().map(Schemas::read).transpose()?.unwrap_or_default();
-        let web = TcpListener::bind(options.listen).await.with_context(|| format!("--listen {}", options.listen))?;
+        let web = TcpListener::bind(options.listen)
+            .await
+            .with_context(|| format!("--listen {}", options.listen))?;
         let files = TcpListener::bind((host, options.ftp_port)).await.context("--ftp-port")?;
         let (http, ftp) = (web.local_addr()?, files.local_addr()?);
         let emulator = Arc::new(Emulator {
@@ -121,9 +123,18 @@ impl Bound {
     pub async fn serve(self) -> std::io::Result<()> {
         let routes = Router::new()
             .route("/smev/{*version}", post(soap))
-            .route("/control", get(|State(e): Shared| async move { Json(e.hub.lock().figures()) }).post(order))
-            .route("/control/received", get(|State(e): Shared| async move { Json(e.hub.lock().received.clone()) }))
-            .route("/control/delivered", get(|State(e): Shared| async move { Json(e.hub.lock().delivered.clone()) }))
+            .route(
+                "/control",
+                get(|State(e): Shared| async move { Json(e.hub.lock().figures()) }).post(order),
+            )
+            .route(
+                "/control/received",
+                get(|State(e): Shared| async move { Json(e.hub.lock().received.clone()) }),
+            )
+            .route(
+                "/control/delivered",
+                get(|State(e): Shared| async move { Json(e.hub.lock().delivered.clone()) }),
+            )
             .route("/entity", get(entity))
             .merge(esia::routes())
             .layer(DefaultBodyLimit::max(CALL_MAX))

@@ -13,7 +13,8 @@ const DEPTH_MAX: usize = 128;
 /// The element after `urn://smev-gov-ru/xmldsig/transform`. Fails where the reference does: on an element without a
 /// namespace, and on `xml:` attributes.
 pub fn transform(element: Node<'_, '_>) -> Result<String, String> {
-    let mut walk = Transform { out: String::with_capacity(element.range().len()), scope: Vec::new(), last: 0 };
+    let mut walk =
+        Transform { out: String::with_capacity(element.range().len()), scope: Vec::new(), last: 0 };
     walk.element(element, 0)?;
     Ok(walk.out)
 }
@@ -90,7 +91,9 @@ impl<'a> Transform<'a> {
             match letter {
                 '<' => self.out.push_str("&lt;"),
                 '&' => self.out.push_str("&amp;"),
-                '>' if unit % PIECE == 0 || before == ']' || (long && after_escape) => self.out.push_str("&gt;"),
+                '>' if unit % PIECE == 0 || before == ']' || (long && after_escape) => {
+                    self.out.push_str("&gt;")
+                }
                 '\r' | '\u{7f}'..='\u{9f}' => _ = write!(self.out, "&#x{:x};", u32::from(letter)),
                 _ => {
                     self.out.push(letter);

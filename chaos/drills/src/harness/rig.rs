@@ -68,7 +68,16 @@ impl Rig {
         let made = bare(&sibling("okno-signer")).args(["trial", "--dir"]).arg(&keys).output();
         let made = made.expect("okno-signer can be started");
         assert!(made.status.success(), "okno-signer trial: {}", String::from_utf8_lossy(&made.stderr));
-        let own = ["--keys", ".", "--listen", "127.0.0.1:0", "--ready", "state.json", "--redeliver-ms", REDELIVER_MS];
+        let own = [
+            "--keys",
+            ".",
+            "--listen",
+            "127.0.0.1:0",
+            "--ready",
+            "state.json",
+            "--redeliver-ms",
+            REDELIVER_MS,
+        ];
         let emulator = launch(&keys, "okno-state", &[&own, flags].concat());
         let (http, ftp) = eventually("the emulator's addresses", READY_WITHIN, async || {
             let line = std::fs::read(keys.join("state.json")).unwrap_or_default();
@@ -104,7 +113,8 @@ impl Rig {
 
     pub fn start_connector(&mut self) {
         assert!(self.connector.is_none(), "the connector runs already");
-        std::fs::write(self.keys.join("smev.toml"), self.settings.to_string()).expect("the folder is writable");
+        std::fs::write(self.keys.join("smev.toml"), self.settings.to_string())
+            .expect("the folder is writable");
         self.connector = Some(launch(&self.keys, "okno-smev", &["--config", "smev.toml"]));
     }
 
@@ -269,7 +279,8 @@ fn launch(folder: &Path, program: &str, arguments: &[&str]) -> Process {
 }
 
 fn log(folder: &Path, program: &str) -> String {
-    String::from_utf8_lossy(&std::fs::read(folder.join(format!("{program}.log"))).unwrap_or_default()).into_owned()
+    String::from_utf8_lossy(&std::fs::read(folder.join(format!("{program}.log"))).unwrap_or_default())
+        .into_owned()
 }
 
 fn json(answer: std::io::Result<String>) -> Value {

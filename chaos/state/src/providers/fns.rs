@@ -25,11 +25,18 @@ struct Register {
 fn extract(request: Node<'_, '_>, register: &Register, body: impl Fn(&str, &str, &str) -> String) -> Said {
     let Register { root, types, record, numbers } = register;
     let asked = numbers.map(|(name, length, _)| {
-        Some(deep(request, name)).filter(|number| number.len() == length && number.bytes().all(|b| b.is_ascii_digit()))
+        Some(deep(request, name))
+            .filter(|number| number.len() == length && number.bytes().all(|b| b.is_ascii_digit()))
     });
-    let (Some(number), Some(id)) = (asked[0].or(asked[1]), request.attribute("ИдДок")) else { return unknown() };
+    let (Some(number), Some(id)) = (asked[0].or(asked[1]), request.attribute("ИдДок")) else {
+        return unknown();
+    };
     let records = (1..=if number.contains("7777") { LONG_HISTORY } else { 2 }).map(|n| {
-        let what = if n == 1 { "Государственная регистрация" } else { "Изменение сведений, содержащихся в реестре" };
+        let what = if n == 1 {
+            "Государственная регистрация"
+        } else {
+            "Изменение сведений, содержащихся в реестре"
+        };
         format!(
             "<{record} ИдЗап=\"{n}\" ДатаЗап=\"{SINCE}\"><ВидЗап КодСПВЗ=\"11201\" НаимВидЗап=\"{what}\"/>\
              <СвРегОрг {OFFICE}/></{record}>"
@@ -41,7 +48,10 @@ fn extract(request: Node<'_, '_>, register: &Register, body: impl Fn(&str, &str,
         body(asked[0].unwrap_or(numbers[0].2), asked[1].unwrap_or(numbers[1].2), &records.collect::<String>())
     };
     let namespace = escape(request.tag_name().namespace().unwrap_or_default());
-    Said::Data(format!("<{root} xmlns=\"{namespace}\" xmlns:t=\"{types}\" ИдДок=\"{}\">{inner}</{root}>", escape(id)))
+    Said::Data(format!(
+        "<{root} xmlns=\"{namespace}\" xmlns:t=\"{types}\" ИдДок=\"{}\">{inner}</{root}>",
+        escape(id)
+    ))
 }
 
 /// An extract from EGRUL.

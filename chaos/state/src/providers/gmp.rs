@@ -27,7 +27,10 @@ const BUDGET: &str = "status=\"01\" paytReason=\"0\" taxPeriod=\"0\" taxDocNumbe
 /// The check digit that follows these digits in a UIN.
 pub fn check_digit(digits: &str) -> u32 {
     let sum = |shift: u32| {
-        let weighted = digits.chars().zip(0..).map(|(digit, n)| digit.to_digit(10).unwrap_or(0) * ((n + shift) % 10 + 1));
+        let weighted = digits
+            .chars()
+            .zip(0..)
+            .map(|(digit, n)| digit.to_digit(10).unwrap_or(0) * ((n + shift) % 10 + 1));
         weighted.sum::<u32>() % 11
     };
     [sum(0), sum(2)].into_iter().find(|rest| *rest < 10).unwrap_or(0)
@@ -115,14 +118,16 @@ impl Charge {
 fn charges(request: Node<'_, '_>, count: u32) -> Option<Vec<Charge>> {
     let mut day = today().checked_sub(jiff::Span::new().days(10)).ok()?;
     if let Some(period) = all(request, "TimeInterval").next() {
-        let [from, to] = ["startDate", "endDate"].map(|end| period.attribute(end)?.get(..10)?.parse::<Date>().ok());
+        let [from, to] =
+            ["startDate", "endDate"].map(|end| period.attribute(end)?.get(..10)?.parse::<Date>().ok());
         let (from, to) = from.zip(to).filter(|(from, to)| from <= to)?;
         day = day.clamp(from, to);
     }
     let payer = xml::deep(request, "PayerIdentifier");
     if payer.is_empty() {
         let uins: Vec<_> = all(request, "SupplierBillID").filter_map(|uin| uin.text()).collect();
-        let good = (1..=PAGE_MAX).contains(&uins.len()) && uins.iter().all(|uin| matches!(uin.chars().count(), 20 | 25));
+        let good = (1..=PAGE_MAX).contains(&uins.len())
+            && uins.iter().all(|uin| matches!(uin.chars().count(), 20 | 25));
         let charges = uins.into_iter().map(|uin| Charge { uin: escape(uin), payer: SOME_PAYER.into(), day });
         return good.then(|| charges.filter(|charge| charge.mark() != UNKNOWN).collect());
     }
@@ -131,7 +136,9 @@ fn charges(request: Node<'_, '_>, count: u32) -> Option<Vec<Charge>> {
         let digits = format!("188{:011}{n:04}{mark}", number_of(payer) % 100_000_000_000);
         Charge { uin: format!("{digits}{}", check_digit(&digits)), payer: escape(payer), day }
     });
-    all(request, "PayerIdentifier").all(|id| id.text().is_some_and(|id| id.chars().count() == 22)).then(|| charges.collect())
+    all(request, "PayerIdentifier")
+        .all(|id| id.text().is_some_and(|id| id.chars().count() == 22))
+        .then(|| charges.collect())
 }
 
 /// `count`: how many charges a payer has. `None`: no request of GIS GMP.
@@ -153,9 +160,12 @@ pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
         Some(paging) => paging.attribute(name)?.parse::<usize>().ok().filter(|number| *number > 0),
         None => Some(usual),
     };
-    let (Some(charges), Some(page), Some(length @ ..=PAGE_MAX), Some(id)) =
-        (charges(request, count), paging("pageNumber", 1), paging("pageLength", PAGE_MAX), request.attribute("Id"))
-    else {
+    let (Some(charges), Some(page), Some(length @ ..=PAGE_MAX), Some(id)) = (
+        charges(request, count),
+        paging("pageNumber", 1),
+        paging("pageLength", PAGE_MAX),
+        request.attribute("Id"),
+    ) else {
         return Some(Said::Status(11, "Условия запроса неверны".into()));
     };
     let mut items = charges.iter().filter_map(item).skip((page - 1).saturating_mul(length));

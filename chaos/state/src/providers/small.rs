@@ -14,7 +14,9 @@ pub fn answer(request: Node<'_, '_>) -> Option<Said> {
     let (known, inner) = match (family, root) {
         ("http://epgu.gosuslugi.ru/elk/status", "ElkOrderRequest") => ("1.0.2", orders(request)),
         ("urn://mincomsvyaz/esia/reg_service/register", "ESIARegisterRequest") => ("1.4.1", account(request)),
-        ("urn://okno/esia/accounts", "ESIAConfirmRequest" | "ESIARecoverRequest") => ("1.0.0", account(request)),
+        ("urn://okno/esia/accounts", "ESIAConfirmRequest" | "ESIARecoverRequest") => {
+            ("1.0.0", account(request))
+        }
         ("http://vashkontrol.ru/service/rates", "RatesRequest") => ("1.2.0", packet(request, "form")),
         ("http://vashkontrol.ru/service/events", "EventsRequest") => ("1.2.0", packet(request, "event")),
         ("urn://okno/mdm/facts", "FactRequest") => ("1.0.0", fact(request)),
@@ -24,12 +26,16 @@ pub fn answer(request: Node<'_, '_>) -> Option<Said> {
         _ => return None,
     };
     let root = root.replace("Request", "Response");
-    let data = inner.filter(|_| version == known).map(|inner| format!("<{root} xmlns=\"{namespace}\">{inner}</{root}>"));
+    let data = inner
+        .filter(|_| version == known)
+        .map(|inner| format!("<{root} xmlns=\"{namespace}\">{inner}</{root}>"));
     Some(data.map_or_else(unknown, Said::Data))
 }
 
 fn orders(request: Node<'_, '_>) -> Option<String> {
-    let verb = ["Create", "Update"].into_iter().find(|verb| child(request, &format!("{verb}OrdersRequest")).is_some())?;
+    let verb = ["Create", "Update"]
+        .into_iter()
+        .find(|verb| child(request, &format!("{verb}OrdersRequest")).is_some())?;
     let orders = all(request, "order").map(|order| {
         let number = escape(text(order, "orderNumber"));
         let (status, message) = match deep(order, "status") {

@@ -73,7 +73,9 @@ impl Fault {
             format!("<f:{first}>{a}</f:{first}><f:{second}>{b}</f:{second}>")
         };
         let inner = match name {
-            _ if of_signature => format!("<f:SignatureVerificationFault>{name}</f:SignatureVerificationFault>"),
+            _ if of_signature => {
+                format!("<f:SignatureVerificationFault>{name}</f:SignatureVerificationFault>")
+            }
             "InvalidContent" => format!("<f:ValidationError errorPosition=\"-1\">{why}</f:ValidationError>"),
             "DestinationOverflow" => two("MessageBrokerAddress", "emulator", "DestinationName", "requests"),
             "QuoteLimitExceeded" => two("RemainedTotalQuoteSize", "0", "RealTotalAttachmentSize", "1"),

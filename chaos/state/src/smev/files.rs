@@ -66,7 +66,8 @@ pub fn check(
     for header in list(data, "RefAttachmentHeaderList") {
         let uuid = text(header, "uuid");
         let stored = made_at(uuid).and_then(|_| emulator.store.file_in(uuid));
-        let (name, bytes) = stored.ok_or_else(|| amiss(format!("в хранилище нет каталога {uuid} с файлом")))?;
+        let (name, bytes) =
+            stored.ok_or_else(|| amiss(format!("в хранилище нет каталога {uuid} с файлом")))?;
         if gost::unbase(text(header, "Hash")) != Some(gost::digest(&bytes)?) {
             return Err(amiss(format!("хеш файла {name} не совпадает")));
         }

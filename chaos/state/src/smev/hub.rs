@@ -114,8 +114,12 @@ impl Hub {
                 self.release();
             }
             What::Ask { xml } => return self.ask(xml, store).map(Some),
-            What::AskProgress { number } => return self.ask(&providers::small::progress(number), store).map(Some),
-            What::SendResult { number } => return self.ask(&providers::small::result(number), store).map(Some),
+            What::AskProgress { number } => {
+                return self.ask(&providers::small::progress(number), store).map(Some);
+            }
+            What::SendResult { number } => {
+                return self.ask(&providers::small::result(number), store).map(Some);
+            }
             _ => self.rules.add(order)?,
         }
         Ok(None)
@@ -148,7 +152,10 @@ impl Hub {
     /// Takes a message of ours, once.
     pub fn take(&mut self, line: &Received) -> Result<(), Fault> {
         if self.ids.contains(&line.id) {
-            return Err(Fault::new("MessageIsAlreadySent", format!("сообщение {} было послано ранее", line.id)));
+            return Err(Fault::new(
+                "MessageIsAlreadySent",
+                format!("сообщение {} было послано ранее", line.id),
+            ));
         }
         self.room()?;
         self.ids.insert(line.id.clone());
@@ -184,11 +191,15 @@ impl Hub {
             None => said,
             Some((Manner::Silence, _)) => return,
             Some((Manner::NoData, _)) => Said::Rejected("NO_DATA", "Сведения не найдены".into()),
-            Some((Manner::AccessDenied, _)) => Said::Rejected("ACCESS_DENIED", "Нет права на эти сведения".into()),
+            Some((Manner::AccessDenied, _)) => {
+                Said::Rejected("ACCESS_DENIED", "Нет права на эти сведения".into())
+            }
             Some((Manner::UnknownRequest, _)) => providers::unknown(),
             Some((Manner::Failure, _)) => Said::Rejected("FAILURE", "Сбой у поставщика сведений".into()),
             Some((Manner::RejectedBySmev, _)) => by_smev(),
-            Some((Manner::RejectedInStatusQueue, _)) => return self.statuses.push_back(message(by_smev()).into()),
+            Some((Manner::RejectedInStatusQueue, _)) => {
+                return self.statuses.push_back(message(by_smev()).into());
+            }
             Some((Manner::Status, code)) => Said::Status(code, format!("Статус поставщика {code}")),
             Some((Manner::Interim, code)) => {
                 self.answers.push(message(Said::Smev("requestIsAcceptedBySmev", String::new())).into());
@@ -203,15 +214,19 @@ impl Hub {
     fn post(&mut self, mut message: Message, about: &str, store: &ftp::Store) {
         let request = matches!(message.said, Said::Request(_));
         if request || matches!(message.said, Said::Data(_)) {
-            message.file = self.rules.take(about, |what| match what {
-                What::Attach { way, bytes } => Some((*way, *bytes)),
-                _ => None,
-            }).map(|(way, bytes)| File::made_up(way, bytes));
+            message.file = self
+                .rules
+                .take(about, |what| match what {
+                    What::Attach { way, bytes } => Some((*way, *bytes)),
+                    _ => None,
+                })
+                .map(|(way, bytes)| File::made_up(way, bytes));
         }
         if let Some(file) = message.file.as_ref().filter(|file| file.way == Way::Ftp) {
             store.put(&format!("{}/{}", file.uuid, File::NAME), file.bytes.clone());
         }
-        message.repeats = self.rules.take(about, |what| matches!(what, What::Repeat {}).then_some(())).is_some();
+        message.repeats =
+            self.rules.take(about, |what| matches!(what, What::Repeat {}).then_some(())).is_some();
         let lie = self.rules.take(about, |what| match what {
             What::Lie { lie, truth } => Some((*lie, *truth)),
             _ => None,
@@ -254,7 +269,9 @@ impl Hub {
             }
             Some(())
         });
-        found.ok_or_else(|| Fault::new("TargetMessageIsNotFound", format!("сообщение {id} не ждёт подтверждения")))?;
+        found.ok_or_else(|| {
+            Fault::new("TargetMessageIsNotFound", format!("сообщение {id} не ждёт подтверждения"))
+        })?;
         *if accepted { &mut self.counts.accepted } else { &mut self.counts.rejected } += 1;
         if let Some(line) = self.delivered.iter_mut().rfind(|line| line.id == id) {
             line.accepted = Some(accepted);

@@ -122,7 +122,8 @@ impl Message {
             Said::Data(xml) | Said::Request(xml) => {
                 let mut xml = xml.clone();
                 if self.lie == Some(Lie::Huge) {
-                    let filler = format!("<p:Filler xmlns:p=\"urn:okno:emulator\">{}</p:Filler>", "x".repeat(50_000));
+                    let filler =
+                        format!("<p:Filler xmlns:p=\"urn:okno:emulator\">{}</p:Filler>", "x".repeat(50_000));
                     xml.insert_str(xml.rfind("</").unwrap_or(0), &filler.repeat(HUGE_BYTES / 50_000));
                 }
                 format!("<b:MessagePrimaryContent>{xml}</b:MessagePrimaryContent>{}", self.file_header(keys)?)
@@ -143,7 +144,8 @@ impl Message {
     fn file_header(&self, keys: &Keys) -> anyhow::Result<String> {
         let Some(file) = &self.file else { return Ok(String::new()) };
         let signature = gost::base(&keys.provider.sign_detached(&file.bytes)?);
-        let tail = format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
+        let tail =
+            format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
         Ok(match file.way {
             Way::Ftp => format!(
                 "<b:RefAttachmentHeaderList><b:RefAttachmentHeader><b:uuid>{}</b:uuid><b:Hash>{}</b:Hash>{tail}\
@@ -202,7 +204,9 @@ impl Message {
         );
         Ok(if request {
             let to = Self::reply_to(id);
-            format!("<Request {spaces} Id=\"SIGNED_BY_SMEV\">{middle}<ReplyTo>{to}</ReplyTo>{sender}</Request>")
+            format!(
+                "<Request {spaces} Id=\"SIGNED_BY_SMEV\">{middle}<ReplyTo>{to}</ReplyTo>{sender}</Request>"
+            )
         } else {
             format!(
                 "<Response {spaces} Id=\"SIGNED_BY_SMEV\"><OriginalMessageId>{original}</OriginalMessageId>\
@@ -214,8 +218,9 @@ impl Message {
     /// The answer to `GetStatus`.
     pub fn deliver_status(&self, version: Version, keys: &Keys) -> anyhow::Result<Reply> {
         let (spaces, content) = (version.declarations(), self.content(keys)?);
-        let data =
-            format!("<AsyncProcessingStatusData {spaces} Id=\"SIGNED_BY_SMEV\">{content}</AsyncProcessingStatusData>");
+        let data = format!(
+            "<AsyncProcessingStatusData {spaces} Id=\"SIGNED_BY_SMEV\">{content}</AsyncProcessingStatusData>"
+        );
         Ok(Reply::soap(&format!(
             "<GetStatusResponse {spaces}><SmevAsyncProcessingMessage>{data}<SMEVSignature>{}</SMEVSignature>\
              </SmevAsyncProcessingMessage></GetStatusResponse>",
@@ -244,11 +249,14 @@ impl Message {
             _ => format!("<SMEVSignature>{}</SMEVSignature>", dsig::sign(signed, key)?),
         };
         let (doctype, shown) = match self.lie {
-            Some(Lie::ChangedBody | Lie::WrongElement | Lie::Wrapped) => (String::new(), change(&honest, FORGED)),
-            Some(Lie::XmlBomb) => (bomb(), change(&honest, "&e9;")),
-            Some(Lie::ExternalEntity) => {
-                (format!("<!DOCTYPE soap:Envelope [<!ENTITY e SYSTEM \"{entity}\">]>"), change(&honest, "&e;"))
+            Some(Lie::ChangedBody | Lie::WrongElement | Lie::Wrapped) => {
+                (String::new(), change(&honest, FORGED))
             }
+            Some(Lie::XmlBomb) => (bomb(), change(&honest, "&e9;")),
+            Some(Lie::ExternalEntity) => (
+                format!("<!DOCTYPE soap:Envelope [<!ENTITY e SYSTEM \"{entity}\">]>"),
+                change(&honest, "&e;"),
+            ),
             _ => (String::new(), honest),
         };
         let carried = self.file.as_ref().filter(|file| file.way != Way::Ftp).map(|file| {

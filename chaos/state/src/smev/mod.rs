@@ -170,19 +170,24 @@ impl Call<'_> {
     /// Checks a signature and its certificate; gives that, unless it is the registered system's.
     fn signer(&self, holder: Option<Node<'_, '_>>, of: Node<'_, '_>) -> Result<Option<Certificate>, Fault> {
         let keys = &self.emulator.keys;
-        let other = dsig::verify(holder, of, Some(&keys.system)).map_err(|flaw| Fault::new(flaw.name, flaw.why))?;
+        let other =
+            dsig::verify(holder, of, Some(&keys.system)).map_err(|flaw| Fault::new(flaw.name, flaw.why))?;
         match keys.standing(other.as_ref().unwrap_or(&keys.system)) {
             Standing::Good => Ok(other),
             Standing::Expired => Err(Fault::new("CertificateIsExpired", "срок сертификата истёк")),
             Standing::Revoked => Err(Fault::new("CertificateIsNotFound", "сертификат отозван")),
-            Standing::Foreign => Err(Fault::new("CertificateIsNotFound", "сертификат выдан неизвестным центром")),
+            Standing::Foreign => {
+                Err(Fault::new("CertificateIsNotFound", "сертификат выдан неизвестным центром"))
+            }
         }
     }
 
     fn caller(&self, call: Node<'_, '_>, data: Node<'_, '_>) -> Result<(), Fault> {
         match self.signer(child(call, "CallerInformationSystemSignature"), data)? {
             None => Ok(()),
-            Some(_) => Err(Fault::new("SenderIsNotRegistered", "система с этим сертификатом не зарегистрирована")),
+            Some(_) => {
+                Err(Fault::new("SenderIsNotRegistered", "система с этим сертификатом не зарегистрирована"))
+            }
         }
     }
 
@@ -220,13 +225,19 @@ impl Call<'_> {
         Ok(())
     }
 
-    fn send(&mut self, call: Node<'_, '_>, data: Node<'_, '_>, parts: &mtom::Parts<'_>) -> Result<Reply, Fault> {
+    fn send(
+        &mut self,
+        call: Node<'_, '_>,
+        data: Node<'_, '_>,
+        parts: &mtom::Parts<'_>,
+    ) -> Result<Reply, Fault> {
         let emulator = self.emulator;
         let request = self.line.operation == Operation::SendRequest;
         self.in_order(data, if request { OF_REQUEST } else { OF_RESPONSE })?;
         let now = jiff::Timestamp::now();
         let made = message::made_at(&self.line.id);
-        let made = made.ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
+        let made =
+            made.ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
         if !(-ID_AHEAD_MAX_S..ID_AGE_MAX_S).contains(&(now.as_second() - made.as_second())) {
             return Err(Fault::new("StaleMessageId", format!("идентификатор создан {made}")));
         }
@@ -252,7 +263,10 @@ impl Call<'_> {
             let said = match objection {
                 Some(objection) => Said::Smev("requestIsRejectedBySmev", objection),
                 None => providers::answer(content, charges).ok_or_else(|| {
-                    Fault::new("BusinessDataTypeIsNotSupported", format!("нет вида сведений {:?}", content.tag_name()))
+                    Fault::new(
+                        "BusinessDataTypeIsNotSupported",
+                        format!("нет вида сведений {:?}", content.tag_name()),
+                    )
                 })?,
             };
             let mut hub = emulator.hub.lock();
@@ -262,7 +276,9 @@ impl Call<'_> {
             objection.map_or(Ok(()), |objection| Err(invalid(objection)))?;
             let to = gost::unbase(text(data, "To")).unwrap_or_default();
             let to: serde_json::Value = serde_json::from_slice(&to).unwrap_or_default();
-            let asked = to["mid"].as_str().ok_or_else(|| Fault::new("RecipientIsNotFound", "To — не ReplyTo запроса"))?;
+            let asked = to["mid"]
+                .as_str()
+                .ok_or_else(|| Fault::new("RecipientIsNotFound", "To — не ReplyTo запроса"))?;
             self.line.answers = asked.into();
             emulator.hub.lock().take(&self.line)?;
         }
