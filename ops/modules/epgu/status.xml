@@ -5,7 +5,7 @@
   <lastName>{{ who.last_name }}</lastName>
   <firstName>{{ who.first_name }}</firstName>
   {% if who.middle_name %}<middleName>{{ who.middle_name }}</middleName>{% endif %}
-  <citizenship>643</citizenship>
+  {% if settings.citizenships[who.citizenship] %}<citizenship>{{ settings.citizenships[who.citizenship] }}</citizenship>{% endif %}
 {% endmacro %}
 <ElkOrderRequest xmlns="{{ ns }}" env="{{ settings.env }}">
   <{{ what }}><orders><order>

@@ -10,7 +10,7 @@ use okno_kinds::{About, Error, Kinds, Setup, cli::Command};
 use std::path::{Path, PathBuf};
 
 fn shipped() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../ops/modules")
+    PathBuf::from("../../../ops/modules")
 }
 
 fn trial() -> Setup {

@@ -7,7 +7,7 @@ use serde_json::json;
 #[test]
 fn the_six_queries_of_gis_gmp_are_those_that_its_schemas_took_byte_for_byte() {
     let kinds = kinds();
-    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kinds/gisgmp")).unwrap();
+    let files = std::fs::read_dir("tests/kinds/gisgmp").unwrap();
     let compared = files.map(|file| {
         let path = file.unwrap().path();
         let kind = kinds.get(&format!("gmp.{}", &path.file_stem().unwrap().to_str().unwrap()[2..])).unwrap();
