@@ -163,6 +163,11 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.Connectors/AcknowledgeMessages", &[Connector]),
     personal(rule("/okno.v1.Connectors/FindCaseByNumber", &[Connector])),
     personal(rule("/okno.v1.Connectors/FetchBody", &[Connector])),
+    rule("/okno.v1.DeskService/ListDataKinds", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.DeskService/ProposeRequests", &[Operator])),
+    personal(rule("/okno.v1.DeskService/CheckRequest", &[Operator])),
+    personal(rule("/okno.v1.DeskService/ListKindRequests", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.DeskService/GetAnswer", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ExchangeService/ListExchanges", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ExchangeService/GetMessageBody", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.HandoverService/ListReadyCases", &[Operator, Auditor, Admin])),
@@ -228,7 +233,11 @@ const OTHERS: &[Rule] = &[
 ];
 
 /// Methods that give a command and answer with personal data.
-const PERSONAL_COMMANDS: &[&str] = &["/okno.v1.FormService/PrintCaseForm"];
+const PERSONAL_COMMANDS: &[&str] = &[
+    "/okno.v1.FormService/PrintCaseForm",
+    "/okno.v1.DeskService/AskKinds",
+    "/okno.v1.DeskService/PrintPaymentDocument",
+];
 
 /// The methods that give commands, as the commands' rows say.
 fn commands() -> impl Iterator<Item = Rule> {

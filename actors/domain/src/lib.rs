@@ -28,6 +28,7 @@ pub mod file;
 pub mod form;
 pub mod guide;
 pub mod ids;
+pub mod kinds;
 pub mod level;
 pub mod message;
 pub mod notice;

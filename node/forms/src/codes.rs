@@ -1,8 +1,8 @@
-//! Filters for numbers: `barcode` (Code 128) and `qr` draw them as inline SVG, `grouped` spaces them for people.
+//! Filters for numbers: `barcode` (Code 128), `qr` and `payment_qr` draw them as inline SVG, `grouped` spaces them for people.
 
 use barcoders::sym::code128::Code128;
 use minijinja::{Error, ErrorKind, State, Value};
-use qrcode::{Color, QrCode};
+use qrcode::{Color, EcLevel, QrCode, Version, bits::Bits};
 
 /// Characters of a barcode: more would not fit a sheet.
 const BARCODE_MAX: usize = 40;
@@ -10,6 +10,8 @@ const BARCODE_MAX: usize = 40;
 const QR_MAX: usize = 200;
 /// Fuel for choosing a QR code's mask, which takes as long as thousands of instructions.
 const QR_FUEL: u64 = 20_000;
+/// The largest code of a payment: 1,370 bytes in 137 modules a side, which a telephone still reads from 50 mm.
+const PAYMENT_VERSION_MAX: i16 = 30;
 /// Blank modules on both sides of the bars; scanners need ten.
 const QUIET: usize = 10;
 
@@ -51,10 +53,28 @@ pub fn qr(state: &State<'_, '_>, text: &str) -> Result<Value, Error> {
     state.consume_fuel(QR_FUEL)?;
     let code = (text.len() <= QR_MAX).then(|| QrCode::new(text).ok()).flatten();
     let code = code.ok_or_else(|| invalid("a QR code holds up to 200 bytes"))?;
+    Ok(squares(&code))
+}
+
+/// The code of a line of [`crate::payment`]. All of it goes as bytes: left to itself, the library takes some pairs of Russian
+/// letters' bytes for Kanji, and readers then give other text back.
+pub fn payment_qr(state: &State<'_, '_>, line: &str) -> Result<Value, Error> {
+    state.consume_fuel(4 * QR_FUEL)?;
+    let bytes = crate::payment::bytes(line);
+    let fits = |version| {
+        let mut bits = Bits::new(Version::Normal(version));
+        bits.push_byte_data(&bytes).and_then(|()| bits.push_terminator(EcLevel::M)).ok().map(|()| bits)
+    };
+    let bits = (bytes.len() < 2_000).then(|| (1..=PAYMENT_VERSION_MAX).find_map(fits)).flatten();
+    let code = bits.and_then(|bits| QrCode::with_bits(bits, EcLevel::M).ok());
+    Ok(squares(&code.ok_or_else(|| invalid("the code of a payment holds up to 1,370 bytes"))?))
+}
+
+fn squares(code: &QrCode) -> Value {
     let width = code.width();
     let dark = code.to_colors().into_iter().enumerate().filter(|(_, colour)| *colour == Color::Dark);
     let squares: String = dark.map(|(at, _)| format!("M{} {}h1v1h-1z", at % width, at / width)).collect();
-    Ok(picture("qr", width, width, &squares))
+    picture("qr", width, width, &squares)
 }
 
 fn picture(class: &str, width: usize, height: usize, path: &str) -> Value {

@@ -195,3 +195,46 @@ pub struct RegisterRow {
     pub documents: String,
     pub note: String,
 }
+
+/// A document by which a charge of GIS GMP is paid. Sums are written `1 300,00 руб.`.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Payment {
+    pub office: Office,
+    /// Of the case.
+    pub number: String,
+    pub printed: Act,
+    /// A moment: when GIS GMP said so.
+    pub known_at: String,
+    /// The charge came from a test environment.
+    pub test: bool,
+    pub uin: String,
+    /// The day of the charge.
+    pub date: String,
+    pub amount: String,
+    pub to_pay: String,
+    pub purpose: String,
+    pub kbk: String,
+    pub oktmo: String,
+    pub payer: Payer,
+    pub payee: Payee,
+    /// For the filter `payment_qr`.
+    pub code: String,
+}
+
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Payer {
+    /// As GIS GMP knows them.
+    pub id: String,
+    pub name: String,
+}
+
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Payee {
+    pub name: String,
+    pub inn: String,
+    pub kpp: String,
+    pub account: String,
+    pub bank: String,
+    pub bik: String,
+    pub correspondent_account: String,
+}

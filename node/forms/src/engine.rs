@@ -75,6 +75,7 @@ fn run(source: &str, data: Value, bounds: &Bounds) -> Result<String, Error> {
         engine.set_auto_escape_callback(|_| AutoEscape::Html);
         engine.add_filter("barcode", codes::barcode);
         engine.add_filter("qr", codes::qr);
+        engine.add_filter("payment_qr", codes::payment_qr);
         engine.add_template("style", STYLE).map_err(fault)?;
     }
     let template = engine.template_from_named_str("template", source).map_err(fault)?;

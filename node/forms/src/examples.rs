@@ -3,9 +3,10 @@
 use crate::{
     Form,
     data::{
-        Act, Applicant, Case, Consultation, Document, Needed, Office, Original, Outcome, Party, Register,
+        Act, Applicant, Case, Consultation, Document, Needed, Office, Original, Outcome, Party, Payee, Payer, Payment, Register,
         RegisterRow, Service, Ticket,
     },
+    payment,
 };
 
 const NUMBER: &str = "10000000018";
@@ -180,5 +181,42 @@ pub fn register() -> Register {
             row("10000000026", "Примеров Пётр Образцович", "Согласие супруга донесёт в ведомство"),
             row("10000000034", "ООО «Пример»", ""),
         ],
+    }
+}
+
+pub fn payment() -> Payment {
+    let payee = Payee {
+        name: "УФК по Примерской области (Управление Росреестра)".into(),
+        inn: "7700000009".into(),
+        kpp: "770001001".into(),
+        account: "03100643000000010000".into(),
+        bank: "Отделение Примерск Банка России".into(),
+        bik: "000000001".into(),
+        correspondent_account: "40102810000000000001".into(),
+    };
+    let account = payment::Account {
+        name: &payee.name,
+        number: &payee.account,
+        bank: &payee.bank,
+        bik: &payee.bik,
+        correspondent: &payee.correspondent_account,
+    };
+    let uin = "18810000000000000001";
+    Payment {
+        office: office(),
+        number: NUMBER.into(),
+        printed: act("02.03.2026 10:05"),
+        known_at: "02.03.2026 10:04".into(),
+        test: true,
+        uin: uin.into(),
+        date: "02.03.2026".into(),
+        amount: "4 000,00 руб.".into(),
+        to_pay: "4 000,00 руб.".into(),
+        purpose: "Государственная пошлина за регистрацию прав".into(),
+        kbk: "32110807020018000110".into(),
+        oktmo: "00000001".into(),
+        payer: Payer { id: "1010000000000000000001".into(), name: "Примеров Пётр Петрович".into() },
+        code: payment::line(account, &[("Sum", "400000"), ("UIN", uin)]),
+        payee,
     }
 }

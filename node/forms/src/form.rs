@@ -42,6 +42,7 @@ forms! {
     UnclaimedRegister "unclaimed-register" "Реестр невостребованных результатов" "Register of unclaimed results";
     PaperCopy "paper-copy" "Бумажный экземпляр электронного документа" "Paper copy of an electronic document";
     Refusal "refusal" "Уведомление об отказе" "Notice of refusal";
+    Payment "payment" "Платёжный документ" "Payment document";
 }
 
 impl Form {
@@ -51,7 +52,7 @@ impl Form {
 
     /// It is printed for one case, and given [`crate::data::Case`].
     pub const fn is_of_case(self) -> bool {
-        !matches!(self, Self::Ticket | Self::Consultation | Self::TransferRegister | Self::UnclaimedRegister)
+        !matches!(self, Self::Ticket | Self::Consultation | Self::TransferRegister | Self::UnclaimedRegister | Self::Payment)
     }
 
     /// A template of this form, filled with made-up data.
@@ -60,6 +61,7 @@ impl Form {
             Self::Ticket => render_html(source, &examples::ticket()),
             Self::Consultation => render_html(source, &examples::consultation()),
             Self::TransferRegister | Self::UnclaimedRegister => render_html(source, &examples::register()),
+            Self::Payment => render_html(source, &examples::payment()),
             Self::Receipt
             | Self::Issue
             | Self::Application

@@ -29,6 +29,7 @@ const FILTERS: &[&str] = &[
     "lines",
     "list",
     "lower",
+    "payment_qr",
     "qr",
     "rejectattr",
     "replace",

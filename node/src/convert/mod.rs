@@ -5,6 +5,7 @@ pub mod cases;
 pub mod catalogue;
 pub mod channels;
 mod corrections;
+pub mod desk;
 pub mod directory;
 pub mod forms;
 pub mod handover;

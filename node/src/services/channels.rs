@@ -16,6 +16,7 @@ use okno_domain::{
     channel::{Channel, Command, LetterState, MessageState, Mode, Reply, files, settings},
     entity::{EntityRef, Kind},
     exchange::BodyRef,
+    level,
     refusal::{CHANNEL_UNKNOWN, LETTER_STATE, LETTER_UNKNOWN, MESSAGE_UNKNOWN, refuse},
     registry::{AnyCommand, AnyReply},
 };
@@ -146,6 +147,49 @@ impl Backend {
         }
     }
 
+    /// The channel first, if the file has one, then the kinds of data. What would refuse those is looked for before anything is
+    /// changed; the leader looks again.
+    async fn install_file(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        file: files::Contents,
+        dry_run: bool,
+    ) -> Result<v1::InstallModuleResponse, Failure> {
+        let mut done = v1::InstallModuleResponse::default();
+        if dry_run || file.kinds.is_some() {
+            self.read_point(context, None).await?;
+        }
+        if let Some(kinds) = &file.kinds {
+            self.needs_level(context, level::STATE).await?;
+            let problems = kinds.problems(&self.query.world().catalogue);
+            if !problems.is_empty() {
+                return Err(Failure::Refused(check::refusal(&problems)));
+            }
+            if file.channel.as_ref().is_none_or(|own| own.code != kinds.channel) {
+                let head = self.channel_head(&kinds.channel)?.ok_or_else(|| unknown(&kinds.channel))?;
+                (done.channel, done.version) = (head.code, head.root.version);
+            }
+        }
+        let last = following(&request, 3);
+        match file.channel {
+            Some(module) if dry_run => {
+                self.expect_processes(&module)?;
+                done.version = self.channel_head(&module.code)?.map_or(0, |head| head.root.version);
+                done.channel = module.code;
+            }
+            Some(module) => done = self.install(context, request, module).await?,
+            None => {}
+        }
+        if let Some(kinds) = file.kinds {
+            (done.module, done.kinds) = (kinds.code.clone(), u32::try_from(kinds.kinds.len()).unwrap_or_default());
+            if !dry_run {
+                done.meta = self.processes_command(context, last, catalogue::Command::LoadKinds(kinds)).await?.2;
+            }
+        }
+        Ok(done)
+    }
+
     async fn install(
         &self,
         context: &CallContext,
@@ -156,15 +200,7 @@ impl Backend {
         // three. The first commit claims the codes of the asks: the catalogue refuses here, before anything has
         // changed, or not at all, whatever changes in between. If the channel refuses its settings, the claim stays; it
         // belongs to the module and harms nothing.
-        let following = |n: u32| WriteRequest {
-            request_id: following_id(request.request_id, n),
-            principal: request.principal.clone(),
-            attempt: request.attempt,
-            workstation: request.workstation.clone(),
-            seen_version: 0,
-            hash: request.hash,
-        };
-        let (claim, load) = (following(2), following(1));
+        let (claim, load) = (following(&request, 2), following(&request, 1));
         if !module.processes.is_empty() {
             let claimed = catalogue::Command::ClaimProcesses(module.processes.clone());
             self.processes_command(context, claim, claimed).await?;
@@ -184,7 +220,20 @@ impl Backend {
             processes_changed: changed,
             processes_unchanged: unchanged,
             meta,
+            ..Default::default()
         })
+    }
+}
+
+/// The request for a later commit of an installation.
+fn following(request: &WriteRequest, n: u32) -> WriteRequest {
+    WriteRequest {
+        request_id: following_id(request.request_id, n),
+        principal: request.principal.clone(),
+        attempt: request.attempt,
+        workstation: request.workstation.clone(),
+        seen_version: 0,
+        hash: request.hash,
     }
 }
 
@@ -196,9 +245,9 @@ fn following_id(first: Uuid, n: u32) -> Uuid {
     uuid::Builder::from_bytes(bytes).with_version(uuid::Version::SortRand).into_uuid()
 }
 
-fn read_module(path: String, text: String) -> Result<files::Module, Failure> {
+fn read_module(path: String, text: String) -> Result<files::Contents, Failure> {
     let file = SourceFile::new(path, text);
-    files::read(&file).map_err(|problems| Failure::Refused(settings::refusal(&problems)))
+    files::read_all(&file).map_err(|problems| Failure::Refused(settings::refusal(&problems)))
 }
 
 #[tonic::async_trait]
@@ -210,20 +259,8 @@ impl ChannelService for Channels {
         let handler = |backend: Arc<Backend>, context: CallContext, mut message: v1::InstallModuleRequest| async move {
             let meta = message.meta.take();
             let request = WriteRequest::of(&context, meta, &message)?;
-            let module = read_module(message.path, message.text)?;
-            if !message.dry_run {
-                return backend.install(&context, request, module).await;
-            }
-            backend.read_point(&context, None).await?;
-            backend.expect_processes(&module)?;
-            let version = backend.channel_head(&module.code)?.map_or(0, |head| head.root.version);
-            Ok(v1::InstallModuleResponse {
-                channel: module.code,
-                version,
-                processes_changed: 0,
-                processes_unchanged: 0,
-                meta: None,
-            })
+            let file = read_module(message.path, message.text)?;
+            backend.install_file(&context, request, file, message.dry_run).await
         };
         self.0.handle(request, handler).await
     }

@@ -15,6 +15,7 @@ mod complaints;
 mod connector_streams;
 mod connectors;
 mod correspondence;
+mod desk;
 mod directory;
 mod drafts;
 mod exchanges;
@@ -167,6 +168,7 @@ pub fn services(
             notice_service_server::NoticeServiceServer,
             applicant_notices::ApplicantNotices(backend.clone())
         ))
+        .add_service(server!(desk_service_server::DeskServiceServer, desk::Desk(backend.clone())))
         .add_service(server!(
             exchange_service_server::ExchangeServiceServer,
             exchanges::Exchanges(backend.clone())

@@ -42,7 +42,7 @@ use std::{
 /// How long a visitor waits for the receipt to be kept; at most half of the call's time. Then it is given without.
 const KEPT_WITHIN: Duration = Duration::from_secs(5);
 
-fn not_due(russian: &str, english: &str) -> Failure {
+pub(super) fn not_due(russian: &str, english: &str) -> Failure {
     let mut refusal = refuse(FORM_NOT_DUE).with("expected", english);
     russian.clone_into(&mut refusal.text_ru);
     Failure::Refused(refusal)
@@ -147,7 +147,7 @@ impl Backend {
     }
 
     /// A kept sheet that the caller may read.
-    async fn sheet(self: &Arc<Self>, context: &CallContext, id: FileId) -> Result<String, Failure> {
+    pub(super) async fn sheet(self: &Arc<Self>, context: &CallContext, id: FileId) -> Result<String, Failure> {
         // Asked first: what was uploaded may be large.
         if self.file_readable(context, id).await?.file.media != Media::Html {
             return Err(Failure::Refused(refuse(PRINT_UNKNOWN).with("file", id.to_string())));
@@ -169,7 +169,7 @@ impl Backend {
         kept.unwrap_or_else(|_| Err(Failure::exhausted("OVERLOADED", "the sheet was not kept in time")))
     }
 
-    async fn print_command(
+    pub(super) async fn print_command(
         &self,
         context: &CallContext,
         request: WriteRequest,

@@ -399,6 +399,26 @@ async function refresh() {
 }
 setInterval(refresh, 10000);
 
+/** `data-follow="/path"`: the element's content is asked for while something in it is `data-awaited`: soon at first, then ever more rarely. */
+async function follow(part) {
+  if (!$('[data-awaited]', part)) return;
+  for (let wait = 500; $('[data-awaited]', part); wait = Math.min(wait * 1.3, 15000)) {
+    await pause(wait);
+    if (!part.isConnected) return;
+    if (document.visibilityState !== 'visible') continue;
+    const answer = await fetch(part.dataset.follow, { headers: quiet }).catch(() => {});
+    if (answer?.status === 401) return signIn(() => follow(part));
+    const html = answer?.ok && await answer.text().catch(() => {});
+    if (html && part.isConnected) put(part.id, html);
+  }
+  // `data-then-page`: the rest of the page has changed, too. It is shown anew, unless somebody works in it.
+  const typed = [...document.querySelectorAll('main input, main textarea')].some((field) => field.value !== field.defaultValue);
+  if (!part.isConnected || !part.hasAttribute('data-then-page') || typed || $('main [aria-busy]')) return;
+  const top = scrollY;
+  await go(location.pathname + location.search, false);
+  scrollTo(0, top);
+}
+
 let socket;
 let heard = 0;
 
@@ -507,6 +527,7 @@ function began(main) {
   const frame = $('[data-sheet]', main);
   if (frame) frame.laid = lay(frame);
   if ($('[data-print]', main)) setTimeout(printNow, 100);
+  main.querySelectorAll('[data-follow]').forEach(follow);
   stay();
 }
 

@@ -31,6 +31,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/scans.css"),
     include_str!("../assets/style/prints.css"),
     include_str!("../assets/style/notices.css"),
+    include_str!("../assets/style/requests.css"),
     include_str!("../assets/style/handover.css"),
     include_str!("../assets/style/kiosk.css"),
     include_str!("../assets/style/board.css"),

@@ -139,6 +139,11 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
             let request = InstallModuleRequest { meta: session.meta(), path, text, dry_run };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
+                let kinds = format!("{}: {} kinds of data", r.module, r.kinds);
+                if !r.module.is_empty() {
+                    let done = if dry_run { "can be installed" } else { "are installed" };
+                    return format!("{kinds} {done}; {} has settings of version {}", r.channel, r.version);
+                }
                 if dry_run {
                     return format!(
                         "{} can be installed; its settings are of version {} now",

@@ -215,7 +215,7 @@ impl Original {
 }
 
 impl Out {
-    fn give<M: Message + Name>(
+    pub(super) fn give<M: Message + Name>(
         self,
         session: &Session,
         mut response: M,

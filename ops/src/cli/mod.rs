@@ -50,6 +50,7 @@ mod cluster;
 mod complaints;
 mod confirm;
 mod connection;
+mod desk;
 mod directory;
 mod edit;
 mod every;
@@ -149,6 +150,9 @@ pub enum Command {
     /// The electronic queue of an office
     #[command(subcommand)]
     Queue(queue::QueueCommand),
+    /// Requests to authorities by kinds of data: payments, registers, accounts
+    #[command(subcommand)]
+    Ask(desk::AskCommand),
     /// Interagency requests and answers by letter and telephone
     #[command(subcommand)]
     Request(complaints::RequestCommand),
@@ -210,7 +214,7 @@ impl Command {
             Self::Queue(command) if command.is_keepers() => None,
             Self::File(files::FileCommand::Status) => None,
             Self::File(_) => Some("operator"),
-            Self::Request(_) | Self::Complaint(_) => Some("operator"),
+            Self::Ask(_) | Self::Request(_) | Self::Complaint(_) => Some("operator"),
             Self::Register(_) | Self::Guide(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Scan(_) => Some("operator"),
@@ -453,6 +457,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Scan(command) => scans::run(session, command).await,
         Command::Form(command) => forms::run(session, command).await,
         Command::Queue(command) => queue::run(session, command).await,
+        Command::Ask(command) => desk::run(session, command).await,
         Command::Request(command) => complaints::request(session, command).await,
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,

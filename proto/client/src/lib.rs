@@ -19,6 +19,7 @@ pub mod letters;
 mod mistrust;
 mod resumed;
 #[doc(hidden)]
+pub mod money;
 pub mod retry;
 pub mod state;
 pub mod tickets;

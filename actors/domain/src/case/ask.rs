@@ -122,6 +122,18 @@ impl Case {
         {
             return Err(refuse(ASK_OPEN).with("ask", code));
         }
+        self.make_ask(ask, bodies, &[], context)
+    }
+
+    /// `spans`: how long the answer to each request is of use, where that differs from what the ask says.
+    pub(super) fn make_ask(
+        &self,
+        ask: &Ask,
+        bodies: &[AskBody],
+        spans: &[Option<i64>],
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let state = self.state();
         self.expect_bodies(ask, bodies)?;
         let mut deal = Deal::of(self, context);
         let number = self.asking_list().last().map_or(0, |(number, _)| *number) + 1;
@@ -148,7 +160,7 @@ impl Case {
                 key: given.key.clone(),
                 body: BodyRef::of(&self.this(), u64::from(number), &given.body),
                 blocking: ask.blocking,
-                span_ms: ask.expires_ms,
+                span_ms: spans.get(n as usize - 1).copied().flatten().or(ask.expires_ms),
                 state: ExchangeState::Planned,
                 progress: String::new(),
                 answer: None,

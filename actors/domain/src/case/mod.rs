@@ -28,6 +28,7 @@ pub mod exchanges;
 mod feed;
 pub mod handover;
 pub mod inbox;
+pub mod kinds;
 pub mod notices;
 mod officer;
 #[cfg(feature = "test-faults")]
@@ -313,6 +314,7 @@ impl Entity for Case {
                 Ok(self.with_report(self.correspond(step, way, context)?, context))
             }
             Command::Ask { code, bodies } => self.plain_ask(code, bodies, context),
+            Command::AskKinds(asked) => self.ask_kinds(asked, context),
             Command::SendSet(dispatch) => self.send_set(dispatch, context),
             Command::Review(verdict) => self.decide_review(verdict, context),
             Command::GiveUpAsk { asking } => self.decide_give_up(*asking, context),
@@ -518,6 +520,7 @@ impl Entity for Case {
                     let bodies = match command {
                         Command::Ask { bodies, .. } => bodies,
                         Command::SendSet(dispatch) => &dispatch.bodies,
+                        Command::AskKinds(asked) => &asked.bodies,
                         _ => continue,
                     };
                     let numbers = dealt.exchanges.iter().map(|exchange| exchange.body.number);

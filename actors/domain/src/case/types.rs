@@ -105,6 +105,8 @@ pub enum Command {
     },
     /// Where the applicant wants word of the case (R-C18).
     ChooseNotices(Box<Addresses>),
+    /// Asks for kinds of data that modules have brought (R-C5).
+    AskKinds(Box<super::kinds::KindsAsk>),
 }
 
 // Which documents and steps are a portal's or a connector's to change, the case decides.
@@ -116,6 +118,7 @@ rows! { Command {
     Self::Advance { .. } => completes(&["/okno.v1.CaseService/AdvanceCase"], APPLICANT),
     Self::TakeOver => completes(&["/okno.v1.CaseService/TakeOverCase"], OPERATOR),
     Self::Ask { .. } => completes(&["/okno.v1.ExchangeService/AskChannels"], OPERATOR),
+    Self::AskKinds(_) => completes(&["/okno.v1.DeskService/AskKinds"], OPERATOR).since(level::STATE),
     Self::GiveUpAsk { .. } => completes(&["/okno.v1.ExchangeService/GiveUpAsk"], OPERATOR),
     // What was opened before can wait a little longer for what is new.
     Self::BringUpToDate => begins(&[], NODE).since(level::NUMBERS),
@@ -143,7 +146,11 @@ rows! { Command {
         APPLICANT,
     )
     .since(level::PAPERS),
-    Self::RecordPrint { .. } => completes(&["/okno.v1.FormService/PrintCaseForm"], OPERATOR).since(level::PAPERS),
+    Self::RecordPrint { .. } => completes(
+        &["/okno.v1.FormService/PrintCaseForm", "/okno.v1.DeskService/PrintPaymentDocument"],
+        OPERATOR,
+    )
+    .since(level::PAPERS),
     Self::AttachSigned { .. } =>
         completes(&["/okno.v1.FormService/AttachSignedSheet"], OPERATOR).since(level::PAPERS),
     Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::PAPERS),

@@ -19,6 +19,7 @@ use crate::{
     access,
     command::{KEEPERS, NODE, begins, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
+    kinds::KindsModule,
     level,
     message::Message,
     notice::Rules,
@@ -64,6 +65,8 @@ pub enum Command {
     PutRegister(Arc<Definition>),
     /// The region's rules for notices, in place of those before.
     LoadNotices(Arc<Rules>),
+    /// A module's kinds of data, in place of those it had. Other modules' stay.
+    LoadKinds(Arc<KindsModule>),
 }
 
 // A load may be megabytes, and can wait.
@@ -74,6 +77,7 @@ rows! { Command {
     Self::DaysCounted(_) => begins(&[], NODE).since(level::CALENDARS),
     Self::PutRegister(_) => begins(&["/okno.v1.RegisterService/PutRegister"], KEEPERS).since(level::PAPERS),
     Self::LoadNotices(_) => begins(&["/okno.v1.NoticeService/LoadNoticeRules"], KEEPERS).since(level::PAPERS),
+    Self::LoadKinds(_) => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS).since(level::STATE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,6 +122,8 @@ pub enum Part {
     Register(Arc<Definition>),
     /// `notices:`.
     Notices(Arc<Rules>),
+    /// `kinds:<module>`.
+    Kinds(Arc<KindsModule>),
 }
 
 impl Part {
@@ -130,6 +136,7 @@ impl Part {
             Part::Counted(_) => "counted:".to_owned(),
             Part::Register(register) => format!("register:{}", register.code),
             Part::Notices(_) => "notices:".to_owned(),
+            Part::Kinds(module) => format!("kinds:{}", module.code),
         }
     }
 }
@@ -146,6 +153,7 @@ pub struct Catalogue {
     counted: Option<DaysBasis>,
     registers: BTreeMap<String, Arc<Definition>>,
     notices: Option<Arc<Rules>>,
+    kinds: BTreeMap<String, Arc<KindsModule>>,
 }
 
 impl Catalogue {
@@ -247,6 +255,11 @@ impl Catalogue {
         self.notices.as_deref()
     }
 
+    /// The modules that have brought kinds of data, by code.
+    pub fn kinds_modules(&self) -> impl Iterator<Item = &KindsModule> {
+        self.kinds.values().map(Arc::as_ref)
+    }
+
     /// Does the region add days of its own in any year?
     pub(super) fn has_calendars_of(&self, region: &str) -> bool {
         let from = CalendarKey { region: region.to_owned(), year: i16::MIN };
@@ -272,6 +285,9 @@ impl Catalogue {
                 self.registers.insert(register.code.clone(), register);
             }
             Part::Notices(rules) => self.notices = Some(rules),
+            Part::Kinds(module) => {
+                self.kinds.insert(module.code.clone(), module);
+            }
         }
     }
 
@@ -286,6 +302,7 @@ impl Catalogue {
             Part::Counted(basis) => self.counted == Some(*basis),
             Part::Register(register) => self.registers.get(&register.code) == Some(register),
             Part::Notices(rules) => self.notices.as_ref() == Some(rules),
+            Part::Kinds(module) => self.kinds.get(&module.code) == Some(module),
         }
     }
 
@@ -378,6 +395,10 @@ impl Entity for Catalogue {
             Command::LoadNotices(rules) => {
                 Ok(self.put_all(std::iter::once(Part::Notices(Arc::clone(rules)))))
             }
+            Command::LoadKinds(module) => match module.problems(self).as_slice() {
+                [] => Ok(self.put_all(std::iter::once(Part::Kinds(Arc::clone(module))))),
+                problems => Err(check::refusal(problems)),
+            },
             // No new version: nothing was loaded.
             Command::DaysCounted(basis) => Ok(Decision {
                 events: vec![Event::Put(Part::Counted(*basis))],
@@ -427,6 +448,7 @@ impl Entity for Catalogue {
             Event::Put(Part::Counted(_)) => level::CALENDARS,
             Event::Put(Part::Register(_)) => level::PAPERS,
             Event::Put(Part::Notices(_)) => level::PAPERS,
+            Event::Put(Part::Kinds(_)) => level::STATE,
             _ => level::BASE,
         }
     }
@@ -451,6 +473,7 @@ impl Entity for Catalogue {
                 process.cloned().map(Part::Process)
             }
             "notices" => self.notices.clone().map(Part::Notices),
+            "kinds" => self.kinds.get(code).cloned().map(Part::Kinds),
             "counted" => self.counted.map(Part::Counted),
             "register" => self.registers.get(code).cloned().map(Part::Register),
             _ => None,

@@ -2,11 +2,14 @@
 //! out. The format is described in `docs/channels.md`; an unknown key is an error.
 
 use super::settings::{BreakerSettings, Inbound, Order, Rate, Retry, Settings, is_code};
-use crate::catalogue::{
-    Ask, AskOrder, AskRequest, Problem, Process, SourceFile, Text, Wait,
-    files::{TextV1, line_of, syntax},
+use crate::{
+    catalogue::{
+        Ask, AskOrder, AskRequest, Catalogue, Problem, Process, SourceFile, Text, Wait,
+        files::{TextV1, line_of, syntax},
+    },
+    kinds::{self, KindsModule},
 };
-use serde::Deserialize;
+use serde::{Deserialize, de::IgnoredAny};
 use std::sync::Arc;
 
 /// The only version of the file format so far; each file states it.
@@ -24,8 +27,26 @@ pub struct Module {
     pub processes: Vec<Arc<Process>>,
 }
 
-/// Reads and checks a module's file: all of it, or everything that is wrong.
+/// All that a module's file holds: a channel, kinds of data for one (`docs/requests.md`), or both.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Contents {
+    pub channel: Option<Module>,
+    /// Checked against the other modules when they are loaded.
+    pub kinds: Option<Arc<KindsModule>>,
+}
+
+/// The channel of a file that must have one.
 pub fn read(file: &SourceFile) -> Result<Module, Vec<Problem>> {
+    read_all(file)?.channel.ok_or_else(|| vec![missing(file, "channel")])
+}
+
+fn missing(file: &SourceFile, key: &str) -> Problem {
+    let (key, expected) = (key.to_owned(), format!("a table [{key}]"));
+    Problem { file: file.path.clone(), line: None, key, expected, found: "none".to_owned() }
+}
+
+/// Reads and checks a module's file: all of it, or everything that is wrong.
+pub fn read_all(file: &SourceFile) -> Result<Contents, Vec<Problem>> {
     let problem = |key: &str, expected: String, found: String| Problem {
         file: file.path.clone(),
         line: line_of(&file.text, key),
@@ -40,8 +61,21 @@ pub fn read(file: &SourceFile) -> Result<Module, Vec<Problem>> {
     if parsed.format != FORMAT {
         return Err(vec![problem("format", FORMAT.to_string(), parsed.format.to_string())]);
     }
-    let code = parsed.channel.code.clone();
+    let code = parsed.channel.as_ref().map(|channel| channel.code.clone()).unwrap_or_default();
     let mut problems = Vec::new();
+    if parsed.module.is_none() && !parsed.kind.is_empty() {
+        problems.push(missing(file, "module"));
+    }
+    let kinds = parsed.module.map(|head| Arc::new(kinds::files::module(head, parsed.kind, &code)));
+    for found in kinds.iter().flat_map(|kinds| kinds.problems(&Catalogue::default())) {
+        problems.push(problem(&found.key, found.expected, found.found));
+    }
+    let Some(channel) = parsed.channel else {
+        if kinds.is_none() || !parsed.process.is_empty() {
+            problems.push(missing(file, "channel"));
+        }
+        return if problems.is_empty() { Ok(Contents { channel: None, kinds }) } else { Err(problems) };
+    };
     if !is_code(&code) {
         problems.push(problem(
             "channel.code",
@@ -49,7 +83,7 @@ pub fn read(file: &SourceFile) -> Result<Module, Vec<Problem>> {
             code.clone(),
         ));
     }
-    let settings = Settings::from(parsed.channel);
+    let settings = Settings::from(channel);
     for found in settings.problems() {
         problems.push(problem(&format!("channel.{}", found.key), found.expected, found.found));
     }
@@ -60,7 +94,7 @@ pub fn read(file: &SourceFile) -> Result<Module, Vec<Problem>> {
         let asks = process.ask.into_iter().map(Into::into).collect();
         Arc::new(Process { module: code.clone(), service: process.service, asks, claimed: Vec::new() })
     });
-    Ok(Module { processes: processes.collect(), code, settings })
+    Ok(Contents { channel: Some(Module { processes: processes.collect(), code, settings }), kinds })
 }
 
 /// The channel's part of a file as it would have to be written to give these settings.
@@ -110,9 +144,15 @@ pub fn write(code: &str, settings: &Settings) -> String {
 #[serde(deny_unknown_fields)]
 struct FileV1 {
     format: u32,
-    channel: ChannelV1,
+    channel: Option<ChannelV1>,
     #[serde(default)]
     process: Vec<ProcessV1>,
+    module: Option<kinds::files::ModuleV1>,
+    #[serde(default)]
+    kind: Vec<kinds::files::KindV1>,
+    /// The connector reads the same file.
+    #[serde(rename = "connector")]
+    _connector: Option<IgnoredAny>,
 }
 
 #[derive(Deserialize)]

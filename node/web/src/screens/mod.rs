@@ -17,6 +17,7 @@ mod notices;
 pub mod prints;
 mod reception;
 mod registers;
+mod requests;
 mod scans;
 mod sign_in;
 
@@ -48,6 +49,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(head::routes())
         .merge(kiosk::routes())
         .merge(prints::routes())
+        .merge(requests::routes())
         .merge(notices::routes())
         .merge(reception::routes())
         .merge(registers::routes())

@@ -7,6 +7,7 @@ use crate::{
     screens::{
         handover, notices, prints,
         registers::{guides, requests::told},
+        requests::{self as asks, Requests},
     },
     server::App,
     trouble::Shown,
@@ -40,6 +41,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
     // A node of the release before knows no scans, and the case is shown all the same.
     let scans = scans.unwrap_or_default();
     let printed = prints::list(&signed, &id).await.unwrap_or_default();
+    let asked = asks::load(&signed, &id).await;
     let offset = offset(&signed, &case.office);
     let guide = guides::panel(&signed, &case.service, false).await;
     let handover = handover::case::panel(&signed, &case).await;
@@ -57,7 +59,8 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
             div {
                 (applicants(l, &case))
                 (documents::section(l, &case, &scans, &catalogue, offset))
-                (requests(l, &case, &catalogue, offset))
+                (asks::section(l, &case, &asked, offset))
+                (requests(l, &case, &asked, &catalogue, offset))
                 (prints::section(l, &case, &printed, &people, offset))
                 (notices::section(l, &case, &notices, offset))
                 (history::section(l, &case, &events, &catalogue, &people, offset))
@@ -183,14 +186,16 @@ fn person(l: Language, applicant: &v1::Applicant) -> Markup {
     }
 }
 
-fn requests(l: Language, case: &v1::Case, catalogue: &Catalogue, offset: i32) -> Markup {
+/// The interagency requests that are not for kinds of data.
+fn requests(l: Language, case: &v1::Case, asked: &Requests, catalogue: &Catalogue, offset: i32) -> Markup {
+    let others: Vec<_> = case.interagency_requests.iter().filter(|one| !asked.has(one.number)).collect();
     html! {
-        @if !case.interagency_requests.is_empty() {
+        @if !others.is_empty() {
             section #requests.panel {
                 h2 { (l.t("Межведомственные запросы", "Interagency requests")) }
                 table {
                     thead { tr { th { "№" } th { (l.t("Куда", "To")) } th { (l.t("О чём", "About")) } th { (l.t("Отправлен", "Sent")) } th { (l.t("Ответ", "Answer")) } } }
-                    tbody { @for one in &case.interagency_requests {
+                    tbody { @for one in others {
                         tr {
                             th scope="row" { (one.number) }
                             td { (catalogue.authority(&one.authority)) }

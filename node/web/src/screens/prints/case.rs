@@ -38,6 +38,7 @@ fn name(l: Language, form: &str) -> &str {
         "consent" => l.t("Согласие на обработку данных", "Consent to data processing"),
         "refusal" => l.t("Уведомление об отказе", "Notice of refusal"),
         "paper-copy" => l.t("Бумажный экземпляр", "Paper copy"),
+        "payment" => l.t("Платёжный документ", "Payment document"),
         other => other,
     }
 }

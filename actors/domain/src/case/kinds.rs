@@ -1,0 +1,81 @@
+//! An officer asks for kinds of data (`crate::kinds`): an ask that is put together at the desk, and goes on like any other.
+//!
+//! It is possible for as long as the case takes documents: a fee is looked up before the case is accepted, a result goes to
+//! another centre after it has come. Only a case that is accepted and not yet with the authority waits for answers.
+
+use super::{AskBody, Case, ExchangeState, State, decide::known};
+use crate::{
+    catalogue::{Ask, AskOrder, AskRequest, Catalogue, Text, Wait, process::REQUESTS_MAX},
+    entity::{Context, Decision, Refusal},
+    exchange::sha256,
+    kinds::{DataKind, KindsModule},
+    refusal::{ASK_OPEN, ASK_UNKNOWN, CASE_STEP_IMPOSSIBLE, FIELD_INVALID, refuse},
+    typed,
+};
+use serde::{Deserialize, Serialize};
+
+/// The code of all such asks; no process can have it.
+pub const DESK_ASK: &str = "@desk";
+
+/// Requests that leave with one click.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KindsAsk {
+    /// Codes of kinds of data.
+    pub kinds: Vec<String>,
+    /// One for each kind, as `DataKind::body` makes it.
+    pub bodies: Vec<AskBody>,
+    pub order: AskOrder,
+}
+
+impl Case {
+    /// The kind with this code, if an officer can ask it in this case.
+    pub fn askable<'a>(
+        &self,
+        code: &str,
+        catalogue: &'a Catalogue,
+    ) -> Result<(&'a KindsModule, &'a DataKind), Refusal> {
+        let suits = |(_, kind): &(&KindsModule, &DataKind)| {
+            kind.desk && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
+        };
+        catalogue.data_kind(code).filter(suits).ok_or_else(|| {
+            let known: Vec<_> = catalogue.data_kinds().filter(suits).map(|(_, kind)| kind.code.as_str()).collect();
+            let code: String = code.chars().take(64).collect();
+            typed::with_known(refuse(ASK_UNKNOWN), "ask", &code, known)
+        })
+    }
+
+    pub(super) fn ask_kinds(&self, asked: &KindsAsk, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        known(self)?;
+        let state = self.state();
+        if !state.takes_documents() {
+            return Err(refuse(CASE_STEP_IMPOSSIBLE).with("state", state.name()).with("step", "ask"));
+        }
+        if !(1..=REQUESTS_MAX).contains(&asked.kinds.len()) {
+            return Err(refuse(FIELD_INVALID).with("requests", format!("1 to {REQUESTS_MAX} of them")));
+        }
+        let kinds = asked.kinds.iter().map(|code| self.askable(code, context.catalogue));
+        let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
+        // Two tabs, or two officers, must not register one account twice.
+        for (code, body) in asked.kinds.iter().zip(&asked.bodies) {
+            let hash = sha256(&body.body.0);
+            let mut open = self.exchanges().filter(|one| !matches!(one.state, ExchangeState::Closed { .. }));
+            let waited = |number| self.requests().any(|one| one.number == number && one.answered_ms.is_none());
+            if open.any(|one| one.kind == *code && one.body.sha256 == hash && waited(one.number)) {
+                return Err(refuse(ASK_OPEN).with("ask", code.clone()));
+            }
+        }
+        let requests = kinds.iter().map(|(module, kind)| AskRequest { channel: module.channel.clone(), kind: kind.code.clone() });
+        let ask = Ask {
+            code: DESK_ASK.to_owned(),
+            title: Text::default(),
+            requests: requests.collect(),
+            wait: Wait::All,
+            order: asked.order,
+            blocking: matches!(state, State::Accepted | State::Interagency) && kinds.iter().any(|(_, kind)| kind.blocking),
+            mandatory: false,
+            expires_ms: None,
+        };
+        let spans: Vec<_> = kinds.iter().map(|(_, kind)| kind.expires_ms).collect();
+        Ok(self.with_report(self.make_ask(&ask, &asked.bodies, &spans, context)?, context))
+    }
+}

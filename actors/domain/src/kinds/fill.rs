@@ -1,0 +1,252 @@
+//! What a case knows that a request needs, and which requests it needs (R-C5).
+
+use super::{DataKind, KindsModule, Proposal, payers};
+use crate::{
+    case::{Case, Step},
+    catalogue::{Catalogue, DocumentKind, Text},
+    directory::Directory,
+    people::{Applicant, Contact, IdentityDocument, PersonName},
+    time::{local_date, plus_days},
+};
+use jiff::civil::Date;
+use std::collections::BTreeMap;
+
+const SOURCES: [&str; 30] = [
+    "applicant.name",
+    "applicant.last_name",
+    "applicant.first_name",
+    "applicant.middle_name",
+    "applicant.birth_date",
+    "applicant.birth_place",
+    "applicant.citizenship",
+    "applicant.snils",
+    "applicant.inn",
+    "applicant.kpp",
+    "applicant.ogrn",
+    "applicant.phone",
+    "applicant.email",
+    "applicant.address",
+    "applicant.document.kind",
+    "applicant.document.series",
+    "applicant.document.number",
+    "applicant.document.issued_on",
+    "applicant.document.issued_by",
+    "applicant.payers",
+    "case.id",
+    "case.number",
+    "case.service",
+    "case.service_name",
+    "case.accepted_on",
+    "case.result",
+    "office.code",
+    "office.name",
+    "officer.id",
+    "officer.name",
+];
+
+pub(super) fn is_known(fill: &str) -> bool {
+    SOURCES.contains(&fill) || days_ago(fill).is_some()
+}
+
+fn days_ago(fill: &str) -> Option<u16> {
+    match fill.strip_prefix("today")? {
+        "" => Some(0),
+        days => days.strip_prefix('-')?.parse().ok(),
+    }
+}
+
+/// What fields are filled in from.
+#[derive(Debug, Clone, Copy)]
+pub struct Filling<'a> {
+    pub case: &'a Case,
+    pub case_id: &'a str,
+    /// Whom the request is about: the place among the case's applicants, from 0.
+    pub applicant: usize,
+    /// Id of who asks.
+    pub officer: &'a str,
+    pub now_ms: i64,
+    pub catalogue: &'a Catalogue,
+    pub directory: &'a Directory,
+}
+
+/// A request that a case can make.
+#[derive(Debug, Clone)]
+pub struct Offer<'a> {
+    pub module: &'a KindsModule,
+    pub kind: &'a DataKind,
+    /// As in [`Filling`].
+    pub applicant: usize,
+    /// Why it is needed; `None`: it is only possible.
+    pub reason: Option<&'a Text>,
+}
+
+/// What applicants of any kind may have.
+#[derive(Default)]
+struct Known<'a> {
+    name: Option<&'a PersonName>,
+    born: Option<Date>,
+    birth_place: &'a str,
+    citizenship: &'a str,
+    snils: &'a str,
+    inn: &'a str,
+    kpp: &'a str,
+    ogrn: &'a str,
+    document: Option<&'a IdentityDocument>,
+    contact: Option<&'a Contact>,
+}
+
+fn known(applicant: &Applicant) -> Known<'_> {
+    match applicant {
+        Applicant::Person(one) => Known {
+            name: Some(&one.name),
+            born: one.birth_date,
+            birth_place: &one.birth_place,
+            citizenship: "RUS",
+            snils: &one.snils,
+            inn: &one.inn,
+            document: one.identity.as_ref(),
+            contact: Some(&one.contact),
+            ..Known::default()
+        },
+        Applicant::ForeignPerson(one) => Known {
+            name: Some(&one.name),
+            born: one.birth_date,
+            birth_place: &one.birth_place,
+            citizenship: &one.citizenship,
+            snils: &one.snils,
+            document: one.identity.as_ref(),
+            contact: Some(&one.contact),
+            ..Known::default()
+        },
+        Applicant::SoleTrader(one) => Known {
+            name: Some(&one.name),
+            inn: &one.inn,
+            ogrn: &one.ogrnip,
+            contact: Some(&one.contact),
+            ..Known::default()
+        },
+        Applicant::LegalEntity(one) => {
+            Known { inn: &one.inn, kpp: &one.kpp, ogrn: &one.ogrn, contact: Some(&one.contact), ..Known::default() }
+        }
+        Applicant::ForeignEntityRepresentative(one) => Known { contact: Some(&one.contact), ..Known::default() },
+        Applicant::AuthorisedRepresentative(_) => Known::default(),
+    }
+}
+
+fn of_applicant(applicant: &Applicant, what: &str) -> Option<String> {
+    let applicant = match applicant {
+        Applicant::AuthorisedRepresentative(one) => &one.principal,
+        own => own,
+    };
+    let known = known(applicant);
+    Some(match what {
+        "name" => applicant.display_name(),
+        "last_name" => known.name?.last_name.clone(),
+        "first_name" => known.name?.first_name.clone(),
+        "middle_name" => known.name?.middle_name.clone(),
+        "birth_date" => known.born?.to_string(),
+        "birth_place" => known.birth_place.to_owned(),
+        "citizenship" => known.citizenship.to_owned(),
+        "snils" => known.snils.to_owned(),
+        "inn" => known.inn.to_owned(),
+        "kpp" => known.kpp.to_owned(),
+        "ogrn" => known.ogrn.to_owned(),
+        "phone" => known.contact?.phone.clone(),
+        "email" => known.contact?.email.clone(),
+        "address" => known.contact?.address.clone(),
+        "document.kind" => known.document?.kind.clone(),
+        "document.series" => known.document?.series.clone(),
+        "document.number" => known.document?.number.clone(),
+        "document.issued_on" => known.document?.issued_on?.to_string(),
+        "document.issued_by" => known.document?.issued_by.clone(),
+        "payers" => payers::of(applicant),
+        _ => return None,
+    })
+}
+
+impl<'a> Filling<'a> {
+    fn gives(&self, fill: &str) -> Option<String> {
+        if let Some(what) = fill.strip_prefix("applicant.") {
+            return of_applicant(self.case.applicants().nth(self.applicant)?, what);
+        }
+        let head = self.case.head();
+        let office = self.directory.office(&head.office);
+        Some(match fill {
+            "case.id" => self.case_id.to_owned(),
+            "case.number" => head.shown_number()?.to_string(),
+            "case.service" => head.service.clone(),
+            "case.service_name" => self.catalogue.service(&head.service)?.name.ru.clone(),
+            "case.accepted_on" => head.due.as_ref()?.accepted_on.to_string(),
+            "case.result" => self.case.steps().find_map(|record| match &record.step {
+                Step::ReceiveResult { reference, .. } | Step::ReceiveRefusal { reference, .. } => Some(reference.clone()),
+                _ => None,
+            })?,
+            "office.code" => head.office.clone(),
+            "office.name" => office?.name.clone(),
+            "officer.id" => self.officer.to_owned(),
+            "officer.name" => self.directory.person(self.officer)?.name.clone(),
+            _ => {
+                let today = local_date(self.now_ms, office.map_or(0, |office| office.utc_offset_minutes));
+                plus_days(today, -i32::from(days_ago(fill)?)).to_string()
+            }
+        })
+    }
+
+    /// All that the case can ask, the needed first. A kind that takes nothing from an applicant is offered once, any other
+    /// for each applicant whom it suits.
+    pub fn offers(&self) -> Vec<Offer<'a>> {
+        let (case, service) = (self.case, &self.case.head().service);
+        let wanted: Vec<_> = wanted(case, self.catalogue).collect();
+        let mut offers = Vec::new();
+        for (module, kind) in self.catalogue.data_kinds().filter(|(_, kind)| kind.desk) {
+            let personal = kind.fields.iter().any(|field| field.fill.starts_with("applicant."));
+            let receivers = case.applicants().map(Applicant::receiver_kind).enumerate();
+            let suited = receivers.filter(|(_, receiver)| kind.scope.holds(service, *receiver));
+            let mut own: Vec<_> = suited
+                .map(|(applicant, receiver)| {
+                    let holds = |one: &&Proposal| {
+                        one.scope.holds(service, receiver)
+                            && (one.documents.is_empty() || wanted.iter().any(|paper| one.documents.contains(&paper.code)))
+                    };
+                    Offer { module, kind, applicant, reason: kind.proposals.iter().find(holds).map(|one| &one.reason) }
+                })
+                .collect();
+            if !personal {
+                own.sort_by_key(|offer| offer.reason.is_none());
+                own.truncate(1);
+            }
+            offers.append(&mut own);
+        }
+        offers.sort_by_key(|offer| offer.reason.is_none());
+        offers
+    }
+}
+
+/// Documents that an authority gives for the case's service, and that the applicant has not brought.
+fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = &'a DocumentKind> {
+    let all = catalogue.service(&case.head().service).into_iter().flat_map(|service| service.interagency_documents());
+    all.filter(|paper| case.documents().all(|brought| brought.kind != paper.code))
+}
+
+/// Those documents that are wanted and that none of the offers gives: an officer asks for them by other ways.
+pub fn ungiven<'a>(case: &'a Case, catalogue: &'a Catalogue, offers: &[Offer<'_>]) -> Vec<&'a DocumentKind> {
+    let proposals = || offers.iter().filter(|offer| offer.reason.is_some()).flat_map(|offer| &offer.kind.proposals);
+    wanted(case, catalogue).filter(|paper| !proposals().any(|one| one.documents.contains(&paper.code))).collect()
+}
+
+impl DataKind {
+    /// The fields that the case fills in, as people write them. What a field would not take is left out, such as a person's
+    /// ИНН where a company's is wanted.
+    pub fn filled(&self, filling: &Filling<'_>) -> BTreeMap<String, String> {
+        let mut filled = BTreeMap::new();
+        for field in &self.fields {
+            let texts = filling.gives(&field.fill).into_iter().chain([field.default.clone()]);
+            let value = texts.filter(|text| !text.is_empty()).find_map(|text| field.holds.read(&text).ok());
+            filled.extend(value.map(|value| (field.name.clone(), field.holds.written(&value))));
+        }
+        if let Some(first) = self.one_of.iter().find(|name| filled.contains_key(*name)) {
+            filled.retain(|name, _| name == first || !self.one_of.contains(name));
+        }
+        filled
+    }
+}

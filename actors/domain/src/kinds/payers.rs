@@ -1,0 +1,118 @@
+//! Ids of payers in GIS GMP. A person may be charged under each of their documents, so all are asked for at once.
+//!
+//! People do not know these ids. They name the documents: `паспорт 4500 123456, СНИЛС 112-233-445 95, ИНН 7700000009/770001001`.
+
+use super::text;
+use crate::{
+    catalogue::Text,
+    people::{Applicant, IdentityDocument},
+    typed, validators,
+};
+
+/// Ids of one request, as the schema has it.
+const PAYERS_MAX: usize = 100;
+/// Places of a document's number in the id of a person.
+const NUMBER_PLACES: usize = 19;
+
+/// Documents of a person: their code in an id, what officers call them, and their kind among proofs of identity.
+const DOCUMENTS: [(&str, &str, &str); 7] = [
+    ("01", "паспорт", "passport"),
+    ("02", "свидетельство", "birth_certificate"),
+    ("08", "иностранный паспорт", "foreign_passport"),
+    ("09", "ВНЖ", "residence_permit"),
+    ("14", "СНИЛС", ""),
+    ("21", "ИНН", ""),
+    ("22", "ВУ", ""),
+];
+const TRADER: &str = "ИП";
+
+/// The documents under which an applicant may be charged, as [`read`] takes them.
+pub(super) fn of(applicant: &Applicant) -> String {
+    let named = |word: &str, number: &str| (!number.is_empty()).then(|| format!("{word} {number}"));
+    let paper = |identity: &Option<IdentityDocument>| {
+        let identity = identity.as_ref()?;
+        let (_, word, _) = DOCUMENTS.iter().find(|(_, _, kind)| !kind.is_empty() && *kind == identity.kind)?;
+        named(word, format!("{} {}", identity.series, identity.number).trim())
+    };
+    let all = match applicant {
+        Applicant::Person(one) => {
+            vec![paper(&one.identity), named("СНИЛС", &one.snils), named("ИНН", &one.inn)]
+        }
+        Applicant::ForeignPerson(one) => vec![paper(&one.identity), named("СНИЛС", &one.snils)],
+        Applicant::SoleTrader(one) => vec![named(TRADER, &one.inn), named("ИНН", &one.inn)],
+        Applicant::LegalEntity(one) => vec![named("ИНН", &format!("{}/{}", one.inn, one.kpp))],
+        Applicant::ForeignEntityRepresentative(_) | Applicant::AuthorisedRepresentative(_) => Vec::new(),
+    };
+    // What came from outside may have a wrong check digit; it must not hinder the others.
+    all.into_iter().flatten().filter(|one| id(one).is_some()).collect::<Vec<_>>().join(", ")
+}
+
+/// The ids for what was typed, each once.
+pub(super) fn read(typed: &str) -> Result<Vec<String>, Text> {
+    let mut ids = Vec::new();
+    for one in typed.split([',', ';', '\n']).map(typed::line).filter(|one| !one.is_empty()) {
+        let shown: String = one.chars().take(60).collect();
+        let id = id(&one).ok_or_else(|| {
+            text(
+                format!("«{shown}» — не паспорт, СНИЛС или ИНН (у организации ИНН/КПП); проверьте цифры"),
+                format!("a passport, СНИЛС, ИНН (ИНН/КПП of a company) or payer's id, not \"{shown}\""),
+            )
+        })?;
+        if !ids.contains(&id) {
+            ids.push(id);
+        }
+    }
+    if !(1..=PAYERS_MAX).contains(&ids.len()) {
+        return Err(text(format!("укажите от 1 до {PAYERS_MAX} документов"), format!("1 to {PAYERS_MAX} payers")));
+    }
+    Ok(ids)
+}
+
+fn id(typed: &str) -> Option<String> {
+    let upper = typed.to_uppercase();
+    let bare = |text: &str| text.chars().filter(|sign| sign.is_alphanumeric()).collect::<String>();
+    if let Some(inn) = upper.strip_prefix(TRADER).map(bare) {
+        return validators::inn_of_person(&inn).ok().map(|()| format!("4000000000{inn}"));
+    }
+    if let Some((inn, kpp)) = upper.trim_start_matches("ИНН").split_once('/') {
+        let (inn, kpp) = (bare(inn), bare(kpp));
+        validators::inn_of_entity(&inn).and(validators::kpp(&kpp)).ok()?;
+        // Foreign organisations have an ИНН of the inspectorate 9909.
+        return Some(format!("{}00{inn}{kpp}", if inn.starts_with("9909") { 3 } else { 2 }));
+    }
+    let named = DOCUMENTS.iter().find_map(|(code, word, _)| Some((*code, upper.strip_prefix(&word.to_uppercase())?)));
+    let (code, number) = named.map_or_else(|| ("", bare(&upper)), |(code, number)| (code, bare(number)));
+    let (length, digits) = (number.chars().count(), number.bytes().all(|byte| byte.is_ascii_digit()));
+    let code = match (code, length) {
+        ("", 22) => {
+            let head = number.starts_with(['1', '2', '3', '4']) && number.chars().take(3).all(|sign| sign.is_ascii_digit());
+            return head.then_some(number);
+        }
+        ("" | "01", 10) if digits => "01",
+        ("" | "14", 11) if validators::snils(&number).is_ok() => "14",
+        ("" | "21", 12) if validators::inn_of_person(&number).is_ok() => "21",
+        ("02" | "08" | "09" | "22", 1..=NUMBER_PLACES) => code,
+        _ => return None,
+    };
+    Some(format!("1{code}{number:0>NUMBER_PLACES$}"))
+}
+
+/// An id as the document that it is made of; one of another make stays as it is.
+pub fn shown(id: &str) -> String {
+    let part = |from: usize, count: usize| id.chars().skip(from).take(count).collect::<String>();
+    let document = DOCUMENTS.iter().find(|(code, ..)| *code == part(1, 2));
+    match (id.chars().next(), document) {
+        (Some('1'), Some((code, word, _))) => {
+            let number = match *code {
+                "01" => format!("{} {}", part(12, 4), part(16, 6)),
+                "14" => part(11, 11),
+                "21" => part(10, 12),
+                _ => part(3, NUMBER_PLACES).trim_start_matches('0').to_owned(),
+            };
+            format!("{word} {number}")
+        }
+        (Some('2'), _) => format!("ИНН {}/{}", part(3, 10), part(13, 9)),
+        (Some('4'), _) => format!("{TRADER} {}", part(10, 12)),
+        _ => id.to_owned(),
+    }
+}

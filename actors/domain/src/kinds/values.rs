@@ -1,0 +1,274 @@
+//! From what an officer typed to a request, and from a request back to words.
+
+use super::{DataKind, EXTRAS, Field, Filling, Holds, PAGE, VALUE_MAX, payers, text};
+use crate::{
+    case::{AskBody, Case},
+    catalogue::Text,
+    entity::Refusal,
+    exchange::{Content, LINE_MAX},
+    file::FileRef,
+    refusal::{FIELD_INVALID, refuse},
+    typed, validators,
+};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+
+/// Values that the subject of a request names.
+const SUBJECT_VALUES: usize = 3;
+
+/// Checked fields by name, as a connector gets them.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Request(Map<String, Value>);
+
+/// What is wrong with fields, in their order: name, label, fault.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Faults(pub Vec<(String, Text, Text)>);
+
+impl Faults {
+    fn add(&mut self, field: &Field, fault: Text) {
+        self.0.push((field.name.clone(), field.label.clone(), fault));
+    }
+
+    /// Its words name the first, its details all.
+    pub fn refusal(&self) -> Refusal {
+        let mut refusal =
+            self.0.iter().fold(refuse(FIELD_INVALID), |refusal, (name, _, fault)| refusal.with(name.clone(), fault.en.clone()));
+        if let Some((_, label, fault)) = self.0.first() {
+            refusal.text_ru = format!("{}: {}", label.ru, fault.ru);
+            refusal.text_en = format!("{}: expected {}", label.en, fault.en);
+        }
+        refusal
+    }
+}
+
+/// A number of one of two lengths with its check digits.
+fn checked(typed: &str, name: &str, only: u8, checks: [(u8, fn(&str) -> validators::Check); 2]) -> Result<Value, Text> {
+    let digits = typed::digits(typed);
+    let allowed: Vec<_> = checks.into_iter().filter(|(length, _)| only == 0 || *length == only).collect();
+    let numeric = digits.bytes().all(|byte| byte.is_ascii_digit());
+    match allowed.iter().find(|(length, _)| numeric && usize::from(*length) == digits.len()) {
+        Some((_, check)) if check(&digits).is_ok() => Ok(digits.into()),
+        Some(_) => Err(slip(name)),
+        None => {
+            let mut lengths: Vec<_> = allowed.iter().map(|(length, _)| length.to_string()).collect();
+            lengths.dedup();
+            Err(text(
+                format!("в {name} должно быть {} цифр", lengths.join(" или ")),
+                format!("{name} of {} digits", lengths.join(" or ")),
+            ))
+        }
+    }
+}
+
+fn slip(name: &str) -> Text {
+    text(format!("в {name} опечатка: не сходится контрольное число"), format!("{name} whose check digits agree"))
+}
+
+fn no_document() -> Text {
+    text("выберите документ дела, у которого есть файлы", "the number of a document of the case that has files")
+}
+
+/// The files of a document, as a message names what its connector may fetch.
+fn files_of(case: &Case, number: &Value) -> Result<Value, Text> {
+    let scan = number.as_u64().and_then(|number| case.scan(u32::try_from(number).ok()?));
+    let scan = scan.filter(|scan| !scan.files.is_empty()).ok_or_else(no_document)?;
+    let named = |file: &FileRef| {
+        let signature = scan.signatures.iter().rfind(|one| one.signs == file.id).map(|one| one.file.id.to_string());
+        json!({ "file": file.id.to_string(), "name": file.name, "signature": signature.unwrap_or_default() })
+    };
+    Ok(scan.files.iter().map(named).collect())
+}
+
+impl Holds {
+    /// What is sent for a text that is not empty.
+    pub(super) fn read(&self, typed: &str) -> Result<Value, Text> {
+        let long = |max: usize| text(format!("не больше {max} знаков, в одну строку"), format!("a line of at most {max} characters"));
+        if typed.chars().count() > VALUE_MAX {
+            return Err(long(VALUE_MAX));
+        }
+        match self {
+            Self::Text { max } => {
+                let (line, max) = (typed::line(typed), usize::from(*max));
+                validators::expect_line("", &line, max).map(|()| line.into()).map_err(|_| long(max))
+            }
+            Self::Day { .. } => typed::date(typed)
+                .filter(|day| (1900..=2100).contains(&day.year()))
+                .map(|day| day.to_string().into())
+                .ok_or_else(|| text("нужна дата, например 25.12.2026", "a day, such as 25.12.2026")),
+            Self::Uin => {
+                let uin = typed::separated(typed).replace([' ', '-'], "").to_uppercase();
+                match (validators::uin(&uin), uin.chars().count()) {
+                    (Ok(()), _) => Ok(uin.into()),
+                    (_, 20 | 25) if uin.bytes().all(|byte| byte.is_ascii_digit()) => Err(slip("УИН")),
+                    (_, count) => Err(text(
+                        format!("в УИН 20 знаков или 25 цифр, а здесь {count}"),
+                        "УИН of 20 letters and digits, or of 25 digits",
+                    )),
+                }
+            }
+            Self::Inn { length } => {
+                checked(typed, "ИНН", *length, [(10, validators::inn_of_entity), (12, validators::inn_of_person)])
+            }
+            Self::Ogrn { length } => checked(typed, "ОГРН", *length, [(13, validators::ogrn), (15, validators::ogrnip)]),
+            Self::Snils => checked(typed, "СНИЛС", 11, [(11, validators::snils), (11, validators::snils)]),
+            Self::Digits { length } => Some(typed::digits(typed))
+                .filter(|digits| digits.len() == usize::from(*length) && digits.bytes().all(|byte| byte.is_ascii_digit()))
+                .map(Into::into)
+                .ok_or_else(|| text(format!("должно быть цифр: {length}"), format!("{length} digits"))),
+            Self::Phone => {
+                let phone = typed::phone(typed).replace([' ', '-', '(', ')'], "");
+                let prefixes = ["+7", "8", "7", ""].into_iter();
+                let own = prefixes.filter_map(|prefix| phone.strip_prefix(prefix)).find(|rest| rest.len() == 10);
+                own.filter(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()))
+                    .map(|rest| format!("+7{rest}").into())
+                    .ok_or_else(|| text("нужен российский номер, например +7 900 000-00-00", "a Russian number, such as +7 900 000-00-00"))
+            }
+            Self::Email => Some(typed::email(typed))
+                .filter(|email| validators::email(email).is_ok())
+                .map(Into::into)
+                .ok_or_else(|| text("нужен адрес электронной почты", "an e-mail address")),
+            Self::Choice(choices) => {
+                let typed = typed.trim().to_lowercase();
+                let is = |text: &String| text.to_lowercase() == typed;
+                let chosen = choices.iter().find(|one| is(&one.value));
+                let chosen = chosen.or_else(|| choices.iter().find(|one| is(&one.when) || is(&one.label.ru)));
+                chosen.map(|one| one.value.clone().into()).ok_or_else(|| {
+                    let values: Vec<_> = choices.iter().map(|one| one.value.as_str()).collect();
+                    text("выберите из списка", format!("one of {}", values.join(", ")))
+                })
+            }
+            Self::Payers => payers::read(typed).map(Into::into),
+            Self::Document => typed.trim().parse::<u32>().map(Into::into).map_err(|_| no_document()),
+        }
+    }
+
+    /// A value as people write it; [`Self::read`] takes it back. A choice stays its value.
+    pub(super) fn written(&self, value: &Value) -> String {
+        match (self, value) {
+            (Self::Document, Value::Array(files)) => {
+                files.iter().filter_map(|file| file.get("name")?.as_str()).collect::<Vec<_>>().join(", ")
+            }
+            (_, Value::Array(ids)) => {
+                ids.iter().filter_map(Value::as_str).map(payers::shown).collect::<Vec<_>>().join(", ")
+            }
+            (Self::Day { .. }, Value::String(day)) => day.rsplit('-').collect::<Vec<_>>().join("."),
+            (_, Value::String(text)) => text.clone(),
+            (_, other) => other.to_string(),
+        }
+    }
+}
+
+impl DataKind {
+    pub fn field(&self, name: &str) -> Option<&Field> {
+        self.fields.iter().find(|field| field.name == name)
+    }
+
+    /// A request of what was typed. A field that `typed` does not name is filled in; one that it names empty stays empty.
+    pub fn request(&self, typed: &BTreeMap<String, String>, filling: &Filling<'_>) -> Result<Request, Faults> {
+        let (mut request, mut faults) = (Map::new(), Faults::default());
+        let mut filled = self.filled(filling);
+        if self.one_of.iter().any(|name| typed.contains_key(name)) {
+            filled.retain(|name, _| !self.one_of.contains(name));
+        }
+        let mut given = Vec::new();
+        for field in &self.fields {
+            let own = typed.get(&field.name).filter(|_| !field.fixed);
+            let value = own.or(filled.get(&field.name)).filter(|value| !typed::line(value).is_empty());
+            given.extend(value.and(Some(field)).filter(|_| self.one_of.contains(&field.name)));
+            let read = |value: &String| match (&field.holds, field.holds.read(value)?) {
+                (Holds::Document, number) => files_of(filling.case, &number),
+                (_, value) => Ok(value),
+            };
+            match value.map(read) {
+                Some(Ok(value)) => drop(request.insert(field.name.clone(), value)),
+                Some(Err(fault)) => faults.add(field, fault),
+                None if field.required && field.fixed => {
+                    faults.add(field, text("в деле этого пока нет", "a case that has it"));
+                }
+                None if field.required => faults.add(field, text("заполните это поле", "a value")),
+                None => {}
+            }
+        }
+        let group: Vec<_> = self.one_of.iter().filter_map(|name| self.field(name)).collect();
+        if let Some(field) = given.last().or(group.first()).filter(|_| given.len() != 1) {
+            let labels = |english| group.iter().map(|field| field.label.of(english)).collect::<Vec<_>>();
+            let (ru, en) = (labels(false).join(" или "), labels(true).join(" or "));
+            faults.add(field, text(format!("укажите что-то одно: {ru}"), format!("just one of {en}")));
+        }
+        for field in &self.fields {
+            let Holds::Day { not_before } = &field.holds else { continue };
+            let day = |name: &str| request.get(name).and_then(Value::as_str);
+            // Days of years with four digits sort as their texts do.
+            if let (Some(own), Some(other), Some(first)) = (day(&field.name), day(not_before), self.field(not_before))
+                && own < other
+            {
+                let Text { ru, en } = &first.label;
+                faults.add(field, text(format!("не раньше, чем «{ru}»"), format!("a day not before \"{en}\"")));
+            }
+        }
+        if let Some(name) = typed.keys().find(|name| self.field(name).is_none()) {
+            let name: String = name.chars().take(64).collect();
+            let names = self.fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>().join(", ");
+            let fault = text(format!("такого поля нет; есть {names}"), format!("one of the fields {names}"));
+            faults.0.push((name.clone(), text(&name, &name), fault));
+        }
+        let documents = self.fields.iter().filter(|field| field.holds == Holds::Document);
+        let files: Vec<_> = documents.filter_map(|field| request.get(&field.name)?.as_array()).flatten().cloned().collect();
+        if !files.is_empty() {
+            request.insert(EXTRAS.to_owned(), json!({ "attachments": files }));
+        }
+        if faults.0.is_empty() { Ok(Request(request)) } else { Err(faults) }
+    }
+
+    /// The fields of a request that have a value, each in the words of people.
+    pub fn told<'a>(&'a self, request: &'a Request, english: bool) -> impl Iterator<Item = (&'a Field, String)> {
+        self.fields.iter().filter_map(move |field| {
+            let written = field.holds.written(request.0.get(&field.name)?);
+            let Holds::Choice(choices) = &field.holds else { return Some((field, written)) };
+            let label = choices.iter().find(|one| one.value == written).map(|one| one.label.of(english).to_owned());
+            Some((field, label.unwrap_or(written)))
+        })
+    }
+
+    /// The fields of a request as they would be typed again.
+    pub fn written(&self, request: &Request) -> BTreeMap<String, String> {
+        let written = |field: &Field| request.0.get(&field.name).map(|value| field.holds.written(value));
+        self.fields.iter().map(|field| (field.name.clone(), written(field).unwrap_or_default())).collect()
+    }
+
+    /// What a case sends and keeps. The subject is Russian, as all that stands in a case's history.
+    pub fn body(&self, request: &Request) -> AskBody {
+        let own = self.told(request, false).filter(|(field, _)| !field.fixed);
+        let values: Vec<_> = own.take(SUBJECT_VALUES).map(|(_, value)| value).collect();
+        let mut subject = self.title.ru.clone();
+        if request.page() > 1 {
+            subject = format!("{subject}, страница {}", request.page());
+        }
+        if !values.is_empty() {
+            subject = format!("{subject}: {}", values.join("; "));
+        }
+        AskBody {
+            subject: subject.chars().take(LINE_MAX).collect(),
+            key: String::new(),
+            body: Content(Value::Object(request.0.clone()).to_string().into_bytes()),
+        }
+    }
+}
+
+impl Request {
+    /// One that was sent before; `None`: these bytes are none.
+    pub fn of(body: &[u8]) -> Option<Self> {
+        serde_json::from_slice(body).ok().map(Self)
+    }
+
+    /// From 1.
+    pub fn page(&self) -> u64 {
+        self.0.get(PAGE).and_then(Value::as_u64).unwrap_or(1)
+    }
+
+    #[must_use]
+    pub fn next_page(mut self) -> Self {
+        self.0.insert(PAGE.to_owned(), self.page().saturating_add(1).into());
+        self
+    }
+}

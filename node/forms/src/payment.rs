@@ -1,0 +1,77 @@
+//! The line in the QR code of a payment document, by ГОСТ Р 56042-2014.
+//!
+//! `ST0001`, a digit for the encoding, a separator, then `Key=Value` pairs with the separator behind each. The five pairs that
+//! name the payee's account come first and take at most 300 bytes.
+
+/// Bytes of the head and the five pairs.
+const ACCOUNT_BYTES_MAX: usize = 300;
+/// Characters of the payee's and of the bank's name. Banks go by the numbers, so a longer name is cut.
+const NAME_MAX: usize = 160;
+const BANK_MAX: usize = 45;
+/// Characters of any other value: the purpose, which is the longest, has so many.
+const VALUE_MAX: usize = 210;
+/// The first that no value holds is taken.
+const SEPARATORS: [char; 6] = ['|', '#', ';', '^', '~', '@'];
+const IN_UTF8: &str = "ST00012";
+const IN_1251: &str = "ST00011";
+
+/// Whose account is paid to.
+#[derive(Debug, Clone, Copy)]
+pub struct Account<'a> {
+    pub name: &'a str,
+    pub number: &'a str,
+    pub bank: &'a str,
+    pub bik: &'a str,
+    /// Empty: the bank has none.
+    pub correspondent: &'a str,
+}
+
+/// The line for an account and further pairs, of which those without a value are left out. It is in UTF-8, unless the names are
+/// so long that they fit only in Windows-1251; [`bytes`] encodes it as its head says.
+pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
+    let plain = |text: &str, max: usize| -> String {
+        let words = text.split(|sign: char| sign.is_whitespace() || sign.is_control()).filter(|word| !word.is_empty());
+        words.collect::<Vec<_>>().join(" ").chars().take(max).collect()
+    };
+    let correspondent = if account.correspondent.is_empty() { "0" } else { account.correspondent };
+    let mut pairs = vec![
+        ("Name", plain(account.name, NAME_MAX)),
+        ("PersonalAcc", plain(account.number, 20)),
+        ("BankName", plain(account.bank, BANK_MAX)),
+        ("BIC", plain(account.bik, 9)),
+        ("CorrespAcc", plain(correspondent, 20)),
+    ];
+    let size = |of: fn(&str) -> usize| {
+        IN_UTF8.len() + 1 + pairs.iter().map(|(key, value)| key.len() + of(value) + 2).sum::<usize>()
+    };
+    let head = if size(str::len) <= ACCOUNT_BYTES_MAX { IN_UTF8 } else { IN_1251 };
+    let over = size(|value| value.chars().count()).saturating_sub(ACCOUNT_BYTES_MAX);
+    pairs[0].1 = plain(&pairs[0].1, pairs[0].1.chars().count().saturating_sub(over));
+    let further = further.iter().map(|(key, value)| (*key, plain(value, VALUE_MAX)));
+    pairs.extend(further.filter(|(_, value)| !value.is_empty()));
+    let free = |sign: &char| pairs.iter().all(|(_, value)| !value.contains(*sign));
+    let separator = SEPARATORS.into_iter().find(free).unwrap_or(SEPARATORS[0]);
+    let pairs = pairs.iter().map(|(key, value)| format!("{key}={}{separator}", value.replace(separator, " ")));
+    format!("{head}{separator}{}", pairs.collect::<String>())
+}
+
+/// A line in the encoding that it names.
+pub fn bytes(line: &str) -> Vec<u8> {
+    if !line.starts_with(IN_1251) {
+        return line.as_bytes().to_vec();
+    }
+    let byte = |sign: char| match sign {
+        'А'..='я' => u8::try_from(u32::from(sign) - u32::from('А') + 0xC0).unwrap_or(b'?'),
+        'Ё' => 0xA8,
+        'ё' => 0xB8,
+        '№' => 0xB9,
+        '«' => 0xAB,
+        '»' => 0xBB,
+        '“' => 0x93,
+        '”' => 0x94,
+        '–' => 0x96,
+        '—' => 0x97,
+        _ => u8::try_from(sign).ok().filter(u8::is_ascii).unwrap_or(b'?'),
+    };
+    line.chars().map(byte).collect()
+}

@@ -1,0 +1,145 @@
+//! One request: what was asked, how it stands, and the answer as an officer reads it.
+
+use super::{Asked, advice, hidden, is_awaited, money, tag};
+use crate::{
+    screens::{
+        address,
+        cases::{self, WORKERS},
+        files,
+    },
+    trouble::{Shown, Trouble},
+    ui::{
+        Language, page,
+        parts::{act, note},
+        time, words,
+    },
+    visit::{Signed, Visit},
+};
+use axum::{
+    extract::{Path, Query},
+    response::IntoResponse,
+};
+use http::header;
+use maud::{Markup, html};
+use okno_client::v1;
+
+fn wanted(id: &str, number: u32, asked: &Asked) -> v1::GetAnswerRequest {
+    v1::GetAnswerRequest { case_id: id.to_owned(), number, letter: asked.letter, read: None }
+}
+
+pub(super) async fn show(signed: Signed, Path((id, number)): Path<(String, u32)>, Query(asked): Query<Asked>) -> Shown<Markup> {
+    signed.needs(WORKERS)?;
+    let l = signed.l;
+    let (case, told) = tokio::try_join!(cases::case(&signed, &id), signed.call(wanted(&id, number, &asked)))?;
+    let (offset, people) = (cases::offset(&signed, &case.office), cases::people(&signed, &case.office).await);
+    let request = told.request.clone().unwrap_or_default();
+    let follow = format!("/cases/{id}/answers/{number}/part?offset={offset}&letter={}", asked.letter);
+    let content = html! {
+        h1 { (request.title) @if told.page > 1 { (l.t(", страница ", ", page ")) (told.page) } }
+        p.subject { a #back href=(format!("/cases/{id}")) { (l.t("Дело", "Case")) " " (words::number(&case.number)) } }
+        div.columns.case {
+            div #answer data-follow=(follow) { (part(l, &id, &told, offset)) }
+            @if !request.letter { section #question.panel {
+                h2 { (l.t("Запрос № ", "Request ")) (number) }
+                dl {
+                    @for row in &told.asked { dt { (row.label) } dd { (row.value) } }
+                    dt { (l.t("Отправлен", "Sent")) } dd { (time::moment(request.asked_at.as_ref(), offset)) }
+                    @if let Some(by) = &request.by { dt { (l.t("Кем", "By")) } dd { (people.get(&by.id).unwrap_or(&by.id)) } }
+                }
+            } }
+        }
+    };
+    Ok(page::full(&signed, &request.title, content))
+}
+
+pub(super) async fn follow(visit: Visit, Path((id, number)): Path<(String, u32)>, Query(asked): Query<Asked>) -> Shown<Markup> {
+    Ok(part(visit.l, &id, &visit.background(wanted(&id, number, &asked)).await?, asked.offset))
+}
+
+fn part(l: Language, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> Markup {
+    let request = told.request.clone().unwrap_or_default();
+    let none = v1::AuthorityAnswer::default();
+    let answer = told.answer.as_ref().unwrap_or(&none);
+    let summary = if answer.summary.is_empty() { &request.summary } else { &answer.summary };
+    let (title, meaning) = match answer.outcome.as_str() {
+        "no-data" => (
+            l.t("Сведений нет", "There is no data"),
+            l.t("Это ответ, а не сбой: по таким данным ведомство ничего не нашло.", "That is an answer, not a failure: the authority found nothing for these details."),
+        ),
+        "refused" => (
+            l.t("Ведомство отказало", "The authority has refused"),
+            l.t("Проверьте сведения и отправьте запрос снова; если они верны, покажите причину администратору.", "Check the details and send it again; if they are right, show the reason to an administrator."),
+        ),
+        _ => (l.t("Ответ", "Answer"), advice(l, &request)),
+    };
+    let unreadable = request.state == "answered" && told.answer.is_none() && !told.forgotten;
+    let again = format!("/cases/{id}/asks/again");
+    html! {
+        section.panel data-outcome=(answer.outcome) {
+            h2 { (title) " " (tag(l, &request)) }
+            @if answer.test { (note(l, false, l.t("Ответ из тестовой среды: к делу он не относится.", "It comes from a test environment, and says nothing about the case."))) }
+            @if request.state != "refused" && !summary.is_empty() { p #summary { strong { (summary) } } }
+            @if !meaning.is_empty() { p #advice { (meaning) } }
+            @if told.forgotten { p { (l.t("Срок хранения сообщений истёк.", "The messages are kept no longer.")) } }
+            @if unreadable { p { (l.t("Ответ не удаётся показать: скачайте его ниже.", "The answer cannot be shown: download it below.")) } }
+            @if answer.cut || answer.left_out > 0 { (note(l, false, l.t("Ответ очень велик и показан не весь. Целиком он в исходном сообщении.", "The answer is very large, and not all of it is shown. The message itself has all."))) }
+            @if request.ended_at.is_some() { p { small {
+                (time::moment(request.ended_at.as_ref(), offset))
+                @if !answer.signed_by.is_empty() { (l.t(" · подпись проверена: ", " · signature checked: ")) (answer.signed_by) }
+            } } }
+            @if !request.letter && !told.forgotten { div.onward.unprinted {
+                @if is_awaited(&request) {
+                    (act(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
+                } @else {
+                    @if answer.more { (act(&again, l.t("Следующая страница", "Next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }
+                    (act(&again, l.t("Повторить запрос", "Send it again"), "", "small", hidden("number", request.number)))
+                    a href=(format!("/cases/{id}/ask/{}/0?like={}", request.kind, request.number)) { (l.t("Изменить и отправить", "Change and send")) }
+                }
+            } }
+        }
+        (money::charges(l, &format!("/cases/{id}/answers/{}/payment", request.number), &answer.charges, !request.letter))
+        (money::payments(l, &answer.payments))
+        @for section in &answer.sections { section.panel.facts {
+            @if !section.title.is_empty() { h2 { (section.title) } }
+            dl { @for row in &section.rows { dt { (row.label) } dd { (row.value) } } }
+        } }
+        (saved(l, id, &request, &told.files))
+    }
+}
+
+/// Attachments, then the messages as they travelled.
+fn saved(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFile]) -> Markup {
+    let item = |(place, file): (usize, &v1::AnswerFile)| {
+        let link = match file.file.as_str() {
+            "" => format!("/cases/{id}/answers/{}/files/{place}?letter={}", request.number, request.letter),
+            kept => address(&format!("/files/{kept}"), &[("name", &file.name)]),
+        };
+        let name = match file.role.as_str() {
+            "received" => l.t("Полученное сообщение", "The message that came"),
+            "sent" => l.t("Отправленное сообщение", "The message that left"),
+            _ => &file.name,
+        };
+        html! { li data-role=(file.role) {
+            @if file.file.is_empty() && file.content.is_empty() { (name) } @else { a href=(link) download { (name) } }
+            " " small { (files::size(l, file.size)) @if !file.signed_by.is_empty() { (l.t(" · подпись проверена: ", " · signature checked: ")) (file.signed_by) } }
+            @if !file.fault.is_empty() { small.wrong { (file.fault) } }
+        } }
+    };
+    let (attachments, messages): (Vec<_>, Vec<_>) = all.iter().enumerate().partition(|(_, file)| file.role == "attachment");
+    html! { @for (title, files) in [(l.t("Вложения", "Attachments"), attachments), (l.t("Исходные сообщения", "The messages themselves"), messages)] {
+        @if !files.is_empty() { section.panel.saved.unprinted { h2 { (title) } ul { @for file in files { (item(file)) } } } }
+    } }
+}
+
+/// Always to be saved, never shown: what came from outside must not run as a page of ours.
+pub(super) async fn file(signed: Signed, Path((id, number, place)): Path<(String, u32, usize)>, Query(asked): Query<Asked>) -> Shown {
+    signed.needs(WORKERS)?;
+    let files = signed.call(wanted(&id, number, &asked)).await?.files;
+    let file = files.into_iter().nth(place).ok_or_else(|| Trouble::not_found(signed.l))?;
+    let name: String = format!("{number}-{}", file.name).bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")),
+    ];
+    Ok((headers, file.content).into_response())
+}

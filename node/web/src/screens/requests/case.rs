@@ -1,0 +1,130 @@
+//! The part of a case's page: what is needed and why, how requests stand, and what else can be asked.
+
+use super::{Asked, advice, tag};
+use crate::{
+    trouble::Shown,
+    ui::{Language, parts::request, time},
+    visit::{Signed, Visit},
+};
+use axum::extract::{Path, Query};
+use maud::{Markup, html};
+use okno_client::v1;
+
+/// What a case can ask and has asked.
+#[derive(Debug, Default)]
+pub struct Requests {
+    proposed: v1::ProposeRequestsResponse,
+    made: Vec<v1::KindExchange>,
+}
+
+impl Requests {
+    /// Does this part of the page show the interagency request with this number?
+    pub fn has(&self, number: u32) -> bool {
+        self.made.iter().any(|one| !one.letter && one.number == number)
+    }
+}
+
+/// A node of the release before knows none of it, and the case is shown all the same.
+pub async fn load(signed: &Signed, id: &str) -> Requests {
+    let (proposed, made) = tokio::join!(
+        signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }),
+        signed.call(v1::ListKindRequestsRequest { case_id: id.to_owned(), read: None })
+    );
+    Requests { proposed: proposed.unwrap_or_default(), made: made.unwrap_or_default().requests }
+}
+
+pub(super) async fn follow(visit: Visit, Path(id): Path<String>, Query(asked): Query<Asked>) -> Shown<Markup> {
+    let made = visit.background(v1::ListKindRequestsRequest { case_id: id.clone(), read: None }).await?;
+    Ok(list(visit.l, &id, &made.requests, asked.offset))
+}
+
+pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Markup {
+    let (id, several) = (case.case_id.as_str(), case.applicants.len() > 1);
+    let all: Vec<_> = requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
+    let needed: Vec<_> = all.iter().filter(|(one, _)| !one.reason.is_empty() && one.asked == 0).collect();
+    let ready = needed.iter().filter(|(one, _)| one.ready).count();
+    let form = |one: &v1::RequestProposal, kind: &v1::DataKind| format!("/cases/{id}/ask/{}/{}", kind.code, one.applicant);
+    let title = |one: &v1::RequestProposal, kind: &v1::DataKind| {
+        let personal = several && all.iter().filter(|(_, other)| other.code == kind.code).count() > 1;
+        html! { (kind.title) @if personal { " — " (one.applicant_name) } }
+    };
+    let mut by_module = all.clone();
+    by_module.sort_by_key(|(_, kind)| &kind.module_title);
+    // A case that waits for answers looks otherwise when they have come.
+    let waits = case.state() == v1::CaseState::Interagency;
+    html! { @if !all.is_empty() || !requests.made.is_empty() {
+        section #asks.panel {
+            h2 { (l.t("Запросы в ведомства", "Requests to authorities")) }
+            @if !needed.is_empty() {
+                form #needed.unprinted method="post" action=(format!("/cases/{id}/asks")) {
+                    (request())
+                    h3 { (l.t("Нужно запросить", "To be asked for")) }
+                    ul.needed { @for (one, kind) in &needed { li {
+                        @if one.ready {
+                            label { input type="checkbox" name="ask" value=(format!("{}/{}", kind.code, one.applicant)) checked; (title(one, kind)) }
+                        } @else { strong { (title(one, kind)) } }
+                        p { (one.reason) }
+                        p {
+                            small { (filled(one, kind)) } " "
+                            a href=(form(one, kind)) { (if one.ready { l.t("Изменить", "Change") } else { l.t("Заполнить и отправить", "Fill in and send") }) }
+                        }
+                    } } }
+                    @if ready > 0 { div.onward {
+                        button { (if ready > 1 { l.t("Отправить запросы", "Send the requests") } else { l.t("Отправить запрос", "Send the request") }) }
+                        @if ready > 1 { label.one { input type="checkbox" name="in_order"; (l.t("по очереди: следующий после ответа", "in order: the next after an answer")) } }
+                    } }
+                }
+            }
+            @if !requests.proposed.by_hand.is_empty() {
+                p #by-hand.unprinted { small {
+                    (l.t("Электронного запроса нет, направьте обычный: ", "No electronic request gives these, ask by other ways: "))
+                    (requests.proposed.by_hand.join("; "))
+                } }
+            }
+            div #asked data-follow=(format!("/cases/{id}/asks?offset={offset}")) data-then-page[waits] { (list(l, id, &requests.made, offset)) }
+            @if !all.is_empty() {
+                details #other-asks.unprinted {
+                    summary { (l.t("Другой запрос", "Another request")) }
+                    div.modules { @for module in by_module.chunk_by(|(_, one), (_, next)| one.module == next.module) { div {
+                        h3 { (module[0].1.module_title) }
+                        ul { @for (one, kind) in module { li { a href=(form(one, kind)) { (title(one, kind)) } } } }
+                    } } }
+                }
+            }
+        }
+    } }
+}
+
+/// What the case has filled in, in one line.
+fn filled(proposal: &v1::RequestProposal, kind: &v1::DataKind) -> String {
+    let told = kind.fields.iter().filter(|field| !field.fixed).filter_map(|field| {
+        let value = proposal.values.get(&field.name)?;
+        let value = field.choices.iter().find(|one| one.value == *value).map_or(value, |one| &one.label);
+        Some(format!("{}: {value}", field.label))
+    });
+    told.collect::<Vec<_>>().join(" · ")
+}
+
+fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32) -> Markup {
+    html! { @if !made.is_empty() {
+        table {
+            thead { tr { th { "№" } th { (l.t("Запрос", "Request")) } th { (l.t("Ответ", "Answer")) } } }
+            tbody { @for one in made {
+                @let (row, more) = if one.letter { ("letter", "?letter=true") } else { ("ask", "") };
+                tr id=(format!("{row}-{}", one.number)) {
+                    th scope="row" { @if !one.letter { (one.number) } }
+                    td {
+                        a href=(format!("/cases/{id}/answers/{}{more}", one.number)) { (one.title) }
+                        @let about = one.subject.strip_prefix(&one.title).unwrap_or(&one.subject).trim_start_matches([':', ',', ' ']);
+                        @if !about.is_empty() { br; small { (about) } }
+                    }
+                    td {
+                        (tag(l, one)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
+                        @if one.state != "refused" && !one.summary.is_empty() { p { (one.summary) } }
+                        @if one.state != "sent" || !one.held.is_empty() { p { small { (advice(l, one)) } } }
+                    }
+                }
+            } }
+        }
+    } }
+}

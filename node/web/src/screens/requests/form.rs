@@ -1,0 +1,156 @@
+//! The fields of one request, as its module describes them: filled in from the case, and checked while they are typed.
+
+use crate::{
+    screens::cases::WORKERS,
+    trouble::{Shown, Trouble},
+    ui::{
+        Language, page,
+        parts::{Field, choice, field, note, request},
+    },
+    visit::Signed,
+};
+use axum::{
+    Form,
+    extract::{Path, Query},
+};
+use maud::{Markup, html};
+use okno_client::v1;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// Before the names of a kind's fields, which must not be taken for the form's own.
+const OWN: &str = "f.";
+
+/// Case, kind, applicant.
+type Place = Path<(String, String, u32)>;
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+pub(super) struct Like {
+    /// An earlier request whose values the form begins with.
+    like: u32,
+}
+
+pub(super) async fn show(signed: Signed, Path((id, code, applicant)): Place, Query(Like { like }): Query<Like>) -> Shown<Markup> {
+    signed.needs(WORKERS)?;
+    let l = signed.l;
+    let all = signed.call(v1::ProposeRequestsRequest { case_id: id.clone(), read: None }).await?.proposals;
+    let meant = |one: &v1::RequestProposal| {
+        one.kind.as_ref().is_some_and(|kind| kind.code == code) && (applicant == 0 || one.applicant == applicant)
+    };
+    let proposal = all.into_iter().find(meant).ok_or_else(|| {
+        Trouble::new(l, l.t("По этому делу такой запрос направить нельзя", "This case cannot make such a request"))
+    })?;
+    let (kind, mut values) = (proposal.kind.unwrap_or_default(), proposal.values.clone());
+    if like > 0 {
+        let earlier = signed.call(v1::GetAnswerRequest { case_id: id.clone(), number: like, ..Default::default() }).await?;
+        let typed = |name: &String| kind.fields.iter().any(|one| one.name == *name && !one.fixed && one.r#type != "document");
+        values.extend(earlier.values.into_iter().filter(|(name, _)| typed(name)));
+    }
+    let action = format!("/cases/{id}/ask/{code}/{}", proposal.applicant);
+    let value = |one: &v1::DataField| values.get(&one.name).map_or("", String::as_str);
+    let (fixed, open): (Vec<_>, Vec<_>) = kind.fields.iter().partition(|one| one.fixed);
+    let first = open.iter().position(|one| one.required && value(one).is_empty()).unwrap_or_default();
+    let content = html! {
+        h1 { (kind.title) }
+        p.subject { (kind.module_title) " · " (proposal.applicant_name) }
+        @if proposal.asked > 0 && like == 0 {
+            p.note { (l.t("Такой запрос по делу уже был: ", "The case has made such a request: ")) a href=(format!("/cases/{id}/answers/{}", proposal.asked)) { "№ " (proposal.asked) } }
+        } @else if !proposal.reason.is_empty() { (note(l, true, &proposal.reason)) }
+        form #ask.panel method="post" action=(action) data-steps {
+            (request())
+            @if fixed.iter().any(|one| !value(one).is_empty()) {
+                dl { @for one in fixed.iter().filter(|one| !value(one).is_empty()) { dt { (one.label) } dd { (value(one)) } } }
+            }
+            div.fields { @for (place, one) in open.iter().enumerate() {
+                @let filled = !value(one).is_empty() && proposal.values.get(&one.name).is_some_and(|known| known == value(one));
+                (input(l, &kind, one, (value(one), filled), (&action, place, place == first)))
+            } }
+            div.onward {
+                button data-next { (l.t("Отправить запрос", "Send the request")) }
+                a href=(format!("/cases/{id}")) { (l.t("К делу", "To the case")) }
+            }
+        }
+    };
+    Ok(page::full(&signed, &kind.title, content))
+}
+
+fn input(
+    l: Language,
+    kind: &v1::DataKind,
+    one: &v1::DataField,
+    (value, filled): (&str, bool),
+    (action, place, focus): (&str, usize, bool),
+) -> Markup {
+    let (name, holds) = (format!("{OWN}{}", one.name), one.r#type.as_str());
+    let grouped = kind.one_of.contains(&one.name);
+    let label = match (one.required, grouped) {
+        (false, false) => format!("{} {}", one.label, l.t("(необязательно)", "(optional)")),
+        _ => one.label.clone(),
+    };
+    let usual = match holds {
+        _ if grouped => l.t("Заполните что-то одно", "Fill in just one"),
+        "day" => l.t("дд.мм.гггг", "dd.mm.yyyy"),
+        "uin" => l.t("20 или 25 знаков, из квитанции или уведомления", "20 or 25 characters, from the bill"),
+        "payers" => l.t("Через запятую: паспорт, СНИЛС, ИНН; у организации ИНН/КПП", "Between commas: passport, СНИЛС, ИНН; ИНН/КПП of a company"),
+        _ => "",
+    };
+    let hint = if one.hint.is_empty() { usual } else { &one.hint };
+    let (check, told) = (format!("{action}/check"), format!("checked-{place}"));
+    let selector = format!("#{told}");
+    // A day is judged beside the others, when the form is sent.
+    let checked = !matches!(holds, "text" | "day");
+    html! { div data-holds=(holds) {
+        @if matches!(holds, "choice" | "document") {
+            @let none = (!one.required || value.is_empty()).then_some(("", "—"));
+            (choice(&name, &label, value, none.into_iter().chain(one.choices.iter().map(|one| (one.value.as_str(), one.label.as_str())))))
+            @if !hint.is_empty() { p.checked { small { (hint) } } }
+        } @else {
+            (field(Field {
+                name: &name, label: &label, value, hint, required: one.required, focus, filled,
+                kind: if holds == "phone" { "tel" } else { "" },
+                digits: matches!(holds, "inn" | "ogrn" | "snils" | "digits"),
+                find: checked.then_some((&check, &selector)),
+                ..Field::default()
+            }))
+            @if checked { p.checked id=(told) aria-live="polite" {} }
+        }
+    } }
+}
+
+fn typed(kind: String, applicant: u32, fields: &BTreeMap<String, String>) -> v1::KindRequest {
+    let values = fields.iter().filter_map(|(name, value)| Some((name.strip_prefix(OWN)?.to_owned(), value.clone())));
+    v1::KindRequest { kind, applicant, values: values.collect(), ..Default::default() }
+}
+
+async fn faults(signed: &Signed, id: &str, request: &v1::KindRequest) -> Shown<BTreeMap<String, String>> {
+    let request = v1::CheckRequestRequest { case_id: id.to_owned(), request: Some(request.clone()), read: None };
+    Ok(signed.call(request).await?.faults)
+}
+
+/// What stands under the one field that is being typed.
+pub(super) async fn check(
+    signed: Signed,
+    Path((id, kind, applicant)): Place,
+    Query(fields): Query<BTreeMap<String, String>>,
+) -> Shown<Markup> {
+    signed.needs(WORKERS)?;
+    let request = typed(kind, applicant, &fields);
+    let Some((name, _)) = request.values.iter().find(|(_, value)| !value.trim().is_empty()) else { return Ok(html! {}) };
+    Ok(match faults(&signed, &id, &request).await?.get(name) {
+        Some(fault) => html! { small.doubt { (fault) } },
+        None => html! { small.right { (signed.l.t("✓ ошибок не видно", "✓ no slip is seen")) } },
+    })
+}
+
+pub(super) async fn send(signed: Signed, Path((id, kind, applicant)): Place, Form(fields): Form<BTreeMap<String, String>>) -> Shown {
+    signed.needs(WORKERS)?;
+    let request = typed(kind, applicant, &fields);
+    let faults = faults(&signed, &id, &request).await?;
+    // Of a field that nobody can type, the cluster's refusal tells.
+    if !faults.is_empty() && faults.keys().all(|name| request.values.contains_key(name)) {
+        let trouble = Trouble::new(signed.l, signed.l.t("Запрос не отправлен: исправьте отмеченное", "It was not sent: mend what is marked"));
+        return Err(faults.into_iter().fold(trouble, |trouble, (name, fault)| trouble.at(&format!("{OWN}{name}"), fault)));
+    }
+    super::send(&signed, &id, fields.get("request").map_or("", String::as_str), vec![request], false).await
+}

@@ -1,0 +1,167 @@
+//! Requests to authorities in pages (R-C5, R-I3; `docs/requests.md`).
+//!
+//! - `case` the part of a case's page: what is needed, how requests stand · `form` the fields of one request
+//! - `answer` a request with what came · `money` charges and payments · here: sending, and how a request stands in words
+
+mod answer;
+mod case;
+mod form;
+mod money;
+
+pub use case::{Requests, load, section};
+
+use super::cases::WORKERS;
+use crate::{
+    forms,
+    server::App,
+    trouble::{Shown, Trouble},
+    ui::Language,
+    visit::Signed,
+};
+use axum::{
+    Form, Router,
+    extract::Path,
+    response::{IntoResponse, Redirect},
+    routing::{get, post},
+};
+use maud::{Markup, html};
+use okno_client::v1;
+use serde::Deserialize;
+use std::sync::Arc;
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/cases/{id}/asks", get(case::follow).post(send_needed))
+        .route("/cases/{id}/asks/again", post(again))
+        .route("/cases/{id}/asks/give-up", post(give_up))
+        .route("/cases/{id}/ask/{kind}/{applicant}", get(form::show).post(form::send))
+        .route("/cases/{id}/ask/{kind}/{applicant}/check", get(form::check))
+        .route("/cases/{id}/answers/{number}", get(answer::show))
+        .route("/cases/{id}/answers/{number}/part", get(answer::follow))
+        .route("/cases/{id}/answers/{number}/files/{place}", get(answer::file))
+        .route("/cases/{id}/answers/{number}/payment", post(money::print))
+}
+
+/// What a page tells the parts of it that follow by themselves.
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+struct Asked {
+    /// The office's, in minutes.
+    offset: i32,
+    /// The number is a letter's.
+    letter: bool,
+}
+
+/// Sends requests. One leads to its own page, where its answer appears; several to the case's.
+async fn send(signed: &Signed, id: &str, form: &str, requests: Vec<v1::KindRequest>, sequential: bool) -> Shown {
+    let request = v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
+    let to = match signed.call(request).await?.requests.as_slice() {
+        [number] => format!("/cases/{id}/answers/{number}"),
+        _ => format!("/cases/{id}"),
+    };
+    Ok(Redirect::to(&to).into_response())
+}
+
+async fn send_needed(signed: Signed, Path(id): Path<String>, Form(fields): Form<Vec<(String, String)>>) -> Shown {
+    signed.needs(WORKERS)?;
+    let all = |name: &'static str| fields.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str());
+    let requests: Vec<_> = all("ask")
+        .filter_map(|one| {
+            let (kind, applicant) = one.split_once('/')?;
+            Some(v1::KindRequest { kind: kind.to_owned(), applicant: applicant.parse().ok()?, ..Default::default() })
+        })
+        .collect();
+    if requests.is_empty() {
+        return Err(Trouble::new(signed.l, signed.l.t("Отметьте, что запросить", "Tick what to ask for")));
+    }
+    let (form, sequential) = (all("request").next().unwrap_or_default(), all("in_order").next().is_some());
+    send(&signed, &id, form, requests, sequential).await
+}
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+struct Earlier {
+    request: String,
+    /// Of the request; to give up, of its ask.
+    number: u32,
+    next_page: bool,
+}
+
+async fn again(signed: Signed, Path(id): Path<String>, Form(earlier): Form<Earlier>) -> Shown {
+    signed.needs(WORKERS)?;
+    let request = v1::KindRequest { again: earlier.number, next_page: earlier.next_page, ..Default::default() };
+    send(&signed, &id, &earlier.request, vec![request], false).await
+}
+
+async fn give_up(signed: Signed, Path(id): Path<String>, Form(earlier): Form<Earlier>) -> Shown {
+    signed.needs(WORKERS)?;
+    let meta = forms::meta(&earlier.request, 0);
+    signed.call(v1::GiveUpAskRequest { meta, case_id: id.clone(), asking: earlier.number }).await?;
+    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+}
+
+fn is_awaited(request: &v1::KindExchange) -> bool {
+    matches!(request.state.as_str(), "planned" | "sent")
+}
+
+/// How a request stands, in a word or two.
+fn tag(l: Language, request: &v1::KindExchange) -> Markup {
+    let (class, words) = match request.state.as_str() {
+        "planned" => ("soon", l.t("в очереди", "in line")),
+        "sent" => ("soon", l.t("ждём ответа", "awaited")),
+        "answered" if request.letter => ("", l.t("поступило", "has come")),
+        "answered" => ("", l.t("есть ответ", "answered")),
+        "withdrawn" => ("idle", l.t("отменён", "withdrawn")),
+        "expired" => ("late", l.t("нет ответа", "no answer")),
+        "rejected" => ("late", l.t("отклонён", "rejected")),
+        _ => ("late", l.t("не отправлен", "not sent")),
+    };
+    html! { span class=(format!("tag {class}")) data-request-state=(request.state) data-awaited[is_awaited(request)] { (words) } }
+}
+
+/// What that means for the officer, and what to do; empty for one that is answered.
+fn advice(l: Language, request: &v1::KindExchange) -> &'static str {
+    match (request.state.as_str(), request.held.as_str(), request.summary.as_str()) {
+        ("planned", ..) => l.t("Уйдёт, когда придёт ответ на предыдущий запрос.", "It leaves when the one before is answered."),
+        ("sent", "paused", _) => l.t(
+            "Администратор приостановил обмен. Запрос сохранён и уйдёт сам; повторять его не нужно.",
+            "An administrator has paused the exchange. The request is kept and leaves by itself: do not repeat it.",
+        ),
+        ("sent", "broken", _) => l.t(
+            "Связи с ведомством сейчас нет. Запрос сохранён и уйдёт сам; повторять его не нужно.",
+            "The authority cannot be reached now. The request is kept and leaves by itself: do not repeat it.",
+        ),
+        ("sent", ..) => l.t(
+            "Ответ появится здесь сам. Страницу можно закрыть: он сохранится в деле.",
+            "The answer appears here by itself. You may close the page: the case keeps it.",
+        ),
+        ("rejected", ..) => l.t(
+            "Запрос не принят. Проверьте сведения и отправьте снова; если они верны, покажите причину администратору.",
+            "The request was not taken. Check its details and send it again; if they are right, show the reason to an administrator.",
+        ),
+        ("expired", ..) => l.t(
+            "Ведомство не ответило в срок. Повторите запрос или направьте его другим способом.",
+            "The authority did not answer in time. Send it again, or by another way.",
+        ),
+        ("discarded", ..) => l.t(
+            "Доставить запрос не удалось, и администратор снял его. Повторите запрос или направьте его другим способом.",
+            "It could not be delivered, and an administrator gave it up. Send it again, or by another way.",
+        ),
+        ("refused", _, "CHANNEL_FULL") => {
+            l.t("Очередь запросов переполнена. Повторите позже.", "Too many requests wait. Send it again later.")
+        }
+        ("refused", ..) => l.t(
+            "Обмен с ведомством отключён. Сообщите администратору; запрос можно направить другим способом.",
+            "The exchange with the authority is switched off. Tell an administrator; the request can go by another way.",
+        ),
+        ("withdrawn", ..) => l.t(
+            "Ответа не ждут: ожидание прекращено или не удался запрос перед этим.",
+            "Nobody waits for it: it was given up, or the request before it failed.",
+        ),
+        _ => "",
+    }
+}
+
+fn hidden(name: &str, value: impl std::fmt::Display) -> Markup {
+    html! { input type="hidden" name=(name) value=(value.to_string()); }
+}

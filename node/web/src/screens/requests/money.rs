@@ -1,0 +1,113 @@
+//! Charges and payments of GIS GMP: date, amount, payer, payee and purpose of each (R-I7), and the payment document.
+
+use super::hidden;
+use crate::{
+    forms,
+    screens::{cases::WORKERS, prints},
+    trouble::Shown,
+    ui::{Language, parts::act, time},
+    visit::Signed,
+};
+use axum::{
+    Form,
+    extract::Path,
+    response::{IntoResponse, Redirect},
+};
+use maud::{Markup, html};
+use okno_client::{money::roubles, v1};
+use serde::Deserialize;
+
+/// A line of facts; none without a value.
+fn fact(label: &str, value: &str) -> Markup {
+    html! { @if !value.is_empty() { dt { (label) } dd { (value) } } }
+}
+
+fn parties(l: Language, payer: Option<&v1::StatePayer>, payee: Option<&v1::StatePayee>) -> Markup {
+    html! {
+        @if let Some(payer) = payer.filter(|payer| !payer.id.is_empty() || !payer.name.is_empty()) {
+            dt { (l.t("Плательщик", "Payer")) }
+            dd { @if !payer.name.is_empty() { (payer.name) br; } small { (payer.id) @if payer.document != payer.id { " (" (payer.document) ")" } } }
+        }
+        @if let Some(payee) = payee.filter(|payee| **payee != v1::StatePayee::default()) {
+            @let details = [
+                ("ИНН ", &payee.inn), ("КПП ", &payee.kpp), (l.t("счёт ", "account "), &payee.account), ("", &payee.bank),
+                ("БИК ", &payee.bik), (l.t("корр. счёт ", "correspondent account "), &payee.correspondent_account),
+            ];
+            @let details: Vec<_> = details.iter().filter(|(_, value)| !value.is_empty()).map(|(label, value)| format!("{label}{value}")).collect();
+            dt { (l.t("Получатель", "Payee")) }
+            dd { @if !payee.name.is_empty() { (payee.name) br; } small { (details.join(", ")) } }
+        }
+    }
+}
+
+fn reconciled(l: Language, status: u32) -> &'static str {
+    match status {
+        1 => l.t("сквитировано", "reconciled"),
+        2 => l.t("предварительно сквитировано", "preliminarily reconciled"),
+        3 => l.t("не сквитировано", "not reconciled"),
+        4 => l.t("сквитировано администратором без платежа", "reconciled by the administrator without a payment"),
+        5 => l.t("сквитировано принудительно", "reconciled by force"),
+        _ => "",
+    }
+}
+
+/// `print`: where a payment document is asked for, if it is `printable`.
+pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], printable: bool) -> Markup {
+    html! { @if !charges.is_empty() { section #charges.panel.facts {
+        h2 { (l.t("Начисления", "Charges")) " " span.count { (charges.len()) } }
+        @for one in charges { article.money data-uin=(one.uin) data-standing=(one.standing) {
+            h3 {
+                (roubles(one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
+                @match one.standing.as_str() {
+                    "annulled" => { span.tag.idle { (l.t("аннулировано", "annulled")) } }
+                    "paid" => { span.tag.paid { (l.t("оплачено", "paid")) @if one.to_pay < 0 { (l.t(", переплата ", ", overpaid by ")) (roubles(one.to_pay.saturating_neg())) } } }
+                    _ => { span.tag.soon { (l.t("к оплате ", "to pay: ")) (roubles(one.to_pay)) } }
+                }
+            }
+            dl {
+                (fact(l.t("Назначение", "Purpose"), &one.purpose))
+                (fact("УИН", &one.uin))
+                (parties(l, one.payer.as_ref(), one.payee.as_ref()))
+                (fact("КБК", &one.kbk))
+                (fact("ОКТМО", &one.oktmo))
+                (fact(l.t("Квитирование", "Reconciliation"), reconciled(l, one.reconciled)))
+            }
+            @if printable && one.standing == "due" && one.payee.as_ref().is_some_and(|payee| !payee.account.is_empty()) {
+                (act(print, l.t("Платёжный документ", "Payment document"), "", "second", hidden("uin", &one.uin)))
+            }
+        } }
+    } } }
+}
+
+pub(super) fn payments(l: Language, payments: &[v1::StatePayment]) -> Markup {
+    html! { @if !payments.is_empty() { section #payments.panel.facts {
+        h2 { (l.t("Платежи", "Payments")) " " span.count { (payments.len()) } }
+        @for one in payments { article.money {
+            h3 {
+                (roubles(one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
+                @if one.annulled { span.tag.late { (l.t("платёж аннулирован", "annulled")) } }
+            }
+            dl {
+                (fact(l.t("Назначение", "Purpose"), &one.purpose))
+                (fact("УИН", &one.uin))
+                (parties(l, one.payer.as_ref(), one.payee.as_ref()))
+                (fact(l.t("Номер платежа", "Its id"), &one.id))
+            }
+        } }
+    } } }
+}
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+pub(super) struct Wanted {
+    request: String,
+    uin: String,
+}
+
+pub(super) async fn print(signed: Signed, Path((id, number)): Path<(String, u32)>, Form(wanted): Form<Wanted>) -> Shown {
+    signed.needs(WORKERS)?;
+    let back = format!("/cases/{id}/answers/{number}");
+    let request = v1::PrintPaymentDocumentRequest { meta: forms::meta(&wanted.request, 0), case_id: id, number, uin: wanted.uin };
+    let print = signed.call(request).await?.print.unwrap_or_default();
+    Ok(Redirect::to(&prints::printing(print.file.as_ref(), &back)).into_response())
+}
