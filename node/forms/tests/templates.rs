@@ -20,6 +20,7 @@ fn every_shipped_form_prints_its_example() {
         "Кому возвращаются: Управление",
         "Серийный номер сертификата: 00 11",
         "Не представлено согласие",
+        "Отсканируйте код",
     ];
     assert_eq!(Form::ALL.len(), words.len());
     for (form, words) in Form::ALL.iter().zip(words) {

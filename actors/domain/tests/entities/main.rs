@@ -13,6 +13,7 @@ mod channels;
 mod days;
 mod entries;
 mod forms;
+mod kinds;
 mod laws;
 mod notices;
 mod numbers;

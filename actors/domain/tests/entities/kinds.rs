@@ -1,0 +1,285 @@
+//! Kinds of data by the shipped modules: what is proposed, filled in, checked and sent (R-C5, R-I4, R-I7).
+
+use crate::world::{World, origin};
+use okno_domain::{
+    case::{Case, Command, DocumentForm, Opening, Reply, State, Step, kinds::KindsAsk},
+    catalogue::{self, AskOrder, Problem, SourceFile},
+    channel::{self, files::Contents},
+    entity::Refusal,
+    kinds::{self, Filling},
+    level,
+    people::{Applicant, AuthorisedRepresentative, IdentityDocument, LegalEntity, Person, PersonName, PowerOfAttorney, SoleTrader},
+};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+const MODULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/modules");
+const UIN: &str = "18810000000000000001";
+
+fn read(text: &str) -> Result<Contents, Vec<Problem>> {
+    channel::files::read_all(&SourceFile::new("module.toml", text))
+}
+
+fn module(code: &str, rest: &str) -> String {
+    format!("format = 1\n[module]\ncode = '{code}'\ntitle = {{ ru = 'М', en = 'M' }}\nchannel = 'smev'\n{rest}")
+}
+
+fn kind(code: &str, rest: &str) -> String {
+    format!("[[kind]]\ncode = '{code}'\ntitle = {{ ru = 'Вид', en = 'Kind' }}\n{rest}\n")
+}
+
+fn name() -> PersonName {
+    PersonName { last_name: "Образцов".into(), first_name: "Пётр".into(), middle_name: String::new() }
+}
+
+fn person() -> Applicant {
+    let (kind, series, number) = ("passport".into(), "00 01".into(), "000002".into());
+    Applicant::Person(Person {
+        name: name(),
+        snils: "112-233-445 95".into(),
+        inn: "500100732259".into(),
+        identity: Some(IdentityDocument { kind, series, number, ..Default::default() }),
+        ..Default::default()
+    })
+}
+
+fn company() -> Applicant {
+    Applicant::LegalEntity(LegalEntity {
+        name: "ООО «Образец»".into(),
+        inn: "9900000017".into(),
+        kpp: "990001001".into(),
+        ogrn: "1020000000002".into(),
+        head: name(),
+        ..Default::default()
+    })
+}
+
+/// A draft, on 2 March 2026.
+struct Scene {
+    world: World,
+    id: String,
+}
+
+impl Scene {
+    fn of(service: &str, applicants: impl IntoIterator<Item = Applicant>) -> Self {
+        let mut world = World::with_office();
+        world.level = level::STATE;
+        let (id, opened) = world.open(&Opening::new("tikhaya", service, applicants).into());
+        opened.unwrap();
+        let mut scene = Self { world, id };
+        let folders = std::fs::read_dir(MODULES).unwrap().map(|entry| entry.unwrap().path());
+        for path in folders.map(|path| if path.is_dir() { path.join("module.toml") } else { path }) {
+            if path.extension().is_some_and(|ending| ending == "toml") {
+                scene.install(&std::fs::read_to_string(path).unwrap()).unwrap();
+            }
+        }
+        scene
+    }
+
+    fn install(&mut self, text: &str) -> Result<(), Refusal> {
+        let Contents { channel, kinds, .. } = read(text).unwrap();
+        self.world.origin = origin("admin", "root", "");
+        if let Some(own) = channel {
+            self.world.channel(&own.code, &channel::Command::Configure { settings: Box::new(own.settings) })?;
+        }
+        kinds.map_or(Ok(()), |kinds| self.world.load(catalogue::Command::LoadKinds(kinds)))
+    }
+
+    fn case(&self) -> &Case {
+        &self.world.cases[&self.id].state
+    }
+
+    fn filling(&self) -> Filling<'_> {
+        let World { now_ms, catalogue, directory, .. } = &self.world;
+        let (case, directory) = (self.case(), &directory.state);
+        Filling { case, case_id: &self.id, applicant: 0, officer: "anna", now_ms: *now_ms, catalogue, directory }
+    }
+
+    fn needed(&self) -> Vec<(&str, usize)> {
+        let needed = self.filling().offers().into_iter().filter(|offer| offer.reason.is_some());
+        needed.map(|offer| (offer.kind.code.as_str(), offer.applicant)).collect()
+    }
+
+    fn request(&self, code: &str, typed: &[(&str, &str)]) -> Result<kinds::Request, kinds::Faults> {
+        let typed: BTreeMap<_, _> = typed.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+        self.world.catalogue.data_kind(code).unwrap().1.request(&typed, &self.filling())
+    }
+
+    /// The body of a request, or `field: fault` of each that is wrong.
+    fn sent(&self, code: &str, typed: &[(&str, &str)]) -> Value {
+        match self.request(code, typed) {
+            Ok(request) => {
+                serde_json::from_slice(&self.world.catalogue.data_kind(code).unwrap().1.body(&request).body.0).unwrap()
+            }
+            Err(faults) => faults.0.iter().map(|(name, _, fault)| format!("{name}: {}", fault.ru)).collect(),
+        }
+    }
+
+    fn give(&mut self, command: &Command) -> Result<Reply, Refusal> {
+        self.world.origin = origin("operator", "anna", "");
+        self.world.case(&self.id, command)
+    }
+
+    fn ask(&mut self, requests: &[(&str, &[(&str, &str)])], order: AskOrder) -> Result<Reply, Refusal> {
+        let bodies = requests.iter().map(|(code, typed)| {
+            self.world.catalogue.data_kind(code).unwrap().1.body(&self.request(code, typed).unwrap_or_default())
+        });
+        let kinds = requests.iter().map(|(code, _)| (*code).to_owned()).collect();
+        self.give(&Command::AskKinds(Box::new(KindsAsk { kinds, bodies: bodies.collect(), order })))
+    }
+
+    fn bring(&mut self, kind: &str) {
+        let (kind, reference, note) = (kind.into(), String::new(), String::new());
+        self.give(&Command::AddDocument { kind, form: DocumentForm::Original, sheets: 1, reference, note }).unwrap();
+    }
+}
+
+#[test]
+fn what_is_proposed_follows_service_applicant_and_documents() {
+    let mut scene = Scene::of("paper", [person(), company()]);
+    assert_eq!(scene.needed(), [("fns.egrul", 1), ("gmp.payments-by-payer", 0), ("gmp.payments-by-payer", 1)]);
+    let offers = scene.filling().offers();
+    let of = |code: &str| offers.iter().filter(|offer| offer.kind.code == code).count();
+    // Once for a kind that takes nothing from applicants; no account for a company; nothing that only the system sends.
+    assert_eq!([of("gmp.charges-by-uin"), of("esia.register"), of("epgu.status")], [1, 1, 0]);
+    assert!(kinds::ungiven(scene.case(), &scene.world.catalogue, &offers).is_empty());
+    scene.bring("fee");
+    assert_eq!(scene.needed(), [("fns.egrul", 1)]);
+
+    assert_eq!(Scene::of("in-person", [person()]).needed(), []);
+
+    let mut bare = Scene::of("paper", [person()]);
+    bare.install(&module("gmp", "")).unwrap();
+    let by_hand = kinds::ungiven(bare.case(), &bare.world.catalogue, &bare.filling().offers());
+    assert_eq!(by_hand.iter().map(|paper| paper.code.as_str()).collect::<Vec<_>>(), ["fee"]);
+}
+
+#[test]
+fn a_payer_is_asked_for_under_all_their_ids_at_once() {
+    let payers = |applicant| Scene::of("paper", [applicant]).sent("gmp.charges-by-payer", &[]);
+    let ids = ["1010000000000001000002", "1140000000011223344595", "1210000000500100732259"];
+    assert_eq!(payers(person()), json!({ "payers": ids, "from": "2025-03-02", "to": "2026-03-02" }));
+    assert_eq!(payers(company())["payers"], json!(["2009900000017990001001"]));
+    let trader = SoleTrader { name: name(), inn: "500100732259".into(), ogrnip: "304500116000157".into(), ..Default::default() };
+    assert_eq!(payers(Applicant::SoleTrader(trader))["payers"], json!(["4000000000500100732259", ids[2]]));
+    let authority = PowerOfAttorney { number: "1".into(), issued_on: "2026-01-12".parse().ok(), ..Default::default() };
+    let representative = AuthorisedRepresentative {
+        name: name(),
+        snils: "123-456-789 64".into(),
+        identity: None,
+        authority,
+        contact: Default::default(),
+        principal: Box::new(person()),
+    };
+    assert_eq!(payers(Applicant::AuthorisedRepresentative(representative))["payers"], json!(ids));
+
+    let scene = Scene::of("paper", [person()]);
+    let typed = |text| scene.sent("gmp.charges-by-payer", &[("payers", text)]);
+    assert_eq!(typed("00 01 000002; снилс 112–233–445 95,500100732259, 1010000000000001000002")["payers"], json!(ids));
+    assert_eq!(typed("свидетельство IV-аб 123456")["payers"], json!(["102000000000IVАБ123456"]));
+    for wrong in ["112-233-445 96", "ИНН 9900000017", "паспорт 123", ",", "5010000000000001000002"] {
+        assert!(typed(wrong)[0].as_str().unwrap().starts_with("payers: "), "{wrong}");
+    }
+}
+
+#[test]
+fn fields_are_taken_as_people_type_them_and_slips_are_named() {
+    let scene = Scene::of("paper", [company()]);
+    let uin = |text| scene.sent("gmp.charges-by-uin", &[("uin", text)]);
+    assert_eq!(uin(" 1887 8260\u{a0}1000 0000 0046\r\n"), json!({ "uin": "18878260100000000046" }));
+    assert_eq!(uin("18810000000000000002"), json!(["uin: в УИН опечатка: не сходится контрольное число"]));
+    assert_eq!(uin("1881"), json!(["uin: в УИН 20 знаков или 25 цифр, а здесь 4"]));
+    assert_eq!(uin(" "), json!(["uin: заполните это поле"]));
+    assert_eq!(uin(&"1".repeat(3_000)), json!(["uin: не больше 2000 знаков, в одну строку"]));
+    assert_eq!(scene.sent("gmp.charges-by-uin", &[("uin", UIN), ("page", "2")]), json!(["page: такого поля нет; есть uin"]));
+
+    let days = |from, to| scene.sent("gmp.payments-by-payer", &[("from", from), ("to", to)]);
+    assert_eq!(days("1.2.2026", "01022026")["to"], "2026-02-01");
+    assert_eq!(days("2.2.2026", "1.2.2026"), json!(["to: не раньше, чем «С»"]));
+    assert_eq!(days("30.02.2026", "1.3.2026"), json!(["from: нужна дата, например 25.12.2026"]));
+
+    assert_eq!(scene.sent("fns.egrul", &[]), json!({ "ogrn": "1020000000002" }));
+    assert_eq!(scene.sent("fns.egrul", &[("inn", "99 00 000017")]), json!({ "inn": "9900000017" }));
+    assert_eq!(scene.sent("fns.egrul", &[("inn", "500100732259")]), json!(["inn: в ИНН должно быть 10 цифр"]));
+    let both = [("inn", "9900000017"), ("ogrn", "1020000000002")];
+    assert_eq!(scene.sent("fns.egrul", &both), json!(["inn: укажите что-то одно: ОГРН или ИНН"]));
+    // A company's numbers are not a trader's.
+    assert_eq!(scene.sent("fns.egrip", &[]), json!(["ogrn: укажите что-то одно: ОГРНИП или ИНН"]));
+
+    let scene = Scene::of("paper", [person()]);
+    let account = scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "123-456-789 64")]);
+    let expected = json!({
+        "snils": "11223344595", "last_name": "Образцов", "first_name": "Пётр", "document": "passport", "series": "00 01",
+        "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964",
+    });
+    assert_eq!(account, expected);
+    // A draft has no number, and nobody can type one.
+    let result = [("to", "MFC99"), ("outcome", "Отказ"), ("text", "нет"), ("number", "1"), ("document", "1")];
+    let faults = ["number: в деле этого пока нет", "document: выберите документ дела, у которого есть файлы"];
+    assert_eq!(scene.sent("mfc.result", &result), json!(faults));
+}
+
+#[test]
+fn requests_leave_at_once_or_in_order_and_never_twice() {
+    let mut scene = Scene::of("paper", [company()]);
+    let both: [(&str, &[(&str, &str)]); 2] = [("gmp.charges-by-uin", &[("uin", UIN)]), ("fns.egrul", &[])];
+    let states = |scene: &Scene| scene.case().exchanges().map(|one| one.state.name()).collect::<Vec<_>>();
+    assert_eq!(scene.ask(&both, AskOrder::Sequential), Ok(Reply::Asked { asking: 1, state: State::Draft }));
+    assert_eq!(states(&scene), ["sent", "planned"]);
+    let first = scene.case().exchanges().next().unwrap();
+    assert_eq!(scene.world.body(&first.body), Some(format!("{{\"uin\":\"{UIN}\"}}").as_bytes()));
+    assert_eq!(scene.case().requests().next().unwrap().subject, format!("Начисление по УИН: {UIN}"));
+    assert_eq!(scene.ask(&both[1..], AskOrder::Parallel).unwrap_err().reason, "ASK_OPEN");
+    scene.give(&Command::GiveUpAsk { asking: 1 }).unwrap();
+    scene.ask(&both, AskOrder::Parallel).unwrap();
+    assert_eq!(states(&scene)[2..], ["sent", "sent"]);
+
+    for code in ["esia.register", "epgu.status"] {
+        assert_eq!(scene.ask(&[(code, &[])], AskOrder::Parallel).unwrap_err().reason, "ASK_UNKNOWN", "{code}");
+    }
+    assert_eq!(scene.ask(&[], AskOrder::Parallel).unwrap_err().reason, "FIELD_INVALID");
+
+    // What is under way does not hinder the acceptance; a kind that blocks holds an accepted case.
+    scene.install(&module("own", &kind("own.proof", "blocking = true\nexpires_ms = 60000"))).unwrap();
+    scene.bring("application");
+    scene.bring("passport");
+    scene.give(&Command::Advance { step: Step::Accept }).unwrap();
+    let held = scene.ask(&[("own.proof", &[])], AskOrder::Parallel);
+    assert_eq!(held, Ok(Reply::Asked { asking: 3, state: State::Interagency }));
+    scene.world.advance_to(scene.world.now_ms + 61_000);
+    assert_eq!((scene.case().state(), states(&scene)[4]), (State::Accepted, "expired"));
+
+    scene.give(&Command::Advance { step: Step::Withdraw { reason: "передумал".into() } }).unwrap();
+    assert_eq!(scene.ask(&[("own.proof", &[])], AskOrder::Parallel).unwrap_err().reason, "CASE_STEP_IMPOSSIBLE");
+}
+
+#[test]
+fn a_module_touches_no_other_and_hears_all_its_faults() {
+    let mut scene = Scene::of("paper", [person()]);
+    let codes = |scene: &Scene| scene.world.catalogue.data_kinds().map(|(_, kind)| kind.code.clone()).collect::<Vec<_>>();
+    let shipped = codes(&scene);
+    scene.install(&module("zags", &(kind("zags.birth", "") + &kind("zags.death", "")))).unwrap();
+    scene.install(&module("zags", &kind("zags.birth", "[kind.connector]\nanything = 1"))).unwrap();
+    assert_eq!(codes(&scene), [shipped, vec!["zags.birth".to_owned()]].concat());
+    let refusal = scene.install(&module("other", &kind("fns.egrul", ""))).unwrap_err();
+    assert!(refusal.details["kind[0].code"].ends_with("fns.egrul of the module fns"), "{refusal:?}");
+
+    let field = |rest: &str| format!("[[kind.field]]\nlabel = {{ ru = 'П', en = 'F' }}\n{rest}\n");
+    let fields = [
+        "name = 'page'\ntype = 'text'",
+        "name = 'a'\ntype = 'inn'\nlength = 11\nfill = 'applicant.shoes'",
+        "name = 'a'\ntype = 'choice'",
+        "name = 'b'\ntype = 'day'\nnot_before = 'a'\ndefault = 'завтра'",
+    ];
+    let problems = read(&module("bad", &kind("Bad", &format!("one_of = ['c']\n{}", fields.map(field).concat())))).unwrap_err();
+    let keys: Vec<_> = problems.iter().map(|problem| problem.key.trim_start_matches("kind[0].")).collect();
+    let expected = [
+        "code", "field[0].name", "field[1].fill", "field[1].length", "field[2].name", "field[2].choices", "field[3].default",
+        "field[3].not_before", "one_of",
+    ];
+    assert_eq!(keys, expected);
+    assert!(problems.iter().all(|problem| problem.line.is_some()));
+    for text in ["format = 1".to_owned(), format!("format = 1\n{}", kind("a", "")), module("a", &kind("a", "blocks = true"))] {
+        assert!(read(&text).is_err(), "{text}");
+    }
+}
