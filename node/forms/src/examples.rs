@@ -3,8 +3,8 @@
 use crate::{
     Form,
     data::{
-        Act, Applicant, Case, Consultation, Document, Needed, Office, Original, Outcome, Party, Payee, Payer, Payment, Register,
-        RegisterRow, Service, Ticket,
+        Act, Applicant, Case, Consultation, Document, Needed, Office, Original, Outcome, Party, Payee, Payer,
+        Payment, Register, RegisterRow, Service, Ticket,
     },
     payment,
 };
@@ -215,7 +215,9 @@ pub fn payment() -> Payment {
         purpose: "Государственная пошлина за регистрацию прав".into(),
         kbk: "32110807020018000110".into(),
         oktmo: "00000001".into(),
-        payer: Payer { id: "1010000000000000000001".into(), name: "Примеров Пётр Петрович".into() },
+        payer: Payer {
+            id: "1010000000000000000001".into(), name: "Примеров Пётр Петрович".into()
+        },
         code: payment::line(account, &[("Sum", "400000"), ("UIN", uin)]),
         payee,
     }

@@ -52,7 +52,14 @@ impl Form {
 
     /// It is printed for one case, and given [`crate::data::Case`].
     pub const fn is_of_case(self) -> bool {
-        !matches!(self, Self::Ticket | Self::Consultation | Self::TransferRegister | Self::UnclaimedRegister | Self::Payment)
+        !matches!(
+            self,
+            Self::Ticket
+                | Self::Consultation
+                | Self::TransferRegister
+                | Self::UnclaimedRegister
+                | Self::Payment
+        )
     }
 
     /// A template of this form, filled with made-up data.

@@ -30,7 +30,9 @@ pub struct Account<'a> {
 /// so long that they fit only in Windows-1251; [`bytes`] encodes it as its head says.
 pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
     let plain = |text: &str, max: usize| -> String {
-        let words = text.split(|sign: char| sign.is_whitespace() || sign.is_control()).filter(|word| !word.is_empty());
+        let words = text
+            .split(|sign: char| sign.is_whitespace() || sign.is_control())
+            .filter(|word| !word.is_empty());
         words.collect::<Vec<_>>().join(" ").chars().take(max).collect()
     };
     let correspondent = if account.correspondent.is_empty() { "0" } else { account.correspondent };
@@ -51,7 +53,8 @@ pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
     pairs.extend(further.filter(|(_, value)| !value.is_empty()));
     let free = |sign: &char| pairs.iter().all(|(_, value)| !value.contains(*sign));
     let separator = SEPARATORS.into_iter().find(free).unwrap_or(SEPARATORS[0]);
-    let pairs = pairs.iter().map(|(key, value)| format!("{key}={}{separator}", value.replace(separator, " ")));
+    let pairs =
+        pairs.iter().map(|(key, value)| format!("{key}={}{separator}", value.replace(separator, " ")));
     format!("{head}{separator}{}", pairs.collect::<String>())
 }
 

@@ -29,8 +29,10 @@ fn scanned(code: &str, name: &str) -> Vec<u8> {
         points[(4 * (y + 4) + within / 4) * side + 4 * (x + 4) + within % 4] = 0;
     }
     let file = format!("{}/payment-{name}.pgm", env!("CARGO_TARGET_TMPDIR"));
-    std::fs::write(&file, [format!("P5 {side} {side} 255\n").into_bytes(), points].concat()).expect("a folder");
-    let read = Command::new("zbarimg").args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary", &file]).output();
+    std::fs::write(&file, [format!("P5 {side} {side} 255\n").into_bytes(), points].concat())
+        .expect("a folder");
+    let read =
+        Command::new("zbarimg").args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary", &file]).output();
     read.expect("zbarimg, which `make setup` installs").stdout
 }
 
@@ -53,7 +55,8 @@ fn a_reader_of_codes_gets_the_line_back_in_both_encodings() {
 
     // Names too long for 300 bytes of UTF-8.
     let (name, bank) = ("Ёж «я» ".repeat(40), "Банк ".repeat(20));
-    let long = line(Account { name: &name, bank: &bank, correspondent: "40102810000000000001", ..ACCOUNT }, &[]);
+    let long =
+        line(Account { name: &name, bank: &bank, correspondent: "40102810000000000001", ..ACCOUNT }, &[]);
     let encoded = bytes(&long);
     assert!(encoded.starts_with(b"ST00011|Name=\xA8\xE6 \xAB\xFF\xBB ") && encoded.len() <= 300, "{long}");
     assert!(long.ends_with("|BIC=000000001|CorrespAcc=40102810000000000001|"), "{long}");

@@ -66,14 +66,14 @@ pub fn take_from(messages: u32, bytes: u32) -> Converted<Take> {
     Ok(Take { messages: u16::try_from(messages).unwrap_or(okno_domain::channel::TAKE_MAX), bytes })
 }
 
-pub(super) fn within_call(items: usize) -> Converted<()> {
+pub fn within_call(items: usize) -> Converted<()> {
     if items > ITEMS_MAX {
         return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {ITEMS_MAX}"))));
     }
     Ok(())
 }
 
-pub(super) fn content(body: Bytes) -> Converted<Content> {
+pub fn content(body: Bytes) -> Converted<Content> {
     if body.len() > BODY_BYTES_MAX {
         return Err(Failure::Refused(
             refuse(BODY_TOO_LARGE).with("bytes", format!("at most {BODY_BYTES_MAX}")),
@@ -83,7 +83,7 @@ pub(super) fn content(body: Bytes) -> Converted<Content> {
 }
 
 /// A malformed token becomes one that never counts: its verdict is answered like a late one.
-pub(super) fn token(text: &str) -> Token {
+pub fn token(text: &str) -> Token {
     text.parse().unwrap_or(Token { generation: 0, term: 0, sequence: 0 })
 }
 
@@ -96,7 +96,7 @@ pub fn delivered_from(names: Vec<v1::DeliveryName>) -> Converted<Vec<Delivered>>
 }
 
 /// Bounds the length of an id that is not ours; ours have at most 128 characters.
-pub(super) fn cut(mut id: String) -> String {
+pub fn cut(mut id: String) -> String {
     if let Some((end, _)) = id.char_indices().nth(160) {
         id.truncate(end);
     }

@@ -13,7 +13,12 @@ use okno_proto::v1;
 const SHOWN_MAX: usize = 5_000;
 
 /// `documents`: the choices of a field that takes a document of the case.
-pub fn kind(module: &KindsModule, kind: &DataKind, documents: &[v1::DataChoice], english: bool) -> v1::DataKind {
+pub fn kind(
+    module: &KindsModule,
+    kind: &DataKind,
+    documents: &[v1::DataChoice],
+    english: bool,
+) -> v1::DataKind {
     let fields = kind.fields.iter().map(|field| v1::DataField {
         name: field.name.clone(),
         label: field.label.of(english).to_owned(),
@@ -24,7 +29,10 @@ pub fn kind(module: &KindsModule, kind: &DataKind, documents: &[v1::DataChoice],
         choices: match &field.holds {
             Holds::Choice(choices) => choices
                 .iter()
-                .map(|one| v1::DataChoice { value: one.value.clone(), label: one.label.of(english).to_owned() })
+                .map(|one| v1::DataChoice {
+                    value: one.value.clone(),
+                    label: one.label.of(english).to_owned(),
+                })
                 .collect(),
             Holds::Document => documents.to_vec(),
             _ => Vec::new(),
@@ -60,7 +68,9 @@ pub fn exchange(case: &Case, exchange: &Exchange, catalogue: &Catalogue, english
     let (state, summary) = match &exchange.state {
         ExchangeState::Closed { outcome, .. } if outcome.is_answered() => {
             // What came after the officer gave up has no line of its own.
-            let said = request.map(|one| one.answer.as_str()).filter(|said| !matches!(*said, "answered" | "withdrawn"));
+            let said = request
+                .map(|one| one.answer.as_str())
+                .filter(|said| !matches!(*said, "answered" | "withdrawn"));
             (outcome.name(), said.unwrap_or_default())
         }
         ExchangeState::Closed { outcome, .. } => (outcome.name(), outcome.reason()),
@@ -193,7 +203,11 @@ pub fn answer(answer: Answer) -> v1::AuthorityAnswer {
     let mut room = SHOWN_MAX;
     let sections = answer.sections.into_iter().take(SHOWN_MAX).map_while(|section| {
         let full = room == 0;
-        let rows = section.rows.into_iter().take(room).map(|row| v1::AnswerRow { label: row.label, value: row.value });
+        let rows = section
+            .rows
+            .into_iter()
+            .take(room)
+            .map(|row| v1::AnswerRow { label: row.label, value: row.value });
         let rows: Vec<_> = rows.collect();
         room -= rows.len();
         (!full).then_some(v1::AnswerSection { title: section.title, rows })

@@ -182,9 +182,11 @@ impl Backend {
             None => {}
         }
         if let Some(kinds) = file.kinds {
-            (done.module, done.kinds) = (kinds.code.clone(), u32::try_from(kinds.kinds.len()).unwrap_or_default());
+            (done.module, done.kinds) =
+                (kinds.code.clone(), u32::try_from(kinds.kinds.len()).unwrap_or_default());
             if !dry_run {
-                done.meta = self.processes_command(context, last, catalogue::Command::LoadKinds(kinds)).await?.2;
+                done.meta =
+                    self.processes_command(context, last, catalogue::Command::LoadKinds(kinds)).await?.2;
             }
         }
         Ok(done)

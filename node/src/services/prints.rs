@@ -147,7 +147,11 @@ impl Backend {
     }
 
     /// A kept sheet that the caller may read.
-    pub(super) async fn sheet(self: &Arc<Self>, context: &CallContext, id: FileId) -> Result<String, Failure> {
+    pub(super) async fn sheet(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+    ) -> Result<String, Failure> {
         // Asked first: what was uploaded may be large.
         if self.file_readable(context, id).await?.file.media != Media::Html {
             return Err(Failure::Refused(refuse(PRINT_UNKNOWN).with("file", id.to_string())));

@@ -83,10 +83,16 @@ pub enum AskCommand {
 pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> {
     let (format, read) = (session.format, session.read());
     match command {
-        AskCommand::Kinds => output::print(format, &session.call(v1::ListDataKindsRequest { read }).await?, kinds),
+        AskCommand::Kinds => {
+            output::print(format, &session.call(v1::ListDataKindsRequest { read }).await?, kinds)
+        }
         AskCommand::Propose { case } => {
             let case_id = cases::by_id(session, case).await?;
-            output::print(format, &session.call(v1::ProposeRequestsRequest { read, case_id }).await?, proposals);
+            output::print(
+                format,
+                &session.call(v1::ProposeRequestsRequest { read, case_id }).await?,
+                proposals,
+            );
         }
         AskCommand::Send { case, words, needed, applicant, in_order, dry_run } => {
             let mut requests = requests(&words, applicant)?;
@@ -96,13 +102,16 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
             }
             if needed {
                 let all = session.call(v1::ProposeRequestsRequest { read, case_id: case_id.clone() }).await?;
-                let due = all.proposals.iter().filter(|one| !one.reason.is_empty() && one.ready && one.asked == 0);
+                let due =
+                    all.proposals.iter().filter(|one| !one.reason.is_empty() && one.ready && one.asked == 0);
                 requests.extend(due.filter_map(|one| {
                     let kind = one.kind.as_ref()?.code.clone();
                     Some(v1::KindRequest { kind, applicant: one.applicant, ..Default::default() })
                 }));
                 if requests.is_empty() {
-                    output::print(format, &v1::AskKindsResponse::default(), |_| "nothing is left to send".to_owned());
+                    output::print(format, &v1::AskKindsResponse::default(), |_| {
+                        "nothing is left to send".to_owned()
+                    });
                     return Ok(());
                 }
             }
@@ -129,7 +138,10 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
             if !file.file.is_empty() {
                 file.content = session.client.download_file(&file.file).await?.1.into();
             } else if file.content.is_empty() {
-                return Err(Failure::Usage(format!("--file {place}: it was not kept: {}", plain(&file.fault))));
+                return Err(Failure::Usage(format!(
+                    "--file {place}: it was not kept: {}",
+                    plain(&file.fault)
+                )));
             }
             let sha256 = Sha256::digest(&file.content);
             bodies::show(format, file, |file| &mut file.content, &sha256, out)?;
@@ -147,9 +159,13 @@ fn requests(words: &[String], applicant: u32) -> Result<Vec<v1::KindRequest>, Fa
     let mut requests: Vec<v1::KindRequest> = Vec::new();
     for word in words {
         match (word.split_once('='), requests.last_mut()) {
-            (None, _) => requests.push(v1::KindRequest { kind: word.clone(), applicant, ..Default::default() }),
+            (None, _) => {
+                requests.push(v1::KindRequest { kind: word.clone(), applicant, ..Default::default() })
+            }
             (Some((name, value)), Some(last)) => drop(last.values.insert(name.to_owned(), value.to_owned())),
-            (Some(_), None) => return Err(Failure::Usage(format!("{word:?}: expected a kind before its fields"))),
+            (Some(_), None) => {
+                return Err(Failure::Usage(format!("{word:?}: expected a kind before its fields")));
+            }
         }
     }
     Ok(requests)
@@ -159,7 +175,11 @@ async fn check(session: &Session, case_id: &str, requests: Vec<v1::KindRequest>)
     let mut good = true;
     for request in requests {
         let kind = request.kind.clone();
-        let request = v1::CheckRequestRequest { read: session.read(), case_id: case_id.to_owned(), request: Some(request) };
+        let request = v1::CheckRequestRequest {
+            read: session.read(),
+            case_id: case_id.to_owned(),
+            request: Some(request),
+        };
         let checked = session.call(request).await?;
         good &= checked.faults.is_empty();
         output::print(session.format, &checked, |checked| {
@@ -170,8 +190,14 @@ async fn check(session: &Session, case_id: &str, requests: Vec<v1::KindRequest>)
     if good { Ok(()) } else { Err(Failure::Broken("a request cannot be sent as it is".to_owned())) }
 }
 
-async fn ask(session: &Session, case_id: String, requests: Vec<v1::KindRequest>, sequential: bool) -> Result<(), Failure> {
-    let response = session.call(v1::AskKindsRequest { meta: session.meta(), case_id, requests, sequential }).await?;
+async fn ask(
+    session: &Session,
+    case_id: String,
+    requests: Vec<v1::KindRequest>,
+    sequential: bool,
+) -> Result<(), Failure> {
+    let response =
+        session.call(v1::AskKindsRequest { meta: session.meta(), case_id, requests, sequential }).await?;
     output::print(session.format, &response, |sent| {
         let numbers: Vec<_> = sent.requests.iter().map(u32::to_string).collect();
         format!("ask {}, requests {}; case is {}", sent.asking, numbers.join(", "), sent.state)
@@ -191,8 +217,10 @@ fn rows(rows: &[v1::AnswerRow]) -> String {
 
 fn kinds(response: &v1::ListDataKindsResponse) -> String {
     let all = response.kinds.iter().map(|kind| {
-        let fields = kind.fields.iter().map(|one| format!("{}{}", one.name, if one.required { "" } else { "?" }));
-        let fields = if kind.desk { fields.collect::<Vec<_>>().join(" ") } else { "(not at the desk)".to_owned() };
+        let fields =
+            kind.fields.iter().map(|one| format!("{}{}", one.name, if one.required { "" } else { "?" }));
+        let fields =
+            if kind.desk { fields.collect::<Vec<_>>().join(" ") } else { "(not at the desk)".to_owned() };
         [kind.code.clone(), kind.module.clone(), kind.channel.clone(), kind.title.clone(), fields]
     });
     table(["KIND", "MODULE", "CHANNEL", "TITLE", "FIELDS"], all)
@@ -210,7 +238,9 @@ fn proposals(response: &v1::ProposeRequestsResponse) -> String {
         [kind, one.applicant.to_string(), stands, one.reason.clone(), values.join("\n")]
     });
     let by_hand = facts(response.by_hand.iter().map(|name| ("to be asked by hand", name.clone())));
-    format!("{}\n{by_hand}", table(["KIND", "APPLICANT", "STANDS", "NEEDED", "FILLED IN"], all)).trim_end().to_owned()
+    format!("{}\n{by_hand}", table(["KIND", "APPLICANT", "STANDS", "NEEDED", "FILLED IN"], all))
+        .trim_end()
+        .to_owned()
 }
 
 fn list(response: &v1::ListKindRequestsResponse) -> String {
@@ -227,7 +257,8 @@ fn list(response: &v1::ListKindRequestsResponse) -> String {
 }
 
 fn answer(response: &v1::GetAnswerResponse) -> String {
-    let (request, answer) = (response.request.clone().unwrap_or_default(), response.answer.clone().unwrap_or_default());
+    let (request, answer) =
+        (response.request.clone().unwrap_or_default(), response.answer.clone().unwrap_or_default());
     let said = |is: bool, words: &str| if is { words.to_owned() } else { String::new() };
     let mut parts = vec![
         facts([
@@ -243,10 +274,15 @@ fn answer(response: &v1::GetAnswerResponse) -> String {
         ]),
         rows(&response.asked),
     ];
-    parts.extend(answer.sections.iter().map(|section| format!("{}\n{}", plain(&section.title), rows(&section.rows))));
+    parts.extend(
+        answer.sections.iter().map(|section| format!("{}\n{}", plain(&section.title), rows(&section.rows))),
+    );
     let parties = |payer: &Option<v1::StatePayer>, payee: &Option<v1::StatePayee>| {
         let (payer, payee) = (payer.clone().unwrap_or_default(), payee.clone().unwrap_or_default());
-        (plain(&format!("{} {}", payer.name, payer.id)), plain(&format!("{} {} {}", payee.name, payee.inn, payee.account)))
+        (
+            plain(&format!("{} {}", payer.name, payer.id)),
+            plain(&format!("{} {} {}", payee.name, payee.inn, payee.account)),
+        )
     };
     parts.extend(answer.charges.iter().map(|one| {
         let (payer, payee) = parties(&one.payer, &one.payee);

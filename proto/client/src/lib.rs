@@ -17,9 +17,9 @@ mod error;
 mod files;
 pub mod letters;
 mod mistrust;
-mod resumed;
 #[doc(hidden)]
 pub mod money;
+mod resumed;
 pub mod retry;
 pub mod state;
 pub mod tickets;

@@ -35,16 +35,22 @@ impl Case {
         catalogue: &'a Catalogue,
     ) -> Result<(&'a KindsModule, &'a DataKind), Refusal> {
         let suits = |(_, kind): &(&KindsModule, &DataKind)| {
-            kind.desk && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
+            kind.desk
+                && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
         };
         catalogue.data_kind(code).filter(suits).ok_or_else(|| {
-            let known: Vec<_> = catalogue.data_kinds().filter(suits).map(|(_, kind)| kind.code.as_str()).collect();
+            let known: Vec<_> =
+                catalogue.data_kinds().filter(suits).map(|(_, kind)| kind.code.as_str()).collect();
             let code: String = code.chars().take(64).collect();
             typed::with_known(refuse(ASK_UNKNOWN), "ask", &code, known)
         })
     }
 
-    pub(super) fn ask_kinds(&self, asked: &KindsAsk, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn ask_kinds(
+        &self,
+        asked: &KindsAsk,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         let state = self.state();
         if !state.takes_documents() {
@@ -59,19 +65,23 @@ impl Case {
         for (code, body) in asked.kinds.iter().zip(&asked.bodies) {
             let hash = sha256(&body.body.0);
             let mut open = self.exchanges().filter(|one| !matches!(one.state, ExchangeState::Closed { .. }));
-            let waited = |number| self.requests().any(|one| one.number == number && one.answered_ms.is_none());
+            let waited =
+                |number| self.requests().any(|one| one.number == number && one.answered_ms.is_none());
             if open.any(|one| one.kind == *code && one.body.sha256 == hash && waited(one.number)) {
                 return Err(refuse(ASK_OPEN).with("ask", code.clone()));
             }
         }
-        let requests = kinds.iter().map(|(module, kind)| AskRequest { channel: module.channel.clone(), kind: kind.code.clone() });
+        let requests = kinds
+            .iter()
+            .map(|(module, kind)| AskRequest { channel: module.channel.clone(), kind: kind.code.clone() });
         let ask = Ask {
             code: DESK_ASK.to_owned(),
             title: Text::default(),
             requests: requests.collect(),
             wait: Wait::All,
             order: asked.order,
-            blocking: matches!(state, State::Accepted | State::Interagency) && kinds.iter().any(|(_, kind)| kind.blocking),
+            blocking: matches!(state, State::Accepted | State::Interagency)
+                && kinds.iter().any(|(_, kind)| kind.blocking),
             mandatory: false,
             expires_ms: None,
         };

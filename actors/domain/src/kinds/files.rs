@@ -1,8 +1,8 @@
 //! The part of a module's file that describes kinds of data, and what it must satisfy. All problems are told at once.
 
 use super::{
-    Choice, DataKind, EXTRAS, FIELDS_MAX, Field, Holds, KINDS_MAX, KindsModule, MODULES_MAX, PAGE, Proposal, Scope,
-    VALUE_MAX, fill,
+    Choice, DataKind, EXTRAS, FIELDS_MAX, Field, Holds, KINDS_MAX, KindsModule, MODULES_MAX, PAGE, Proposal,
+    Scope, VALUE_MAX, fill,
 };
 use crate::{
     catalogue::{
@@ -184,7 +184,9 @@ impl From<FieldV1> for Field {
             HoldsV1::Phone => Holds::Phone,
             HoldsV1::Email => Holds::Email,
             HoldsV1::Choice => Holds::Choice(
-                choices.map(|one| Choice { value: one.value, label: one.label.into(), when: one.when }).collect(),
+                choices
+                    .map(|one| Choice { value: one.value, label: one.label.into(), when: one.when })
+                    .collect(),
             ),
             HoldsV1::Payers => Holds::Payers,
             HoldsV1::Document => Holds::Document,
@@ -230,7 +232,12 @@ impl Finder {
     fn text(&mut self, key: impl Display, text: &Text) {
         for (language, text) in [("ru", &text.ru), ("en", &text.en)] {
             let good = !text.trim().is_empty() && validators::expect_line("", text, TEXT_MAX).is_ok();
-            self.must(good, format!("{key}.{language}"), format!("a line of 1 to {TEXT_MAX} characters"), text);
+            self.must(
+                good,
+                format!("{key}.{language}"),
+                format!("a line of 1 to {TEXT_MAX} characters"),
+                text,
+            );
         }
     }
 
@@ -263,7 +270,12 @@ impl Finder {
 
     fn field(&mut self, at: &str, kind: &DataKind, field: &Field) {
         let named = validators::code(&field.name, 64) && ![PAGE, EXTRAS].contains(&field.name.as_str());
-        self.must(named, format!("{at}.name"), "1 to 64 of A-Z, a-z, 0-9, '.', '-', '_', not `page` or `smev`", &field.name);
+        self.must(
+            named,
+            format!("{at}.name"),
+            "1 to 64 of A-Z, a-z, 0-9, '.', '-', '_', not `page` or `smev`",
+            &field.name,
+        );
         self.text(format!("{at}.label"), &field.label);
         if field.hint != Text::default() {
             self.text(format!("{at}.hint"), &field.hint);
@@ -282,8 +294,14 @@ impl Finder {
                 self.must(good, format!("{at}.max"), format!("1 to {VALUE_MAX}"), max);
             }
             Holds::Day { not_before } => {
-                let day = kind.field(not_before).is_some_and(|other| matches!(other.holds, Holds::Day { .. }));
-                self.must(not_before.is_empty() || day, format!("{at}.not_before"), "a field of type day", not_before);
+                let day =
+                    kind.field(not_before).is_some_and(|other| matches!(other.holds, Holds::Day { .. }));
+                self.must(
+                    not_before.is_empty() || day,
+                    format!("{at}.not_before"),
+                    "a field of type day",
+                    not_before,
+                );
             }
             Holds::Inn { length: n } => self.must([0, 10, 12].contains(n), length, "10 or 12", n),
             Holds::Ogrn { length: n } => self.must([0, 13, 15].contains(n), length, "13 or 15", n),
@@ -292,7 +310,8 @@ impl Finder {
                 let good = (1..=LIST_MAX).contains(&choices.len());
                 self.must(good, format!("{at}.choices"), format!("1 to {LIST_MAX}"), choices.len());
                 for (n, choice) in choices.iter().enumerate() {
-                    let good = !choice.value.is_empty() && validators::expect_line("", &choice.value, 200).is_ok();
+                    let good =
+                        !choice.value.is_empty() && validators::expect_line("", &choice.value, 200).is_ok();
                     self.must(good, format!("{at}.choices[{n}].value"), "1 to 200 characters", &choice.value);
                     self.text(format!("{at}.choices[{n}].label"), &choice.label);
                 }
@@ -319,7 +338,12 @@ impl KindsModule {
             found.must(first, format!("{at}.code"), "each code once", &kind.code);
             if let Some((owner, _)) = catalogue.data_kind(&kind.code) {
                 let told = format!("{} of the module {}", kind.code, owner.code);
-                found.must(owner.code == self.code, format!("{at}.code"), "a code that no other module has", told);
+                found.must(
+                    owner.code == self.code,
+                    format!("{at}.code"),
+                    "a code that no other module has",
+                    told,
+                );
             }
             found.kind(&at, kind);
         }

@@ -125,10 +125,16 @@ fn known(applicant: &Applicant) -> Known<'_> {
             contact: Some(&one.contact),
             ..Known::default()
         },
-        Applicant::LegalEntity(one) => {
-            Known { inn: &one.inn, kpp: &one.kpp, ogrn: &one.ogrn, contact: Some(&one.contact), ..Known::default() }
+        Applicant::LegalEntity(one) => Known {
+            inn: &one.inn,
+            kpp: &one.kpp,
+            ogrn: &one.ogrn,
+            contact: Some(&one.contact),
+            ..Known::default()
+        },
+        Applicant::ForeignEntityRepresentative(one) => {
+            Known { contact: Some(&one.contact), ..Known::default() }
         }
-        Applicant::ForeignEntityRepresentative(one) => Known { contact: Some(&one.contact), ..Known::default() },
         Applicant::AuthorisedRepresentative(_) => Known::default(),
     }
 }
@@ -178,7 +184,9 @@ impl<'a> Filling<'a> {
             "case.service_name" => self.catalogue.service(&head.service)?.name.ru.clone(),
             "case.accepted_on" => head.due.as_ref()?.accepted_on.to_string(),
             "case.result" => self.case.steps().find_map(|record| match &record.step {
-                Step::ReceiveResult { reference, .. } | Step::ReceiveRefusal { reference, .. } => Some(reference.clone()),
+                Step::ReceiveResult { reference, .. } | Step::ReceiveRefusal { reference, .. } => {
+                    Some(reference.clone())
+                }
                 _ => None,
             })?,
             "office.code" => head.office.clone(),
@@ -206,9 +214,15 @@ impl<'a> Filling<'a> {
                 .map(|(applicant, receiver)| {
                     let holds = |one: &&Proposal| {
                         one.scope.holds(service, receiver)
-                            && (one.documents.is_empty() || wanted.iter().any(|paper| one.documents.contains(&paper.code)))
+                            && (one.documents.is_empty()
+                                || wanted.iter().any(|paper| one.documents.contains(&paper.code)))
                     };
-                    Offer { module, kind, applicant, reason: kind.proposals.iter().find(holds).map(|one| &one.reason) }
+                    Offer {
+                        module,
+                        kind,
+                        applicant,
+                        reason: kind.proposals.iter().find(holds).map(|one| &one.reason),
+                    }
                 })
                 .collect();
             if !personal {
@@ -224,14 +238,20 @@ impl<'a> Filling<'a> {
 
 /// Documents that an authority gives for the case's service, and that the applicant has not brought.
 fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = &'a DocumentKind> {
-    let all = catalogue.service(&case.head().service).into_iter().flat_map(|service| service.interagency_documents());
+    let all = catalogue
+        .service(&case.head().service)
+        .into_iter()
+        .flat_map(|service| service.interagency_documents());
     all.filter(|paper| case.documents().all(|brought| brought.kind != paper.code))
 }
 
 /// Those documents that are wanted and that none of the offers gives: an officer asks for them by other ways.
 pub fn ungiven<'a>(case: &'a Case, catalogue: &'a Catalogue, offers: &[Offer<'_>]) -> Vec<&'a DocumentKind> {
-    let proposals = || offers.iter().filter(|offer| offer.reason.is_some()).flat_map(|offer| &offer.kind.proposals);
-    wanted(case, catalogue).filter(|paper| !proposals().any(|one| one.documents.contains(&paper.code))).collect()
+    let proposals =
+        || offers.iter().filter(|offer| offer.reason.is_some()).flat_map(|offer| &offer.kind.proposals);
+    wanted(case, catalogue)
+        .filter(|paper| !proposals().any(|one| one.documents.contains(&paper.code)))
+        .collect()
 }
 
 impl DataKind {

@@ -100,14 +100,24 @@ pub struct Field {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Holds {
     /// One line of at most so many characters.
-    Text { max: u16 },
+    Text {
+        max: u16,
+    },
     /// Not before the day in the named field, if one is named.
-    Day { not_before: String },
+    Day {
+        not_before: String,
+    },
     Uin,
-    Inn { length: u8 },
-    Ogrn { length: u8 },
+    Inn {
+        length: u8,
+    },
+    Ogrn {
+        length: u8,
+    },
     Snils,
-    Digits { length: u8 },
+    Digits {
+        length: u8,
+    },
     Phone,
     Email,
     Choice(Vec<Choice>),

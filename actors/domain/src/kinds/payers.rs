@@ -31,7 +31,8 @@ pub(super) fn of(applicant: &Applicant) -> String {
     let named = |word: &str, number: &str| (!number.is_empty()).then(|| format!("{word} {number}"));
     let paper = |identity: &Option<IdentityDocument>| {
         let identity = identity.as_ref()?;
-        let (_, word, _) = DOCUMENTS.iter().find(|(_, _, kind)| !kind.is_empty() && *kind == identity.kind)?;
+        let (_, word, _) =
+            DOCUMENTS.iter().find(|(_, _, kind)| !kind.is_empty() && *kind == identity.kind)?;
         named(word, format!("{} {}", identity.series, identity.number).trim())
     };
     let all = match applicant {
@@ -63,7 +64,10 @@ pub(super) fn read(typed: &str) -> Result<Vec<String>, Text> {
         }
     }
     if !(1..=PAYERS_MAX).contains(&ids.len()) {
-        return Err(text(format!("укажите от 1 до {PAYERS_MAX} документов"), format!("1 to {PAYERS_MAX} payers")));
+        return Err(text(
+            format!("укажите от 1 до {PAYERS_MAX} документов"),
+            format!("1 to {PAYERS_MAX} payers"),
+        ));
     }
     Ok(ids)
 }
@@ -80,12 +84,14 @@ fn id(typed: &str) -> Option<String> {
         // Foreign organisations have an ИНН of the inspectorate 9909.
         return Some(format!("{}00{inn}{kpp}", if inn.starts_with("9909") { 3 } else { 2 }));
     }
-    let named = DOCUMENTS.iter().find_map(|(code, word, _)| Some((*code, upper.strip_prefix(&word.to_uppercase())?)));
+    let named =
+        DOCUMENTS.iter().find_map(|(code, word, _)| Some((*code, upper.strip_prefix(&word.to_uppercase())?)));
     let (code, number) = named.map_or_else(|| ("", bare(&upper)), |(code, number)| (code, bare(number)));
     let (length, digits) = (number.chars().count(), number.bytes().all(|byte| byte.is_ascii_digit()));
     let code = match (code, length) {
         ("", 22) => {
-            let head = number.starts_with(['1', '2', '3', '4']) && number.chars().take(3).all(|sign| sign.is_ascii_digit());
+            let head = number.starts_with(['1', '2', '3', '4'])
+                && number.chars().take(3).all(|sign| sign.is_ascii_digit());
             return head.then_some(number);
         }
         ("" | "01", 10) if digits => "01",

@@ -31,8 +31,9 @@ impl Faults {
 
     /// Its words name the first, its details all.
     pub fn refusal(&self) -> Refusal {
-        let mut refusal =
-            self.0.iter().fold(refuse(FIELD_INVALID), |refusal, (name, _, fault)| refusal.with(name.clone(), fault.en.clone()));
+        let mut refusal = self.0.iter().fold(refuse(FIELD_INVALID), |refusal, (name, _, fault)| {
+            refusal.with(name.clone(), fault.en.clone())
+        });
         if let Some((_, label, fault)) = self.0.first() {
             refusal.text_ru = format!("{}: {}", label.ru, fault.ru);
             refusal.text_en = format!("{}: expected {}", label.en, fault.en);
@@ -42,7 +43,12 @@ impl Faults {
 }
 
 /// A number of one of two lengths with its check digits.
-fn checked(typed: &str, name: &str, only: u8, checks: [(u8, fn(&str) -> validators::Check); 2]) -> Result<Value, Text> {
+fn checked(
+    typed: &str,
+    name: &str,
+    only: u8,
+    checks: [(u8, fn(&str) -> validators::Check); 2],
+) -> Result<Value, Text> {
     let digits = typed::digits(typed);
     let allowed: Vec<_> = checks.into_iter().filter(|(length, _)| only == 0 || *length == only).collect();
     let numeric = digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -61,11 +67,17 @@ fn checked(typed: &str, name: &str, only: u8, checks: [(u8, fn(&str) -> validato
 }
 
 fn slip(name: &str) -> Text {
-    text(format!("в {name} опечатка: не сходится контрольное число"), format!("{name} whose check digits agree"))
+    text(
+        format!("в {name} опечатка: не сходится контрольное число"),
+        format!("{name} whose check digits agree"),
+    )
 }
 
 fn no_document() -> Text {
-    text("выберите документ дела, у которого есть файлы", "the number of a document of the case that has files")
+    text(
+        "выберите документ дела, у которого есть файлы",
+        "the number of a document of the case that has files",
+    )
 }
 
 /// The files of a document, as a message names what its connector may fetch.
@@ -73,7 +85,8 @@ fn files_of(case: &Case, number: &Value) -> Result<Value, Text> {
     let scan = number.as_u64().and_then(|number| case.scan(u32::try_from(number).ok()?));
     let scan = scan.filter(|scan| !scan.files.is_empty()).ok_or_else(no_document)?;
     let named = |file: &FileRef| {
-        let signature = scan.signatures.iter().rfind(|one| one.signs == file.id).map(|one| one.file.id.to_string());
+        let signature =
+            scan.signatures.iter().rfind(|one| one.signs == file.id).map(|one| one.file.id.to_string());
         json!({ "file": file.id.to_string(), "name": file.name, "signature": signature.unwrap_or_default() })
     };
     Ok(scan.files.iter().map(named).collect())
@@ -82,7 +95,12 @@ fn files_of(case: &Case, number: &Value) -> Result<Value, Text> {
 impl Holds {
     /// What is sent for a text that is not empty.
     pub(super) fn read(&self, typed: &str) -> Result<Value, Text> {
-        let long = |max: usize| text(format!("не больше {max} знаков, в одну строку"), format!("a line of at most {max} characters"));
+        let long = |max: usize| {
+            text(
+                format!("не больше {max} знаков, в одну строку"),
+                format!("a line of at most {max} characters"),
+            )
+        };
         if typed.chars().count() > VALUE_MAX {
             return Err(long(VALUE_MAX));
         }
@@ -106,22 +124,35 @@ impl Holds {
                     )),
                 }
             }
-            Self::Inn { length } => {
-                checked(typed, "ИНН", *length, [(10, validators::inn_of_entity), (12, validators::inn_of_person)])
+            Self::Inn { length } => checked(
+                typed,
+                "ИНН",
+                *length,
+                [(10, validators::inn_of_entity), (12, validators::inn_of_person)],
+            ),
+            Self::Ogrn { length } => {
+                checked(typed, "ОГРН", *length, [(13, validators::ogrn), (15, validators::ogrnip)])
             }
-            Self::Ogrn { length } => checked(typed, "ОГРН", *length, [(13, validators::ogrn), (15, validators::ogrnip)]),
             Self::Snils => checked(typed, "СНИЛС", 11, [(11, validators::snils), (11, validators::snils)]),
             Self::Digits { length } => Some(typed::digits(typed))
-                .filter(|digits| digits.len() == usize::from(*length) && digits.bytes().all(|byte| byte.is_ascii_digit()))
+                .filter(|digits| {
+                    digits.len() == usize::from(*length) && digits.bytes().all(|byte| byte.is_ascii_digit())
+                })
                 .map(Into::into)
                 .ok_or_else(|| text(format!("должно быть цифр: {length}"), format!("{length} digits"))),
             Self::Phone => {
                 let phone = typed::phone(typed).replace([' ', '-', '(', ')'], "");
                 let prefixes = ["+7", "8", "7", ""].into_iter();
-                let own = prefixes.filter_map(|prefix| phone.strip_prefix(prefix)).find(|rest| rest.len() == 10);
+                let own =
+                    prefixes.filter_map(|prefix| phone.strip_prefix(prefix)).find(|rest| rest.len() == 10);
                 own.filter(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()))
                     .map(|rest| format!("+7{rest}").into())
-                    .ok_or_else(|| text("нужен российский номер, например +7 900 000-00-00", "a Russian number, such as +7 900 000-00-00"))
+                    .ok_or_else(|| {
+                        text(
+                            "нужен российский номер, например +7 900 000-00-00",
+                            "a Russian number, such as +7 900 000-00-00",
+                        )
+                    })
             }
             Self::Email => Some(typed::email(typed))
                 .filter(|email| validators::email(email).is_ok())
@@ -164,7 +195,11 @@ impl DataKind {
     }
 
     /// A request of what was typed. A field that `typed` does not name is filled in; one that it names empty stays empty.
-    pub fn request(&self, typed: &BTreeMap<String, String>, filling: &Filling<'_>) -> Result<Request, Faults> {
+    pub fn request(
+        &self,
+        typed: &BTreeMap<String, String>,
+        filling: &Filling<'_>,
+    ) -> Result<Request, Faults> {
         let (mut request, mut faults) = (Map::new(), Faults::default());
         let mut filled = self.filled(filling);
         if self.one_of.iter().any(|name| typed.contains_key(name)) {
@@ -199,11 +234,13 @@ impl DataKind {
             let Holds::Day { not_before } = &field.holds else { continue };
             let day = |name: &str| request.get(name).and_then(Value::as_str);
             // Days of years with four digits sort as their texts do.
-            if let (Some(own), Some(other), Some(first)) = (day(&field.name), day(not_before), self.field(not_before))
+            if let (Some(own), Some(other), Some(first)) =
+                (day(&field.name), day(not_before), self.field(not_before))
                 && own < other
             {
                 let Text { ru, en } = &first.label;
-                faults.add(field, text(format!("не раньше, чем «{ru}»"), format!("a day not before \"{en}\"")));
+                faults
+                    .add(field, text(format!("не раньше, чем «{ru}»"), format!("a day not before \"{en}\"")));
             }
         }
         if let Some(name) = typed.keys().find(|name| self.field(name).is_none()) {
@@ -213,7 +250,8 @@ impl DataKind {
             faults.0.push((name.clone(), text(&name, &name), fault));
         }
         let documents = self.fields.iter().filter(|field| field.holds == Holds::Document);
-        let files: Vec<_> = documents.filter_map(|field| request.get(&field.name)?.as_array()).flatten().cloned().collect();
+        let files: Vec<_> =
+            documents.filter_map(|field| request.get(&field.name)?.as_array()).flatten().cloned().collect();
         if !files.is_empty() {
             request.insert(EXTRAS.to_owned(), json!({ "attachments": files }));
         }
@@ -221,11 +259,16 @@ impl DataKind {
     }
 
     /// The fields of a request that have a value, each in the words of people.
-    pub fn told<'a>(&'a self, request: &'a Request, english: bool) -> impl Iterator<Item = (&'a Field, String)> {
+    pub fn told<'a>(
+        &'a self,
+        request: &'a Request,
+        english: bool,
+    ) -> impl Iterator<Item = (&'a Field, String)> {
         self.fields.iter().filter_map(move |field| {
             let written = field.holds.written(request.0.get(&field.name)?);
             let Holds::Choice(choices) = &field.holds else { return Some((field, written)) };
-            let label = choices.iter().find(|one| one.value == written).map(|one| one.label.of(english).to_owned());
+            let label =
+                choices.iter().find(|one| one.value == written).map(|one| one.label.of(english).to_owned());
             Some((field, label.unwrap_or(written)))
         })
     }

@@ -8,7 +8,10 @@ use okno_domain::{
     entity::Refusal,
     kinds::{self, Filling},
     level,
-    people::{Applicant, AuthorisedRepresentative, IdentityDocument, LegalEntity, Person, PersonName, PowerOfAttorney, SoleTrader},
+    people::{
+        Applicant, AuthorisedRepresentative, IdentityDocument, LegalEntity, Person, PersonName,
+        PowerOfAttorney, SoleTrader,
+    },
 };
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -21,7 +24,9 @@ fn read(text: &str) -> Result<Contents, Vec<Problem>> {
 }
 
 fn module(code: &str, rest: &str) -> String {
-    format!("format = 1\n[module]\ncode = '{code}'\ntitle = {{ ru = 'М', en = 'M' }}\nchannel = 'smev'\n{rest}")
+    format!(
+        "format = 1\n[module]\ncode = '{code}'\ntitle = {{ ru = 'М', en = 'M' }}\nchannel = 'smev'\n{rest}"
+    )
 }
 
 fn kind(code: &str, rest: &str) -> String {
@@ -29,7 +34,9 @@ fn kind(code: &str, rest: &str) -> String {
 }
 
 fn name() -> PersonName {
-    PersonName { last_name: "Образцов".into(), first_name: "Пётр".into(), middle_name: String::new() }
+    PersonName {
+        last_name: "Образцов".into(), first_name: "Пётр".into(), middle_name: String::new()
+    }
 }
 
 fn person() -> Applicant {
@@ -80,7 +87,8 @@ impl Scene {
         let Contents { channel, kinds, .. } = read(text).unwrap();
         self.world.origin = origin("admin", "root", "");
         if let Some(own) = channel {
-            self.world.channel(&own.code, &channel::Command::Configure { settings: Box::new(own.settings) })?;
+            self.world
+                .channel(&own.code, &channel::Command::Configure { settings: Box::new(own.settings) })?;
         }
         kinds.map_or(Ok(()), |kinds| self.world.load(catalogue::Command::LoadKinds(kinds)))
     }
@@ -92,7 +100,15 @@ impl Scene {
     fn filling(&self) -> Filling<'_> {
         let World { now_ms, catalogue, directory, .. } = &self.world;
         let (case, directory) = (self.case(), &directory.state);
-        Filling { case, case_id: &self.id, applicant: 0, officer: "anna", now_ms: *now_ms, catalogue, directory }
+        Filling {
+            case,
+            case_id: &self.id,
+            applicant: 0,
+            officer: "anna",
+            now_ms: *now_ms,
+            catalogue,
+            directory,
+        }
     }
 
     fn needed(&self) -> Vec<(&str, usize)> {
@@ -101,7 +117,8 @@ impl Scene {
     }
 
     fn request(&self, code: &str, typed: &[(&str, &str)]) -> Result<kinds::Request, kinds::Faults> {
-        let typed: BTreeMap<_, _> = typed.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+        let typed: BTreeMap<_, _> =
+            typed.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         self.world.catalogue.data_kind(code).unwrap().1.request(&typed, &self.filling())
     }
 
@@ -109,7 +126,8 @@ impl Scene {
     fn sent(&self, code: &str, typed: &[(&str, &str)]) -> Value {
         match self.request(code, typed) {
             Ok(request) => {
-                serde_json::from_slice(&self.world.catalogue.data_kind(code).unwrap().1.body(&request).body.0).unwrap()
+                serde_json::from_slice(&self.world.catalogue.data_kind(code).unwrap().1.body(&request).body.0)
+                    .unwrap()
             }
             Err(faults) => faults.0.iter().map(|(name, _, fault)| format!("{name}: {}", fault.ru)).collect(),
         }
@@ -122,7 +140,12 @@ impl Scene {
 
     fn ask(&mut self, requests: &[(&str, &[(&str, &str)])], order: AskOrder) -> Result<Reply, Refusal> {
         let bodies = requests.iter().map(|(code, typed)| {
-            self.world.catalogue.data_kind(code).unwrap().1.body(&self.request(code, typed).unwrap_or_default())
+            self.world
+                .catalogue
+                .data_kind(code)
+                .unwrap()
+                .1
+                .body(&self.request(code, typed).unwrap_or_default())
         });
         let kinds = requests.iter().map(|(code, _)| (*code).to_owned()).collect();
         self.give(&Command::AskKinds(Box::new(KindsAsk { kinds, bodies: bodies.collect(), order })))
@@ -130,14 +153,18 @@ impl Scene {
 
     fn bring(&mut self, kind: &str) {
         let (kind, reference, note) = (kind.into(), String::new(), String::new());
-        self.give(&Command::AddDocument { kind, form: DocumentForm::Original, sheets: 1, reference, note }).unwrap();
+        self.give(&Command::AddDocument { kind, form: DocumentForm::Original, sheets: 1, reference, note })
+            .unwrap();
     }
 }
 
 #[test]
 fn what_is_proposed_follows_service_applicant_and_documents() {
     let mut scene = Scene::of("paper", [person(), company()]);
-    assert_eq!(scene.needed(), [("fns.egrul", 1), ("gmp.payments-by-payer", 0), ("gmp.payments-by-payer", 1)]);
+    assert_eq!(
+        scene.needed(),
+        [("fns.egrul", 1), ("gmp.payments-by-payer", 0), ("gmp.payments-by-payer", 1)]
+    );
     let offers = scene.filling().offers();
     let of = |code: &str| offers.iter().filter(|offer| offer.kind.code == code).count();
     // Once for a kind that takes nothing from applicants; no account for a company; nothing that only the system sends.
@@ -160,9 +187,15 @@ fn a_payer_is_asked_for_under_all_their_ids_at_once() {
     let ids = ["1010000000000001000002", "1140000000011223344595", "1210000000500100732259"];
     assert_eq!(payers(person()), json!({ "payers": ids, "from": "2025-03-02", "to": "2026-03-02" }));
     assert_eq!(payers(company())["payers"], json!(["2009900000017990001001"]));
-    let trader = SoleTrader { name: name(), inn: "500100732259".into(), ogrnip: "304500116000157".into(), ..Default::default() };
+    let trader = SoleTrader {
+        name: name(),
+        inn: "500100732259".into(),
+        ogrnip: "304500116000157".into(),
+        ..Default::default()
+    };
     assert_eq!(payers(Applicant::SoleTrader(trader))["payers"], json!(["4000000000500100732259", ids[2]]));
-    let authority = PowerOfAttorney { number: "1".into(), issued_on: "2026-01-12".parse().ok(), ..Default::default() };
+    let authority =
+        PowerOfAttorney { number: "1".into(), issued_on: "2026-01-12".parse().ok(), ..Default::default() };
     let representative = AuthorisedRepresentative {
         name: name(),
         snils: "123-456-789 64".into(),
@@ -175,9 +208,13 @@ fn a_payer_is_asked_for_under_all_their_ids_at_once() {
 
     let scene = Scene::of("paper", [person()]);
     let typed = |text| scene.sent("gmp.charges-by-payer", &[("payers", text)]);
-    assert_eq!(typed("00 01 000002; снилс 112–233–445 95,500100732259, 1010000000000001000002")["payers"], json!(ids));
+    assert_eq!(
+        typed("00 01 000002; снилс 112–233–445 95,500100732259, 1010000000000001000002")["payers"],
+        json!(ids)
+    );
     assert_eq!(typed("свидетельство IV-аб 123456")["payers"], json!(["102000000000IVАБ123456"]));
-    for wrong in ["112-233-445 96", "ИНН 9900000017", "паспорт 123", ",", "5010000000000001000002"] {
+    for wrong in ["112-233-445 96", "ИНН 9900000017", "паспорт 123", ",", "5010000000000001000002"]
+    {
         assert!(typed(wrong)[0].as_str().unwrap().starts_with("payers: "), "{wrong}");
     }
 }
@@ -191,7 +228,10 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
     assert_eq!(uin("1881"), json!(["uin: в УИН 20 знаков или 25 цифр, а здесь 4"]));
     assert_eq!(uin(" "), json!(["uin: заполните это поле"]));
     assert_eq!(uin(&"1".repeat(3_000)), json!(["uin: не больше 2000 знаков, в одну строку"]));
-    assert_eq!(scene.sent("gmp.charges-by-uin", &[("uin", UIN), ("page", "2")]), json!(["page: такого поля нет; есть uin"]));
+    assert_eq!(
+        scene.sent("gmp.charges-by-uin", &[("uin", UIN), ("page", "2")]),
+        json!(["page: такого поля нет; есть uin"])
+    );
 
     let days = |from, to| scene.sent("gmp.payments-by-payer", &[("from", from), ("to", to)]);
     assert_eq!(days("1.2.2026", "01022026")["to"], "2026-02-01");
@@ -200,14 +240,18 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
 
     assert_eq!(scene.sent("fns.egrul", &[]), json!({ "ogrn": "1020000000002" }));
     assert_eq!(scene.sent("fns.egrul", &[("inn", "99 00 000017")]), json!({ "inn": "9900000017" }));
-    assert_eq!(scene.sent("fns.egrul", &[("inn", "500100732259")]), json!(["inn: в ИНН должно быть 10 цифр"]));
+    assert_eq!(
+        scene.sent("fns.egrul", &[("inn", "500100732259")]),
+        json!(["inn: в ИНН должно быть 10 цифр"])
+    );
     let both = [("inn", "9900000017"), ("ogrn", "1020000000002")];
     assert_eq!(scene.sent("fns.egrul", &both), json!(["inn: укажите что-то одно: ОГРН или ИНН"]));
     // A company's numbers are not a trader's.
     assert_eq!(scene.sent("fns.egrip", &[]), json!(["ogrn: укажите что-то одно: ОГРНИП или ИНН"]));
 
     let scene = Scene::of("paper", [person()]);
-    let account = scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "123-456-789 64")]);
+    let account =
+        scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "123-456-789 64")]);
     let expected = json!({
         "snils": "11223344595", "last_name": "Образцов", "first_name": "Пётр", "document": "passport", "series": "00 01",
         "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964",
@@ -235,7 +279,11 @@ fn requests_leave_at_once_or_in_order_and_never_twice() {
     assert_eq!(states(&scene)[2..], ["sent", "sent"]);
 
     for code in ["esia.register", "epgu.status"] {
-        assert_eq!(scene.ask(&[(code, &[])], AskOrder::Parallel).unwrap_err().reason, "ASK_UNKNOWN", "{code}");
+        assert_eq!(
+            scene.ask(&[(code, &[])], AskOrder::Parallel).unwrap_err().reason,
+            "ASK_UNKNOWN",
+            "{code}"
+        );
     }
     assert_eq!(scene.ask(&[], AskOrder::Parallel).unwrap_err().reason, "FIELD_INVALID");
 
@@ -250,13 +298,18 @@ fn requests_leave_at_once_or_in_order_and_never_twice() {
     assert_eq!((scene.case().state(), states(&scene)[4]), (State::Accepted, "expired"));
 
     scene.give(&Command::Advance { step: Step::Withdraw { reason: "передумал".into() } }).unwrap();
-    assert_eq!(scene.ask(&[("own.proof", &[])], AskOrder::Parallel).unwrap_err().reason, "CASE_STEP_IMPOSSIBLE");
+    assert_eq!(
+        scene.ask(&[("own.proof", &[])], AskOrder::Parallel).unwrap_err().reason,
+        "CASE_STEP_IMPOSSIBLE"
+    );
 }
 
 #[test]
 fn a_module_touches_no_other_and_hears_all_its_faults() {
     let mut scene = Scene::of("paper", [person()]);
-    let codes = |scene: &Scene| scene.world.catalogue.data_kinds().map(|(_, kind)| kind.code.clone()).collect::<Vec<_>>();
+    let codes = |scene: &Scene| {
+        scene.world.catalogue.data_kinds().map(|(_, kind)| kind.code.clone()).collect::<Vec<_>>()
+    };
     let shipped = codes(&scene);
     scene.install(&module("zags", &(kind("zags.birth", "") + &kind("zags.death", "")))).unwrap();
     scene.install(&module("zags", &kind("zags.birth", "[kind.connector]\nanything = 1"))).unwrap();
@@ -271,15 +324,28 @@ fn a_module_touches_no_other_and_hears_all_its_faults() {
         "name = 'a'\ntype = 'choice'",
         "name = 'b'\ntype = 'day'\nnot_before = 'a'\ndefault = 'завтра'",
     ];
-    let problems = read(&module("bad", &kind("Bad", &format!("one_of = ['c']\n{}", fields.map(field).concat())))).unwrap_err();
+    let problems =
+        read(&module("bad", &kind("Bad", &format!("one_of = ['c']\n{}", fields.map(field).concat()))))
+            .unwrap_err();
     let keys: Vec<_> = problems.iter().map(|problem| problem.key.trim_start_matches("kind[0].")).collect();
     let expected = [
-        "code", "field[0].name", "field[1].fill", "field[1].length", "field[2].name", "field[2].choices", "field[3].default",
-        "field[3].not_before", "one_of",
+        "code",
+        "field[0].name",
+        "field[1].fill",
+        "field[1].length",
+        "field[2].name",
+        "field[2].choices",
+        "field[3].default",
+        "field[3].not_before",
+        "one_of",
     ];
     assert_eq!(keys, expected);
     assert!(problems.iter().all(|problem| problem.line.is_some()));
-    for text in ["format = 1".to_owned(), format!("format = 1\n{}", kind("a", "")), module("a", &kind("a", "blocks = true"))] {
+    for text in [
+        "format = 1".to_owned(),
+        format!("format = 1\n{}", kind("a", "")),
+        module("a", &kind("a", "blocks = true")),
+    ] {
         assert!(read(&text).is_err(), "{text}");
     }
 }

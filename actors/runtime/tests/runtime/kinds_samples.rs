@@ -46,7 +46,8 @@ pub fn add(to: &mut impl Samples) {
         one_of: vec!["inn".into()],
         proposals: vec![Proposal { scope: scope(), documents: vec!["fee".into()], reason: text() }],
     };
-    let module = KindsModule { code: "sample".into(), title: text(), channel: "smev".into(), kinds: vec![kind] };
+    let module =
+        KindsModule { code: "sample".into(), title: text(), channel: "smev".into(), kinds: vec![kind] };
     let part = Part::Kinds(Arc::new(module));
     to.add(Sample::CataloguePart, &part);
     to.add(Sample::CatalogueEvent, &Event::Put(part));

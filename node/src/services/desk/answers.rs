@@ -25,7 +25,9 @@ impl Backend {
         context: &CallContext,
         body: &BodyRef,
     ) -> Result<Option<Answer>, Failure> {
-        let parse = |bytes: &[u8]| serde_json::from_slice::<Answer>(bytes).ok().filter(|one| *one != Answer::default());
+        let parse = |bytes: &[u8]| {
+            serde_json::from_slice::<Answer>(bytes).ok().filter(|one| *one != Answer::default())
+        };
         let Some(brief) = self.body_bytes(body)?.and_then(|bytes| parse(&bytes)) else { return Ok(None) };
         let Ok(id) = crate::convert::scans::file_id("whole", &brief.whole) else { return Ok(Some(brief)) };
         match self.read_file_bytes(context, id).await {
@@ -33,12 +35,19 @@ impl Backend {
                 let whole = tokio::task::block_in_place(|| parse(&bytes));
                 Ok(Some(whole.map_or(brief, |whole| Answer { whole: String::new(), ..whole })))
             }
-            Err(Failure::Refused(refusal)) if refusal.class != RefusalClass::PermissionDenied => Ok(Some(brief)),
+            Err(Failure::Refused(refusal)) if refusal.class != RefusalClass::PermissionDenied => {
+                Ok(Some(brief))
+            }
             Err(failure) => Err(failure),
         }
     }
 
-    fn kind_exchange(&self, case: &Case, exchange: &Exchange, english: bool) -> Result<v1::KindExchange, Failure> {
+    fn kind_exchange(
+        &self,
+        case: &Case,
+        exchange: &Exchange,
+        english: bool,
+    ) -> Result<v1::KindExchange, Failure> {
         let mut told = wire::exchange(case, exchange, &self.query.world().catalogue, english);
         if told.state == "sent"
             && let Some(channel) = self.channel_head(&exchange.channel)?
@@ -80,7 +89,8 @@ pub(super) async fn list(
     backend.read_point(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (case, world, english) = (&read.value, backend.query.world(), english(&context));
-    let mut requests = asked(case).map(|one| backend.kind_exchange(case, one, english)).collect::<Result<Vec<_>, _>>()?;
+    let mut requests =
+        asked(case).map(|one| backend.kind_exchange(case, one, english)).collect::<Result<Vec<_>, _>>()?;
     let letters = case.letters().filter(|one| world.catalogue.data_kind(&one.letter.kind).is_some());
     requests.extend(letters.map(|one| wire::letter(one, &world.catalogue, english)));
     Ok(v1::ListKindRequestsResponse { meta: backend.read_meta_at(read.applied_index), requests })
@@ -95,15 +105,23 @@ pub(super) async fn get(
     backend.read_point(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (case, world, english) = (&read.value, backend.query.world(), english(&context));
-    let mut told = v1::GetAnswerResponse { meta: backend.read_meta_at(read.applied_index), page: 1, ..Default::default() };
+    let mut told = v1::GetAnswerResponse {
+        meta: backend.read_meta_at(read.applied_index),
+        page: 1,
+        ..Default::default()
+    };
     let body = if message.letter {
         let letter = case.letters().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
-        (told.request, told.forgotten) = (Some(wire::letter(letter, &world.catalogue, english)), letter.forgotten);
+        (told.request, told.forgotten) =
+            (Some(wire::letter(letter, &world.catalogue, english)), letter.forgotten);
         Some(&letter.letter.body)
     } else {
         let exchange = asked(case).find(|one| one.number == number).ok_or_else(|| unknown(number))?;
-        (told.request, told.forgotten) = (Some(backend.kind_exchange(case, exchange, english)?), exchange.forgotten);
-        if let Some(((_, kind), fields)) = world.catalogue.data_kind(&exchange.kind).zip(backend.sent_fields(exchange)?) {
+        (told.request, told.forgotten) =
+            (Some(backend.kind_exchange(case, exchange, english)?), exchange.forgotten);
+        if let Some(((_, kind), fields)) =
+            world.catalogue.data_kind(&exchange.kind).zip(backend.sent_fields(exchange)?)
+        {
             (told.asked, told.values) = (wire::told(kind, &fields, english), kind.written(&fields));
             told.page = u32::try_from(fields.page()).unwrap_or(u32::MAX);
         }

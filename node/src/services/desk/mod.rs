@@ -74,23 +74,31 @@ impl Backend {
     ) -> Result<(&'a DataKind, Result<kinds::Request, Faults>), Failure> {
         let Filling { case, catalogue, .. } = filling;
         if told.again > 0 {
-            let earlier = asked(case).find(|one| one.number == told.again).ok_or_else(|| unknown(told.again))?;
+            let earlier =
+                asked(case).find(|one| one.number == told.again).ok_or_else(|| unknown(told.again))?;
             let (_, kind) = case.askable(&earlier.kind, catalogue).map_err(Failure::Refused)?;
             let fields = self.sent_fields(earlier)?.ok_or_else(body_forgotten)?;
             return match (told.next_page, kind.paged) {
                 (false, _) => Ok((kind, Ok(fields))),
                 (true, true) => Ok((kind, Ok(fields.next_page()))),
-                (true, false) => {
-                    Err(Failure::field("next_page", "у такого ответа нет страниц", "expected a kind that has pages"))
-                }
+                (true, false) => Err(Failure::field(
+                    "next_page",
+                    "у такого ответа нет страниц",
+                    "expected a kind that has pages",
+                )),
             };
         }
         let (_, kind) = case.askable(told.kind.trim(), catalogue).map_err(Failure::Refused)?;
         let suited = case.applicants().zip(1..).position(|(one, place)| {
-            (told.applicant == 0 || told.applicant == place) && kind.scope.holds(&case.head().service, one.receiver_kind())
+            (told.applicant == 0 || told.applicant == place)
+                && kind.scope.holds(&case.head().service, one.receiver_kind())
         });
         let applicant = suited.ok_or_else(|| {
-            Failure::field("applicant", "о таком заявителе этот запрос не делается", "expected an applicant whom the kind suits")
+            Failure::field(
+                "applicant",
+                "о таком заявителе этот запрос не делается",
+                "expected an applicant whom the kind suits",
+            )
         })?;
         Ok((kind, kind.request(&told.values, &Filling { applicant, ..filling })))
     }
@@ -110,9 +118,13 @@ async fn propose(
         return Ok(v1::ProposeRequestsResponse { meta, ..Default::default() });
     }
     let filling = filling(&context, (&id, case), &world.catalogue, &world.directory);
-    let scanned = case.documents().filter(|one| case.scan(one.number).is_some_and(|scan| !scan.files.is_empty()));
+    let scanned =
+        case.documents().filter(|one| case.scan(one.number).is_some_and(|scan| !scan.files.is_empty()));
     let documents: Vec<_> = scanned
-        .map(|one| v1::DataChoice { value: one.number.to_string(), label: sheets::document_name(&world.catalogue, case, one) })
+        .map(|one| v1::DataChoice {
+            value: one.number.to_string(),
+            label: sheets::document_name(&world.catalogue, case, one),
+        })
         .collect();
     let stands = |one: &&Exchange| match &one.state {
         ExchangeState::Closed { outcome, .. } => outcome.is_answered(),
@@ -130,14 +142,19 @@ async fn propose(
         let theirs = |sent: &kinds::Request| {
             let sent = kind.written(sent);
             let own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));
-            own.into_iter().all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
+            own.into_iter()
+                .all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
         };
         let alone = offers.iter().filter(|other| other.kind.code == kind.code).count() == 1;
         let last = earlier.iter().rfind(|(one, sent)| one.kind == kind.code && (alone || theirs(sent)));
         v1::RequestProposal {
             kind: Some(wire::kind(offer.module, kind, &documents, english)),
             applicant: u32::try_from(offer.applicant + 1).unwrap_or_default(),
-            applicant_name: case.applicants().nth(offer.applicant).map(|one| one.display_name()).unwrap_or_default(),
+            applicant_name: case
+                .applicants()
+                .nth(offer.applicant)
+                .map(|one| one.display_name())
+                .unwrap_or_default(),
             reason: offer.reason.map(|reason| reason.of(english).to_owned()).unwrap_or_default(),
             ready: kind.request(&BTreeMap::new(), &filling).is_ok(),
             asked: last.map_or(0, |(one, _)| one.number),
@@ -162,7 +179,8 @@ async fn check(
     let read = backend.readable_case(&context, &id)?;
     let (world, english) = (backend.query.world(), english(&context));
     let filling = filling(&context, (&id, &read.value), &world.catalogue, &world.directory);
-    let mut answer = v1::CheckRequestResponse { meta: backend.read_meta_at(read.applied_index), ..Default::default() };
+    let mut answer =
+        v1::CheckRequestResponse { meta: backend.read_meta_at(read.applied_index), ..Default::default() };
     match backend.kind_request(filling, &message.request.unwrap_or_default())? {
         (kind, Ok(fields)) => answer.fields = wire::told(kind, &fields, english),
         (_, Err(Faults(faults))) => {
@@ -184,7 +202,9 @@ async fn ask(
     let request = WriteRequest::of(&context, meta, &message)?;
     let target = case_ref(&message.case_id)?;
     if message.requests.len() > REQUESTS_MAX {
-        return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {REQUESTS_MAX}"))));
+        return Err(Failure::Refused(
+            refuse(CALL_TOO_LARGE).with("items", format!("at most {REQUESTS_MAX}")),
+        ));
     }
     backend.needs_level(&context, level::STATE).await?;
     backend.read_point(&context, None).await?;
@@ -199,7 +219,8 @@ async fn ask(
         all.kinds.push(kind.code.clone());
     }
     let id = target.id.clone();
-    let (reply, meta) = backend.command_to::<Case>(&context, request, target, Command::AskKinds(Box::new(all))).await?;
+    let (reply, meta) =
+        backend.command_to::<Case>(&context, request, target, Command::AskKinds(Box::new(all))).await?;
     let Reply::Asked { asking, state } = reply else { return Err(wrong_reply()) };
     backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
     let case = backend.query.case(&id).map_err(|error| backend.unreadable(error))?;
@@ -215,38 +236,59 @@ async fn kinds(
 ) -> Result<v1::ListDataKindsResponse, Failure> {
     backend.read_point(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let kinds = world.catalogue.data_kinds().map(|(module, kind)| wire::kind(module, kind, &[], english(&context)));
+    let kinds =
+        world.catalogue.data_kinds().map(|(module, kind)| wire::kind(module, kind, &[], english(&context)));
     Ok(v1::ListDataKindsResponse { meta, kinds: kinds.collect() })
 }
 
 #[tonic::async_trait]
 impl DeskService for Desk {
-    async fn list_data_kinds(&self, request: Request<v1::ListDataKindsRequest>) -> Result<Response<v1::ListDataKindsResponse>, Status> {
+    async fn list_data_kinds(
+        &self,
+        request: Request<v1::ListDataKindsRequest>,
+    ) -> Result<Response<v1::ListDataKindsResponse>, Status> {
         self.0.handle(request, kinds).await
     }
 
-    async fn propose_requests(&self, request: Request<v1::ProposeRequestsRequest>) -> Result<Response<v1::ProposeRequestsResponse>, Status> {
+    async fn propose_requests(
+        &self,
+        request: Request<v1::ProposeRequestsRequest>,
+    ) -> Result<Response<v1::ProposeRequestsResponse>, Status> {
         self.0.handle(request, propose).await
     }
 
-    async fn check_request(&self, request: Request<v1::CheckRequestRequest>) -> Result<Response<v1::CheckRequestResponse>, Status> {
+    async fn check_request(
+        &self,
+        request: Request<v1::CheckRequestRequest>,
+    ) -> Result<Response<v1::CheckRequestResponse>, Status> {
         self.0.handle(request, check).await
     }
 
-    async fn ask_kinds(&self, request: Request<v1::AskKindsRequest>) -> Result<Response<v1::AskKindsResponse>, Status> {
+    async fn ask_kinds(
+        &self,
+        request: Request<v1::AskKindsRequest>,
+    ) -> Result<Response<v1::AskKindsResponse>, Status> {
         self.0.handle(request, ask).await
     }
 
-    async fn list_kind_requests(&self, request: Request<v1::ListKindRequestsRequest>) -> Result<Response<v1::ListKindRequestsResponse>, Status> {
+    async fn list_kind_requests(
+        &self,
+        request: Request<v1::ListKindRequestsRequest>,
+    ) -> Result<Response<v1::ListKindRequestsResponse>, Status> {
         self.0.handle(request, answers::list).await
     }
 
-    async fn get_answer(&self, request: Request<v1::GetAnswerRequest>) -> Result<Response<v1::GetAnswerResponse>, Status> {
+    async fn get_answer(
+        &self,
+        request: Request<v1::GetAnswerRequest>,
+    ) -> Result<Response<v1::GetAnswerResponse>, Status> {
         self.0.handle(request, answers::get).await
     }
 
-    async fn print_payment_document(&self, request: Request<v1::PrintPaymentDocumentRequest>) -> Result<Response<v1::PrintPaymentDocumentResponse>, Status> {
+    async fn print_payment_document(
+        &self,
+        request: Request<v1::PrintPaymentDocumentRequest>,
+    ) -> Result<Response<v1::PrintPaymentDocumentResponse>, Status> {
         self.0.handle(request, payment::print).await
     }
-
 }

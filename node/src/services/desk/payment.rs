@@ -54,12 +54,20 @@ fn answered_ms(exchange: &Exchange) -> Option<i64> {
 
 impl Backend {
     /// The charge of an answer as the case knows it now, if it is still to be paid.
-    async fn charge_due(self: &Arc<Self>, context: &CallContext, case: &Case, number: u32, uin: &str) -> Result<Told, Failure> {
+    async fn charge_due(
+        self: &Arc<Self>,
+        context: &CallContext,
+        case: &Case,
+        number: u32,
+        uin: &str,
+    ) -> Result<Told, Failure> {
         let first = asked(case).find(|one| one.number == number).ok_or_else(|| unknown(number))?;
         let world = self.query.world();
         let module = |one: &Exchange| world.catalogue.data_kind(&one.kind).map(|(module, _)| &module.code);
-        let mut answers: Vec<_> =
-            asked(case).filter(|one| module(one) == module(first)).filter_map(|one| Some((answered_ms(one)?, one))).collect();
+        let mut answers: Vec<_> = asked(case)
+            .filter(|one| module(one) == module(first))
+            .filter_map(|one| Some((answered_ms(one)?, one)))
+            .collect();
         answers.sort_by_key(|(at_ms, one)| (*at_ms, one.number));
         let (mut told, mut named, mut payments) = (None, false, BTreeMap::new());
         for (at_ms, exchange) in answers {
@@ -83,7 +91,11 @@ impl Backend {
             told = Some(Told { charge, at_ms, test: answer.test });
         }
         let mut told = told.filter(|_| named).ok_or_else(|| {
-            Failure::field("uin", "такого начисления в этом ответе нет", "expected the УИН of a charge in this answer")
+            Failure::field(
+                "uin",
+                "такого начисления в этом ответе нет",
+                "expected the УИН of a charge in this answer",
+            )
         })?;
         let charge = &mut told.charge;
         let paid = payments.into_values().fold(0, i64::saturating_add);
@@ -91,10 +103,20 @@ impl Backend {
         let account = &charge.payee.account;
         let payable = account.len() == 20 && account.bytes().all(|byte| byte.is_ascii_digit());
         match standing(charge) {
-            Standing::Annulled => Err(not_due("Начисление аннулировано: платить по нему не нужно", "a charge that is not annulled")),
+            Standing::Annulled => Err(not_due(
+                "Начисление аннулировано: платить по нему не нужно",
+                "a charge that is not annulled",
+            )),
             Standing::Paid => Err(not_due("Начисление уже оплачено", "a charge that is not paid")),
-            Standing::Due if !payable || validators::bik(&charge.payee.bik).is_err() || charge.payee.name.is_empty() => {
-                Err(not_due("В ответе нет счёта получателя: запросите начисление по УИН", "a charge with the payee's account"))
+            Standing::Due
+                if !payable
+                    || validators::bik(&charge.payee.bik).is_err()
+                    || charge.payee.name.is_empty() =>
+            {
+                Err(not_due(
+                    "В ответе нет счёта получателя: запросите начисление по УИН",
+                    "a charge with the payee's account",
+                ))
             }
             Standing::Due => Ok(told),
         }

@@ -27,7 +27,11 @@ fn wanted(id: &str, number: u32, asked: &Asked) -> v1::GetAnswerRequest {
     v1::GetAnswerRequest { case_id: id.to_owned(), number, letter: asked.letter, read: None }
 }
 
-pub(super) async fn show(signed: Signed, Path((id, number)): Path<(String, u32)>, Query(asked): Query<Asked>) -> Shown<Markup> {
+pub(super) async fn show(
+    signed: Signed,
+    Path((id, number)): Path<(String, u32)>,
+    Query(asked): Query<Asked>,
+) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     let l = signed.l;
     let (case, told) = tokio::try_join!(cases::case(&signed, &id), signed.call(wanted(&id, number, &asked)))?;
@@ -52,7 +56,11 @@ pub(super) async fn show(signed: Signed, Path((id, number)): Path<(String, u32)>
     Ok(page::full(&signed, &request.title, content))
 }
 
-pub(super) async fn follow(visit: Visit, Path((id, number)): Path<(String, u32)>, Query(asked): Query<Asked>) -> Shown<Markup> {
+pub(super) async fn follow(
+    visit: Visit,
+    Path((id, number)): Path<(String, u32)>,
+    Query(asked): Query<Asked>,
+) -> Shown<Markup> {
     Ok(part(visit.l, &id, &visit.background(wanted(&id, number, &asked)).await?, asked.offset))
 }
 
@@ -125,14 +133,19 @@ fn saved(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFil
             @if !file.fault.is_empty() { small.wrong { (file.fault) } }
         } }
     };
-    let (attachments, messages): (Vec<_>, Vec<_>) = all.iter().enumerate().partition(|(_, file)| file.role == "attachment");
+    let (attachments, messages): (Vec<_>, Vec<_>) =
+        all.iter().enumerate().partition(|(_, file)| file.role == "attachment");
     html! { @for (title, files) in [(l.t("Вложения", "Attachments"), attachments), (l.t("Исходные сообщения", "The messages themselves"), messages)] {
         @if !files.is_empty() { section.panel.saved.unprinted { h2 { (title) } ul { @for file in files { (item(file)) } } } }
     } }
 }
 
 /// Always to be saved, never shown: what came from outside must not run as a page of ours.
-pub(super) async fn file(signed: Signed, Path((id, number, place)): Path<(String, u32, usize)>, Query(asked): Query<Asked>) -> Shown {
+pub(super) async fn file(
+    signed: Signed,
+    Path((id, number, place)): Path<(String, u32, usize)>,
+    Query(asked): Query<Asked>,
+) -> Shown {
     signed.needs(WORKERS)?;
     let files = signed.call(wanted(&id, number, &asked)).await?.files;
     let file = files.into_iter().nth(place).ok_or_else(|| Trouble::not_found(signed.l))?;

@@ -33,17 +33,24 @@ pub async fn load(signed: &Signed, id: &str) -> Requests {
     Requests { proposed: proposed.unwrap_or_default(), made: made.unwrap_or_default().requests }
 }
 
-pub(super) async fn follow(visit: Visit, Path(id): Path<String>, Query(asked): Query<Asked>) -> Shown<Markup> {
+pub(super) async fn follow(
+    visit: Visit,
+    Path(id): Path<String>,
+    Query(asked): Query<Asked>,
+) -> Shown<Markup> {
     let made = visit.background(v1::ListKindRequestsRequest { case_id: id.clone(), read: None }).await?;
     Ok(list(visit.l, &id, &made.requests, asked.offset))
 }
 
 pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Markup {
     let (id, several) = (case.case_id.as_str(), case.applicants.len() > 1);
-    let all: Vec<_> = requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
+    let all: Vec<_> =
+        requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
     let needed: Vec<_> = all.iter().filter(|(one, _)| !one.reason.is_empty() && one.asked == 0).collect();
     let ready = needed.iter().filter(|(one, _)| one.ready).count();
-    let form = |one: &v1::RequestProposal, kind: &v1::DataKind| format!("/cases/{id}/ask/{}/{}", kind.code, one.applicant);
+    let form = |one: &v1::RequestProposal, kind: &v1::DataKind| {
+        format!("/cases/{id}/ask/{}/{}", kind.code, one.applicant)
+    };
     let title = |one: &v1::RequestProposal, kind: &v1::DataKind| {
         let personal = several && all.iter().filter(|(_, other)| other.code == kind.code).count() > 1;
         html! { (kind.title) @if personal { " — " (one.applicant_name) } }

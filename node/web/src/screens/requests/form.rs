@@ -31,20 +31,32 @@ pub(super) struct Like {
     like: u32,
 }
 
-pub(super) async fn show(signed: Signed, Path((id, code, applicant)): Place, Query(Like { like }): Query<Like>) -> Shown<Markup> {
+pub(super) async fn show(
+    signed: Signed,
+    Path((id, code, applicant)): Place,
+    Query(Like { like }): Query<Like>,
+) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     let l = signed.l;
     let all = signed.call(v1::ProposeRequestsRequest { case_id: id.clone(), read: None }).await?.proposals;
     let meant = |one: &v1::RequestProposal| {
-        one.kind.as_ref().is_some_and(|kind| kind.code == code) && (applicant == 0 || one.applicant == applicant)
+        one.kind.as_ref().is_some_and(|kind| kind.code == code)
+            && (applicant == 0 || one.applicant == applicant)
     };
     let proposal = all.into_iter().find(meant).ok_or_else(|| {
-        Trouble::new(l, l.t("По этому делу такой запрос направить нельзя", "This case cannot make such a request"))
+        Trouble::new(
+            l,
+            l.t("По этому делу такой запрос направить нельзя", "This case cannot make such a request"),
+        )
     })?;
     let (kind, mut values) = (proposal.kind.unwrap_or_default(), proposal.values.clone());
     if like > 0 {
-        let earlier = signed.call(v1::GetAnswerRequest { case_id: id.clone(), number: like, ..Default::default() }).await?;
-        let typed = |name: &String| kind.fields.iter().any(|one| one.name == *name && !one.fixed && one.r#type != "document");
+        let earlier = signed
+            .call(v1::GetAnswerRequest { case_id: id.clone(), number: like, ..Default::default() })
+            .await?;
+        let typed = |name: &String| {
+            kind.fields.iter().any(|one| one.name == *name && !one.fixed && one.r#type != "document")
+        };
         values.extend(earlier.values.into_iter().filter(|(name, _)| typed(name)));
     }
     let action = format!("/cases/{id}/ask/{code}/{}", proposal.applicant);
@@ -92,7 +104,10 @@ fn input(
         _ if grouped => l.t("Заполните что-то одно", "Fill in just one"),
         "day" => l.t("дд.мм.гггг", "dd.mm.yyyy"),
         "uin" => l.t("20 или 25 знаков, из квитанции или уведомления", "20 or 25 characters, from the bill"),
-        "payers" => l.t("Через запятую: паспорт, СНИЛС, ИНН; у организации ИНН/КПП", "Between commas: passport, СНИЛС, ИНН; ИНН/КПП of a company"),
+        "payers" => l.t(
+            "Через запятую: паспорт, СНИЛС, ИНН; у организации ИНН/КПП",
+            "Between commas: passport, СНИЛС, ИНН; ИНН/КПП of a company",
+        ),
         _ => "",
     };
     let hint = if one.hint.is_empty() { usual } else { &one.hint };
@@ -119,12 +134,14 @@ fn input(
 }
 
 fn typed(kind: String, applicant: u32, fields: &BTreeMap<String, String>) -> v1::KindRequest {
-    let values = fields.iter().filter_map(|(name, value)| Some((name.strip_prefix(OWN)?.to_owned(), value.clone())));
+    let values =
+        fields.iter().filter_map(|(name, value)| Some((name.strip_prefix(OWN)?.to_owned(), value.clone())));
     v1::KindRequest { kind, applicant, values: values.collect(), ..Default::default() }
 }
 
 async fn faults(signed: &Signed, id: &str, request: &v1::KindRequest) -> Shown<BTreeMap<String, String>> {
-    let request = v1::CheckRequestRequest { case_id: id.to_owned(), request: Some(request.clone()), read: None };
+    let request =
+        v1::CheckRequestRequest { case_id: id.to_owned(), request: Some(request.clone()), read: None };
     Ok(signed.call(request).await?.faults)
 }
 
@@ -136,21 +153,32 @@ pub(super) async fn check(
 ) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     let request = typed(kind, applicant, &fields);
-    let Some((name, _)) = request.values.iter().find(|(_, value)| !value.trim().is_empty()) else { return Ok(html! {}) };
+    let Some((name, _)) = request.values.iter().find(|(_, value)| !value.trim().is_empty()) else {
+        return Ok(html! {});
+    };
     Ok(match faults(&signed, &id, &request).await?.get(name) {
         Some(fault) => html! { small.doubt { (fault) } },
         None => html! { small.right { (signed.l.t("✓ ошибок не видно", "✓ no slip is seen")) } },
     })
 }
 
-pub(super) async fn send(signed: Signed, Path((id, kind, applicant)): Place, Form(fields): Form<BTreeMap<String, String>>) -> Shown {
+pub(super) async fn send(
+    signed: Signed,
+    Path((id, kind, applicant)): Place,
+    Form(fields): Form<BTreeMap<String, String>>,
+) -> Shown {
     signed.needs(WORKERS)?;
     let request = typed(kind, applicant, &fields);
     let faults = faults(&signed, &id, &request).await?;
     // Of a field that nobody can type, the cluster's refusal tells.
     if !faults.is_empty() && faults.keys().all(|name| request.values.contains_key(name)) {
-        let trouble = Trouble::new(signed.l, signed.l.t("Запрос не отправлен: исправьте отмеченное", "It was not sent: mend what is marked"));
-        return Err(faults.into_iter().fold(trouble, |trouble, (name, fault)| trouble.at(&format!("{OWN}{name}"), fault)));
+        let trouble = Trouble::new(
+            signed.l,
+            signed.l.t("Запрос не отправлен: исправьте отмеченное", "It was not sent: mend what is marked"),
+        );
+        return Err(faults
+            .into_iter()
+            .fold(trouble, |trouble, (name, fault)| trouble.at(&format!("{OWN}{name}"), fault)));
     }
     super::send(&signed, &id, fields.get("request").map_or("", String::as_str), vec![request], false).await
 }

@@ -53,8 +53,15 @@ struct Asked {
 }
 
 /// Sends requests. One leads to its own page, where its answer appears; several to the case's.
-async fn send(signed: &Signed, id: &str, form: &str, requests: Vec<v1::KindRequest>, sequential: bool) -> Shown {
-    let request = v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
+async fn send(
+    signed: &Signed,
+    id: &str,
+    form: &str,
+    requests: Vec<v1::KindRequest>,
+    sequential: bool,
+) -> Shown {
+    let request =
+        v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
     let to = match signed.call(request).await?.requests.as_slice() {
         [number] => format!("/cases/{id}/answers/{number}"),
         _ => format!("/cases/{id}"),
@@ -62,13 +69,23 @@ async fn send(signed: &Signed, id: &str, form: &str, requests: Vec<v1::KindReque
     Ok(Redirect::to(&to).into_response())
 }
 
-async fn send_needed(signed: Signed, Path(id): Path<String>, Form(fields): Form<Vec<(String, String)>>) -> Shown {
+async fn send_needed(
+    signed: Signed,
+    Path(id): Path<String>,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Shown {
     signed.needs(WORKERS)?;
-    let all = |name: &'static str| fields.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str());
+    let all = |name: &'static str| {
+        fields.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
+    };
     let requests: Vec<_> = all("ask")
         .filter_map(|one| {
             let (kind, applicant) = one.split_once('/')?;
-            Some(v1::KindRequest { kind: kind.to_owned(), applicant: applicant.parse().ok()?, ..Default::default() })
+            Some(v1::KindRequest {
+                kind: kind.to_owned(),
+                applicant: applicant.parse().ok()?,
+                ..Default::default()
+            })
         })
         .collect();
     if requests.is_empty() {
@@ -89,7 +106,8 @@ struct Earlier {
 
 async fn again(signed: Signed, Path(id): Path<String>, Form(earlier): Form<Earlier>) -> Shown {
     signed.needs(WORKERS)?;
-    let request = v1::KindRequest { again: earlier.number, next_page: earlier.next_page, ..Default::default() };
+    let request =
+        v1::KindRequest { again: earlier.number, next_page: earlier.next_page, ..Default::default() };
     send(&signed, &id, &earlier.request, vec![request], false).await
 }
 

@@ -45,7 +45,10 @@ fn reconciled(l: Language, status: u32) -> &'static str {
         1 => l.t("сквитировано", "reconciled"),
         2 => l.t("предварительно сквитировано", "preliminarily reconciled"),
         3 => l.t("не сквитировано", "not reconciled"),
-        4 => l.t("сквитировано администратором без платежа", "reconciled by the administrator without a payment"),
+        4 => l.t(
+            "сквитировано администратором без платежа",
+            "reconciled by the administrator without a payment",
+        ),
         5 => l.t("сквитировано принудительно", "reconciled by force"),
         _ => "",
     }
@@ -104,10 +107,19 @@ pub(super) struct Wanted {
     uin: String,
 }
 
-pub(super) async fn print(signed: Signed, Path((id, number)): Path<(String, u32)>, Form(wanted): Form<Wanted>) -> Shown {
+pub(super) async fn print(
+    signed: Signed,
+    Path((id, number)): Path<(String, u32)>,
+    Form(wanted): Form<Wanted>,
+) -> Shown {
     signed.needs(WORKERS)?;
     let back = format!("/cases/{id}/answers/{number}");
-    let request = v1::PrintPaymentDocumentRequest { meta: forms::meta(&wanted.request, 0), case_id: id, number, uin: wanted.uin };
+    let request = v1::PrintPaymentDocumentRequest {
+        meta: forms::meta(&wanted.request, 0),
+        case_id: id,
+        number,
+        uin: wanted.uin,
+    };
     let print = signed.call(request).await?.print.unwrap_or_default();
     Ok(Redirect::to(&prints::printing(print.file.as_ref(), &back)).into_response())
 }
