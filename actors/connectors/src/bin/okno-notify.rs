@@ -40,7 +40,9 @@ fn start(arguments: &Arguments) -> Result<()> {
             }
             Verdict::Fail { reason, .. } => bail!("not now, a notice would be tried again: {reason}"),
             Verdict::Reject { reason, .. } => bail!("rejected, a notice would have failed: {reason}"),
-            Verdict::Ask(_) => bail!("it cannot be sent without the cluster"),
+            Verdict::Ask(_) | Verdict::Await | Verdict::Postpone(_) => {
+                bail!("it cannot be sent without the cluster")
+            }
         };
     }
     program::look_over(&attachment.client.tls, arguments.check)?;
