@@ -185,10 +185,10 @@ impl Signer {
 
     async fn exchange(&self, line: &[u8], mut content: Content<'_>) -> io::Result<Vec<u8>> {
         let _place = self.0.places.acquire().await.map_err(io::Error::other)?;
-        let kept = self.idle().pop();
+        let kept = self.idle().pop().filter(|_| matches!(content, Content::Bytes(_)));
         // A kept connection may have been closed since. Calls change nothing, so bytes can be sent again; a stream cannot
         // be read twice, and takes a new connection in the kept one's place.
-        if let (Some(mut connection), Content::Bytes(_)) = (kept, &content)
+        if let Some(mut connection) = kept
             && let Ok(answer) = ask(&mut connection, line, &mut content).await
         {
             self.idle().push(connection);
