@@ -108,6 +108,10 @@ const OTHERS: &[Rule] = &[
     personal(rule("/okno.v1.CaseService/ListCases", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.CaseService/GetCaseHistory", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.ScanService/ListScans", &[Operator, Portal, Connector, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/ListSignatures", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/GetStatement", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/CheckSignature", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/GetSignatory", &[Operator, Auditor, Admin])),
     stream(personal(rule("/okno.v1.CaseService/WatchCases", &[Operator, Connector, Auditor, Admin]))),
     rule(
         "/okno.v1.QueueService/ListTickets",

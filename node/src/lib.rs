@@ -37,6 +37,7 @@ pub mod reasons;
 pub mod services;
 pub mod sessions;
 pub mod settings;
+pub mod signer;
 pub mod stores;
 pub mod tls;
 pub mod token;

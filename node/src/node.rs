@@ -430,6 +430,7 @@ impl Node {
             boards: Boards::default(),
             files: self.files.clone(),
             easel: Default::default(),
+            signer: self.settings.signer.socket.as_ref().map(okno_signing::Signer::new),
             watches: Arc::new(Semaphore::new(clients.watches_max)),
             stop: self.stop.clone(),
         })

@@ -147,6 +147,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "what must be recorded cannot be recorded, and so is not served",
     ),
     (
+        "SIGNER_AWAY",
+        "FAILED_PRECONDITION",
+        "the node has no signer, or that gives no answer or lacks a revocation list: nothing is known of the signature",
+    ),
+    (
         "TRANSFER_BAD_TARGET",
         "FAILED_PRECONDITION",
         "leadership cannot go to this node: it is no other voting member",

@@ -41,6 +41,7 @@ pub mod register;
 #[macro_use]
 pub mod registry;
 pub mod rows;
+pub mod signatory;
 pub mod since;
 pub mod time;
 pub mod transfer;

@@ -395,6 +395,15 @@ reasons! {
     SIGNATURE_EXPECTED InvalidArgument
         "Этот файл не является электронной подписью"
         "The file is no detached signature; details name what it is";
+    SIGNATURE_INVALID InvalidArgument
+        "Подпись не принята"
+        "An officer's signature is bad or not their own; details name the fault";
+    SIGNATURE_UNKNOWN NotFound
+        "В деле нет такого решения, запроса или подписи"
+        "The case has no such decision, request or signature";
+    STATEMENT_CHANGED FailedPrecondition
+        "Текст изменился, пока вы его подписывали. Откройте его заново и подпишите ещё раз"
+        "The text to be signed is another by now: get it and sign it again";
     REGISTER_UNKNOWN NotFound
         "Такого реестра нет"
         "There is no such register, or it is not public; details list those there are";

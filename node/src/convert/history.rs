@@ -54,6 +54,9 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
         AnyEvent::Complaint(_) => {
             told("complaint_changed", language, "Жалоба изменилась".into(), "complaint changed".into(), [])
         }
+        AnyEvent::Signatory(_) => {
+            told("signatory_changed", language, "СНИЛС для подписи изменён".into(), "signatory changed".into(), [])
+        }
         AnyEvent::Guide(_) => {
             told("guide_changed", language, "Подсказки изменились".into(), "guide changed".into(), [])
         }
@@ -306,6 +309,8 @@ fn tell_case(event: &Event, language: Language) -> EventText {
         Event::ApplicantsCorrected(corrected) => corrections::tell(corrected, language),
         Event::Printed(print) => super::forms::tell(print, language),
         Event::Scanned { what, scan } => super::scans::tell(*what, scan, language),
+        Event::Signed(signed) => super::signatures::tell(signed, false, language),
+        Event::SignatureChecked(signed) => super::signatures::tell(signed, true, language),
         Event::ScanRemoved { document } => told(
             "scan_removed",
             language,

@@ -18,6 +18,7 @@ pub mod queue_settings;
 pub mod registers;
 pub mod scans;
 pub mod sheets;
+pub mod signatures;
 
 use crate::failure::Failure;
 use jiff::civil::Date;

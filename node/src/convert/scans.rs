@@ -3,13 +3,14 @@
 use super::{
     Converted, actor,
     history::{EventText, told},
+    signatures::{check, check_words},
     timestamp,
 };
 use crate::failure::{Failure, Language};
 use okno_domain::{
     case::{
         Case,
-        scans::{Check, Done, Scan, Signature},
+        scans::{Done, Scan, Signature},
     },
     file::{FileId, FileRef},
 };
@@ -44,21 +45,20 @@ pub fn turn_from(path: &str, degrees: u32) -> Converted<u8> {
     }
 }
 
-fn signature(signature: &Signature) -> v1::ScanSignature {
-    let check = match signature.check {
-        Check::Unchecked => v1::SignatureCheck::Unchecked,
-    };
+fn signature(signature: &Signature, language: Language) -> v1::ScanSignature {
+    let (check, finding) = check(&signature.check, language);
     let stamp = &signature.stamp;
     v1::ScanSignature {
         file: Some(file_ref(&signature.file)),
         signs: signature.signs.to_string(),
         check: check.into(),
+        finding,
         by: actor(&stamp.by, &stamp.workstation, &stamp.window),
         at: timestamp(stamp.at_ms),
     }
 }
 
-pub fn scan(case: &Case, scan: &Scan) -> v1::Scan {
+pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
     let page = |(file, page, turn): (FileId, u32, u8)| v1::ScanPage {
         file: file.to_string(),
         page,
@@ -70,8 +70,8 @@ pub fn scan(case: &Case, scan: &Scan) -> v1::Scan {
         files: scan.files.iter().map(file_ref).collect(),
         pages: scan.shown().map(page).collect(),
         whole: scan.whole().map(file_ref),
-        signatures: scan.signatures.iter().map(signature).collect(),
-        certified: scan.certified.as_ref().map(signature),
+        signatures: scan.signatures.iter().map(|one| signature(one, language)).collect(),
+        certified: scan.certified.as_ref().map(|one| signature(one, language)),
         fixed: case.is_fixed(scan) || !case.state().takes_documents(),
         changed_by: actor(&scan.changed.by, &scan.changed.workstation, &scan.changed.window),
         changed_at: timestamp(scan.changed.at_ms),
@@ -81,30 +81,39 @@ pub fn scan(case: &Case, scan: &Scan) -> v1::Scan {
 /// With the digests by which an outsider can prove which bytes were meant.
 pub(super) fn tell(what: Done, scan: &Scan, language: Language) -> EventText {
     let (number, pages) = (scan.document, scan.pages.len());
-    let (kind, russian, english, signature) = match what {
+    let signature = match what {
+        Done::Pages | Done::Composed | Done::Checked => None,
+        Done::Signed => scan.signatures.last(),
+        Done::Certified => scan.certified.as_ref(),
+    };
+    let told_of = signature.into_iter().chain(scan.signatures.iter().chain(&scan.certified).filter(|_| what == Done::Checked));
+    let (found_ru, found_en): (Vec<_>, Vec<_>) = told_of.map(|one| check_words(&one.check)).unzip();
+    let (found_ru, found_en) = (found_ru.join("; "), found_en.join("; "));
+    let (kind, russian, english) = match what {
+        Done::Checked => (
+            "signature_checked",
+            format!("Повторная проверка документа № {number}: {found_ru}"),
+            format!("document {number} checked again: {found_en}"),
+        ),
         Done::Pages => (
             "scanned",
             format!("Скан документа № {number}: страниц — {pages}"),
             format!("scan of document {number}: {pages} pages"),
-            None,
         ),
         Done::Composed => (
             "scan_composed",
             format!("Страницы документа № {number} собраны в один файл"),
             format!("the pages of document {number} are one file"),
-            None,
         ),
         Done::Signed => (
             "signature_attached",
-            format!("К документу № {number} приложена подпись (не проверена)"),
-            format!("a signature lies beside document {number} (unchecked)"),
-            scan.signatures.last(),
+            format!("К документу № {number} приложена подпись ({found_ru})"),
+            format!("a signature lies beside document {number} ({found_en})"),
         ),
         Done::Certified => (
             "scan_certified",
-            format!("Скан документа № {number} соответствует бумаге (подпись не проверена)"),
-            format!("the scan of document {number} matches the paper (signature unchecked)"),
-            scan.certified.as_ref(),
+            format!("Скан документа № {number} соответствует бумаге ({found_ru})"),
+            format!("the scan of document {number} matches the paper ({found_en})"),
         ),
     };
     let files: Vec<_> = scan.files.iter().map(|file| file.id.to_string()).collect();

@@ -61,6 +61,7 @@ pub struct Backend {
     pub files: Arc<crate::files::Shelf>,
     /// Pictures of pages and composed documents.
     pub easel: super::pictures::Easel,
+    pub signer: Option<okno_signing::Signer>,
     /// One permit per watch stream.
     pub watches: Arc<Semaphore>,
     /// Streams end when the node stops.

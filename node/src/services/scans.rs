@@ -8,14 +8,15 @@ use crate::{
     convert::scans::{self, file_id, file_ref, turn_from},
     failure::Failure,
     front::CallContext,
+    signer::{Against, Checked},
 };
 use okno_domain::{
     case::{
         Case, Command, Reply,
-        scans::{Act, Change, FILES_MAX, PAGES_MAX, Scan},
+        scans::{Act, Change, Check, FILES_MAX, PAGES_MAX, Scan},
     },
     entity::EntityRef,
-    file::FileRef,
+    file::{FileId, FileRef},
     refusal::{CASE_LIMIT, SCAN_CHANGED, SCAN_MISSING, refuse},
 };
 use okno_proto::v1::{self, scan_service_server::ScanService};
@@ -61,7 +62,7 @@ impl Backend {
         Ok(named)
     }
 
-    async fn signature_named(
+    pub(super) async fn signature_named(
         self: &Arc<Self>,
         context: &CallContext,
         file: Option<&v1::NamedFile>,
@@ -75,11 +76,45 @@ impl Backend {
         &self,
         context: &CallContext,
         request: WriteRequest,
-        Place { case, document, revision }: Place,
+        place: Place,
         act: Act,
     ) -> Result<(u32, Option<v1::WriteMeta>), Failure> {
+        self.change_checked(context, request, place, act, Check::Unchecked).await
+    }
+
+    /// Checks a signature and puts it beside its file; one that `certifies` must be the caller's own.
+    async fn bring_signature(
+        self: &Arc<Self>,
+        context: &CallContext,
+        request: WriteRequest,
+        place: Place,
+        (signs, signature): (FileId, Option<&v1::NamedFile>),
+        certifies: bool,
+    ) -> Result<(Option<v1::WriteMeta>, i32), Failure> {
+        let signature = self.signature_named(context, signature).await?;
+        let officer = certifies.then_some(request.principal.id.as_str());
+        let against = Against { content: Checked::File(signs), officer, at_ms: None };
+        let check = match self.check_brought(context, &signature, against).await {
+            // Whether it is a file of this document, the case says.
+            Err(failure) if failure.reason() == "FILE_UNKNOWN" => Check::Unchecked,
+            other => other?,
+        };
+        let (found, _) = crate::convert::signatures::check(&check, context.language);
+        let act = if certifies { Act::Certify { signs, signature } } else { Act::Sign { signs, signature } };
+        let (_, meta) = self.change_checked(context, request, place, act, check).await?;
+        Ok((meta, found.into()))
+    }
+
+    async fn change_checked(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        Place { case, document, revision }: Place,
+        act: Act,
+        check: Check,
+    ) -> Result<(u32, Option<v1::WriteMeta>), Failure> {
         let case_bytes_max = self.files.settings.case_bytes_max.as_u64();
-        let command = Command::Scan(Box::new(Change { document, revision, case_bytes_max, act }));
+        let command = Command::Scan(Box::new(Change { document, revision, case_bytes_max, act, check }));
         match self.command_to::<Case>(context, request, case, command).await? {
             (Reply::Scanned { revision }, meta) => Ok((revision, meta)),
             _ => Err(wrong_reply()),
@@ -190,10 +225,8 @@ impl ScanService for Scans {
             let request = WriteRequest::of(&context, message.meta.take(), &message)?;
             let place = Place::of(&message.case_id, message.document)?;
             let signs = file_id("signs", &message.signs)?;
-            let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
-            let (_, meta) =
-                backend.change_scan(&context, request, place, Act::Sign { signs, signature }).await?;
-            Ok(v1::AttachSignatureResponse { meta })
+            let (meta, check) = backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), false).await?;
+            Ok(v1::AttachSignatureResponse { meta, check })
         };
         self.0.handle(request, handler).await
     }
@@ -206,10 +239,8 @@ impl ScanService for Scans {
             let request = WriteRequest::of(&context, message.meta.take(), &message)?;
             let place = Place::of(&message.case_id, message.document)?;
             let signs = file_id("signs", &message.signs)?;
-            let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
-            let (_, meta) =
-                backend.change_scan(&context, request, place, Act::Certify { signs, signature }).await?;
-            Ok(v1::CertifyScanResponse { meta })
+            let (meta, check) = backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), true).await?;
+            Ok(v1::CertifyScanResponse { meta, check })
         };
         self.0.handle(request, handler).await
     }
@@ -224,7 +255,7 @@ impl ScanService for Scans {
             let case = backend.readable_case(&context, &target.id)?;
             Ok(v1::ListScansResponse {
                 meta: backend.read_meta_at(case.applied_index),
-                scans: case.value.scans().map(|scan| scans::scan(&case.value, scan)).collect(),
+                scans: case.value.scans().map(|scan| scans::scan(&case.value, scan, context.language)).collect(),
             })
         };
         self.0.handle(request, handler).await

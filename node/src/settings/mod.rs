@@ -22,6 +22,7 @@ pub use crate::{
         traces::TracingSection,
     },
     services::hand_out::ChannelsSection,
+    signer::SignerSection,
 };
 pub use doubts::doubts;
 pub use load::{ENV_PREFIX, Override, SettingsError, Source, load};
@@ -55,6 +56,7 @@ section! {
         disk: DiskSection = DiskSection::default();
         scrub: ScrubSection = ScrubSection::default();
         files: FilesSection = FilesSection::default();
+        signer: SignerSection = SignerSection::default();
         backup: BackupSection = BackupSection::default();
         power: PowerSection = PowerSection::default();
         channels: ChannelsSection = ChannelsSection::default();

@@ -29,6 +29,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/desk.css"),
     include_str!("../assets/style/cases.css"),
     include_str!("../assets/style/scans.css"),
+    include_str!("../assets/style/signing.css"),
     include_str!("../assets/style/prints.css"),
     include_str!("../assets/style/notices.css"),
     include_str!("../assets/style/requests.css"),
@@ -40,7 +41,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/admin.css"),
     include_str!("../assets/style/registers.css"),
 );
-const SCRIPTS: &str = concat!(include_str!("../assets/page.js"), include_str!("../assets/uploads.js"));
+const SCRIPTS: &str = concat!(include_str!("../assets/page.js"), include_str!("../assets/uploads.js"), include_str!("../assets/signing.js"));
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 
 static STYLE: LazyLock<Asset> =

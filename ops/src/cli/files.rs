@@ -55,7 +55,7 @@ pub enum FileCommand {
     Status,
 }
 
-fn of_path(path: &Path) -> impl Fn(io::Error) -> Failure {
+pub fn of_path(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
 }
 
@@ -126,7 +126,7 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
     Ok(())
 }
 
-async fn save(mut content: okno_client::FileContent, mut to: File, path: &Path) -> Result<(), Failure> {
+pub async fn save(mut content: okno_client::FileContent, mut to: File, path: &Path) -> Result<(), Failure> {
     let mut hash = Sha256::new();
     while let Some(piece) = content.next().await? {
         hash.update(&piece.data);

@@ -71,6 +71,7 @@ mod registers;
 mod restore;
 mod restore_files;
 mod scans;
+mod signatures;
 mod support;
 mod top;
 mod typed;
@@ -144,6 +145,9 @@ pub enum Command {
     /// The files of a case's documents: pages, signatures, certification
     #[command(subcommand)]
     Scan(scans::ScanCommand),
+    /// Who decided and signed what; signing, and checking it again
+    #[command(subcommand)]
+    Signature(signatures::SignatureCommand),
     /// Printed forms: their templates, and what was printed for a case
     #[command(subcommand)]
     Form(forms::FormCommand),
@@ -218,6 +222,8 @@ impl Command {
             Self::Register(_) | Self::Guide(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Scan(_) => Some("operator"),
+            Self::Signature(signatures::SignatureCommand::Owner { .. }) => None,
+            Self::Signature(_) => Some("operator"),
             Self::Notify(notify::NotifyCommand::Choose { .. } | notify::NotifyCommand::List { .. }) => {
                 Some("operator")
             }
@@ -454,6 +460,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Notices(args) => cluster::notices(session, args).await,
         Command::Case(command) => cases::run(session, command).await,
         Command::File(command) => files::run(session, command).await,
+        Command::Signature(command) => signatures::run(session, command).await,
         Command::Scan(command) => scans::run(session, command).await,
         Command::Form(command) => forms::run(session, command).await,
         Command::Queue(command) => queue::run(session, command).await,

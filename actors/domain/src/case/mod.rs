@@ -10,7 +10,7 @@
 //! - [`inbox`]: applications that came electronically · [`set`]: what goes to the authority · [`handover`]: how it goes
 //! - [`prints`]: what was printed for it
 //! - [`notices`]: word to the applicant
-//! - [`scans`]: the files of its documents
+//! - [`scans`]: the files of its documents · [`signatures`]: who signed what
 //!
 //! Invariants:
 //! - a step is taken only where [`life::leads_to`] has it; every step is recorded with who, where and when;
@@ -38,6 +38,7 @@ mod listing;
 pub mod prints;
 pub mod scans;
 pub mod set;
+pub mod signatures;
 mod steps;
 mod terms;
 pub mod types;
@@ -86,6 +87,7 @@ pub struct Case {
     /// `None`: the applicant has not said where they want word.
     told: Option<Box<notices::Told>>,
     scans: Numbered<scans::Scan>,
+    signed: Numbered<signatures::Signed>,
 }
 
 impl Case {
@@ -290,6 +292,7 @@ impl Entity for Case {
             prints: Vec::new(),
             told: None,
             scans: Vec::new(),
+            signed: Vec::new(),
         }
     }
 
@@ -324,6 +327,8 @@ impl Entity for Case {
             Command::RecordPrint { sheet, once } => self.record_print(sheet, *once, context),
             Command::AttachSigned { print, scan } => self.attach_signed(*print, scan),
             Command::Scan(change) => self.change_scan(change, context),
+            Command::SignStatement(signing) => self.sign_statement(signing, context),
+            Command::NoteCheck(found) => self.note_check(found),
         };
         decided.map(|decision| self.with_notices(decision, context))
     }
@@ -389,6 +394,7 @@ impl Entity for Case {
             Event::NoticesChosen(choice) => self.put_choice(choice),
             Event::Noticed(noticed) => noticed.notices.iter().for_each(|notice| self.put_notice(notice)),
             Event::Scanned { scan, .. } => self.put_scan(scan),
+            Event::Signed(signed) | Event::SignatureChecked(signed) => self.put_signed(signed),
             Event::ScanRemoved { document } => self.scans.retain(|(own, _)| own != document),
         }
         self.root.changed_ms = meta.time_ms;
@@ -409,6 +415,7 @@ impl Entity for Case {
             }
             Event::Printed(print) => vec![part_name("print", print.number)],
             Event::Scanned { scan, .. } => vec![part_name("scan", scan.document)],
+            Event::Signed(signed) | Event::SignatureChecked(signed) => vec![part_name("signed", signed.number)],
             Event::ScanRemoved { document } => vec![part_name("scan", *document)],
             Event::Handover(_) => vec![part_name("handover", 1)],
             Event::OfficerSet(_) => vec![part_name("officer", 1)],
@@ -438,6 +445,8 @@ impl Entity for Case {
             Event::Printed(_) => level::PAPERS,
             Event::NoticesChosen(_) | Event::Noticed(_) => level::PAPERS,
             Event::TimersSet => level::CALENDARS,
+            Event::Signed(_) | Event::SignatureChecked(_) => level::STATE,
+            Event::Scanned { scan, .. } if scan.has_checks() => level::STATE,
             Event::Scanned { .. } | Event::ScanRemoved { .. } => level::PAPERS,
             Event::Stepped(stepped) => stepped.record.step.level(),
             _ => level::BASE,
@@ -462,6 +471,7 @@ impl Entity for Case {
             "request" => get(&self.requests, number).cloned().map(Part::Request),
             "print" => get(&self.prints, number).cloned().map(Part::Print),
             "scan" => get(&self.scans, number).cloned().map(Part::Scan),
+            "signed" => get(&self.signed, number).cloned().map(Part::Signed),
             "step" => get(&self.steps, number).cloned().map(Part::Step),
             "officer" if number == 1 && self.listed => Some(Part::Listed(self.officer.clone())),
             "officer" if number == 1 => self.officer.clone().map(Part::Officer),
@@ -483,6 +493,7 @@ impl Entity for Case {
                 Part::Request(request) => put(&mut case.requests, request.number, request),
                 Part::Print(print) => case.put_print(&print),
                 Part::Scan(scan) => case.put_scan(&scan),
+                Part::Signed(signed) => case.put_signed(&signed),
                 Part::Step(step) => put(&mut case.steps, step.number, step),
                 Part::Officer(assignment) => case.officer = Some(assignment),
                 Part::Listed(officer) => (case.officer, case.listed) = (officer, true),
@@ -553,7 +564,7 @@ impl Entity for Case {
         };
         // Officers do everything; systems that speak for an applicant or an authority, only what is named here.
         match (context.origin.principal.kind.as_str(), command) {
-            ("node", Command::BringUpToDate | Command::Recount) => Ok(()),
+            ("node", Command::BringUpToDate | Command::Recount | Command::NoteCheck(_)) => Ok(()),
             ("operator", _) => access::officer_of(context, office),
             ("connector" | "portal", Command::Open(_) | Command::AddDocument { .. }) => Ok(()),
             (

@@ -7,6 +7,7 @@
 //! - the officer certifies one file, [`Scan::whole`]; other pages end the certification;
 //! - a scan holds each file that it names once ([`crate::file::held`]).
 
+pub use super::signatures::Check;
 use super::{
     Case, Event, Reply, Stamp,
     decide::{done, stamp},
@@ -20,6 +21,7 @@ use crate::{
         CASE_CLOSED, CASE_FILES_LIMIT, CASE_LIMIT, DOCUMENT_UNKNOWN, FIELD_INVALID, SCAN_CHANGED, SCAN_FIXED,
         SCAN_MISSING, SCAN_NOT_WHOLE, SIGNATURE_EXPECTED, refuse,
     },
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -43,13 +45,6 @@ pub struct Page {
     pub page: u32,
     /// Quarters of a turn, clockwise: 0 to 3.
     pub turn: u8,
-}
-
-/// What is known of a signature.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Check {
-    /// It has the form of a signature; no signer has held it against the file and a certificate.
-    Unchecked,
 }
 
 /// A detached signature beside what it signs.
@@ -92,6 +87,9 @@ pub struct Change {
     /// Bytes that all files of a case may have together, by the settings of the node that was called.
     pub case_bytes_max: u64,
     pub act: Act,
+    /// What the node's signer has said of the signature that the act brings.
+    #[serde(with = "Since::<7>")]
+    pub check: Check,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,6 +122,8 @@ pub enum Done {
     Composed,
     Signed,
     Certified,
+    /// One of its signatures was checked again.
+    Checked,
 }
 
 impl Scan {
@@ -138,6 +138,10 @@ impl Scan {
     pub fn named(&self) -> impl Iterator<Item = &FileRef> {
         let signatures = self.signatures.iter().chain(&self.certified).map(|signature| &signature.file);
         self.files.iter().chain(&self.composed).chain(signatures)
+    }
+
+    pub(super) fn has_checks(&self) -> bool {
+        self.signatures.iter().chain(&self.certified).any(|signature| signature.check != Check::Unchecked)
     }
 
     fn has(&self, id: FileId) -> bool {
@@ -225,11 +229,11 @@ fn all_pages(file: &FileRef) -> impl Iterator<Item = Page> {
     (1..=file.pages).map(|page| Page { file: 0, page, turn: 0 })
 }
 
-fn signature(file: &FileRef, signs: FileId, stamp: Stamp) -> Result<Signature, Refusal> {
+fn signature(file: &FileRef, signs: FileId, check: &Check, stamp: Stamp) -> Result<Signature, Refusal> {
     if file.media != Media::Signature {
         return Err(refuse(SIGNATURE_EXPECTED).with("found", file.media.name()));
     }
-    Ok(Signature { file: file.clone(), signs, check: Check::Unchecked, stamp })
+    Ok(Signature { file: file.clone(), signs, check: check.clone(), stamp })
 }
 
 fn ids(scan: Option<&Scan>) -> BTreeSet<FileId> {
@@ -294,7 +298,7 @@ impl Case {
             return Err(refuse(SCAN_CHANGED).with("revision", revision.to_string()));
         }
         let fixed = self.is_fixed(&scan);
-        let what = act(&mut scan, &change.act, &now, fixed)?;
+        let what = act(&mut scan, change, &now, fixed)?;
         if scan.revision != revision {
             if fixed {
                 return Err(refuse(SCAN_FIXED).with("state", self.state().name()));
@@ -339,7 +343,8 @@ impl Case {
     }
 }
 
-fn act(scan: &mut Scan, act: &Act, now: &Stamp, fixed: bool) -> Result<Done, Refusal> {
+fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<Done, Refusal> {
+    let Change { act, check, .. } = change;
     if scan.files.is_empty() && !matches!(act, Act::Add(_) | Act::Arrange { .. }) {
         return Err(refuse(SCAN_MISSING).with("document", scan.document.to_string()));
     }
@@ -357,7 +362,7 @@ fn act(scan: &mut Scan, act: &Act, now: &Stamp, fixed: bool) -> Result<Done, Ref
             if !scan.has(*signs) {
                 return Err(refuse(FIELD_INVALID).with("signs", "a file of this document"));
             }
-            scan.put_beside(signature(file, *signs, now.clone())?)?;
+            scan.put_beside(signature(file, *signs, check, now.clone())?)?;
             Ok(Done::Signed)
         }
         Act::Certify { signs, signature: file } => {
@@ -365,7 +370,8 @@ fn act(scan: &mut Scan, act: &Act, now: &Stamp, fixed: bool) -> Result<Done, Ref
             if whole.id != *signs {
                 return Err(refuse(SCAN_CHANGED).with("whole", whole.id.to_string()));
             }
-            let new = signature(file, *signs, now.clone())?;
+            let new = signature(file, *signs, check, now.clone())?;
+            check.expect_not_bad()?;
             let same = |known: &Signature| known.file.id == file.id && known.stamp.by == now.by;
             // An earlier one may have gone out with the set: it stays among the signatures.
             if !scan.certified.as_ref().is_some_and(same)

@@ -107,6 +107,10 @@ pub enum Command {
     ChooseNotices(Box<Addresses>),
     /// Asks for kinds of data that modules have brought (R-C5).
     AskKinds(Box<super::kinds::KindsAsk>),
+    /// An officer's signature of a decision or a request (R-C14).
+    SignStatement(Box<super::signatures::Signing>),
+    /// A signature was checked again. Given by nodes.
+    NoteCheck(Box<super::signatures::Found>),
 }
 
 // Which documents and steps are a portal's or a connector's to change, the case decides.
@@ -153,6 +157,8 @@ rows! { Command {
     .since(level::PAPERS),
     Self::AttachSigned { .. } =>
         completes(&["/okno.v1.FormService/AttachSignedSheet"], OPERATOR).since(level::PAPERS),
+    Self::SignStatement(_) => completes(&["/okno.v1.SignatureService/SignStatement"], OPERATOR).since(level::STATE),
+    Self::NoteCheck(_) => completes(&[], NODE).since(level::STATE),
     Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::PAPERS),
 } }
 
@@ -373,6 +379,9 @@ pub enum Event {
     Printed(Arc<Print>),
     NoticesChosen(Arc<Choice>),
     Noticed(Box<Noticed>),
+    Signed(Arc<super::signatures::Signed>),
+    /// With what is known of it now.
+    SignatureChecked(Arc<super::signatures::Signed>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -525,4 +534,6 @@ pub enum Part {
     Choice(Arc<Choice>),
     /// `notice:0001`.
     Notice(Arc<Notice>),
+    /// `signed:0001`.
+    Signed(Arc<super::signatures::Signed>),
 }

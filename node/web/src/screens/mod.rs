@@ -20,6 +20,7 @@ mod registers;
 mod requests;
 mod scans;
 mod sign_in;
+mod signing;
 
 use crate::{
     server::App,
@@ -45,6 +46,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(desk::routes())
         .merge(files::routes())
         .merge(scans::routes())
+        .merge(signing::routes())
         .merge(handover::routes())
         .merge(head::routes())
         .merge(kiosk::routes())

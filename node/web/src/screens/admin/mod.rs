@@ -11,6 +11,7 @@ mod people;
 mod queue;
 mod queue_form;
 mod secret;
+mod signatory;
 mod templates;
 mod windows;
 

@@ -41,6 +41,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/admin/people/add", get(add).post(create))
         .route("/admin/people/one", get(one).post(save))
         .route("/admin/people/password", post(password))
+        .route("/admin/people/signatory", post(super::signatory::save))
         .route("/admin/people/close", post(close))
         .route("/admin/people/remove", post(remove))
 }
@@ -255,6 +256,7 @@ async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> 
     let account = accounts(&keeper).await?.remove(&person.person_id);
     let offices = every!(keeper.call, ListOfficesRequest {}, offices);
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
+    let signatory = super::signatory::panel(&keeper, &person).await;
     let own = person.person_id == keeper.me.id;
     let of = || html! { (request()) input type="hidden" name="id" value=(person.person_id); };
     let content = html! {
@@ -290,6 +292,7 @@ async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> 
                     }
                 }
             }
+            (signatory)
         }
     };
     Ok(keeper.page(&person.name, content))

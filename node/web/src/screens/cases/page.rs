@@ -72,6 +72,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
                 (guide)
                 nav.panel.ways.unprinted aria-label=(l.t("Дальше", "Further")) {
                     @if !case.number.is_empty() { a href=(format!("/cases/{id}/receipt")) { (l.t("Расписка о приёме", "Receipt")) } }
+                    a href=(crate::screens::signing::path(&id)) { (l.t("Подписи", "Signatures")) }
                     @if !case.received_by.is_empty() { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
                     @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Жалоба по этому делу", "Complaint about this case")) } }
                     (act("/reception/again", l.t("Новый приём с этим заявителем", "New reception of this applicant"), "", "small", html! { input type="hidden" name="case" value=(id); }))

@@ -10,6 +10,7 @@ use crate::{
         address,
         cases::{self, WORKERS, catalogue::Catalogue, documents::taken},
         files::{self, Brought, SCANS, named},
+        signing,
     },
     server::App,
     trouble::{Shown, Trouble},
@@ -65,6 +66,11 @@ fn action(case: &str, document: u32) -> String {
     format!("/files/cases/{case}/{document}")
 }
 
+/// An officer has said that it matches the paper, by a signature that is not known to be bad.
+fn is_certified(scan: &Scan) -> bool {
+    scan.certified.as_ref().is_some_and(|certified| certified.check() != v1::SignatureCheck::Invalid)
+}
+
 /// What stands beside a document in the case's list.
 pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &str) -> Markup {
     let id = format!("scan-{document}");
@@ -72,8 +78,8 @@ pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &
         td.scan id=(id) data-uploaded {
             @if let Some(scan) = scans.iter().find(|scan| scan.document == document) {
                 (view::glance(l, scan, &path(&case.case_id, document)))
-                @if scan.certified.is_some() { small { (l.t("соответствует бумаге", "matches the paper")) } " " }
-                @if scan.certified.is_some() || !scan.signatures.is_empty() { (view::unchecked(l)) }
+                @if is_certified(scan) { small { (l.t("соответствует бумаге", "matches the paper")) } " " }
+                (view::standing(l, scan))
             } @else if taken(case.state()) {
                 form.unprinted method="post" action=(action(&case.case_id, document)) enctype="multipart/form-data" data-at-once {
                     (files::button("add", &format!("add-{id}"), l.t("Скан", "Scan"), name, SCANS, None))
@@ -139,8 +145,8 @@ async fn show(
         section #scan-whole.panel data-uploaded {
             h2 { (l.t("Соответствие бумаге", "Matching the paper")) }
             @if let Some(certified) = &scan.certified {
-                p.note.good role="status" {
-                    (l.t("Скан соответствует бумаге: ", "The scan matches the paper: ")) (certifier) ", "
+                p.note.good[is_certified(&scan)] role="status" {
+                    @if is_certified(&scan) { (l.t("Скан соответствует бумаге: ", "The scan matches the paper: ")) } @else { (l.t("Заверение не действует: ", "The certification does not hold: ")) } (certifier) ", "
                     (time::moment(certified.at.as_ref(), cases::offset(&signed, &case.office))) ". "
                     (view::signature(l, certified))
                 }
@@ -157,14 +163,9 @@ fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Ma
     html! {
         @if let Some(whole) = &scan.whole {
             p { (l.t("Документ одним файлом: ", "The document as one file: ")) a href=(files::link(whole)) download autofocus[focus] { (whole.name) } }
-            @if signs && scan.certified.is_none() {
-                p { (l.t("Сверьте страницы с бумагой, скачайте этот файл, подпишите его своей электронной подписью и выберите файл подписи.", "Compare the pages with the paper, download this file, sign it, and choose the signature's file.")) }
-                form #certify method="post" action=(format!("{action}/certify")) enctype="multipart/form-data" {
-                    (request())
-                    input type="hidden" name="signs" value=(whole.id);
-                    (files::field("certificate", l.t("Ваша подпись (.sig, .p7s)", "Your signature (.sig, .p7s)"), files::SIGNATURES, false))
-                    button { (l.t("Скан соответствует бумаге", "The scan matches the paper")) }
-                }
+            @if signs && !is_certified(scan) {
+                p { (l.t("Сверьте страницы с бумагой и подпишите этот файл своей электронной подписью: так вы заверяете, что скан ей соответствует.", "Compare the pages with the paper and sign this file: that is your word that the scan matches it.")) }
+                (signing::form(l, "certify", &format!("{action}/certify"), (&whole.id, &files::link(whole)), l.t("Скан соответствует бумаге", "The scan matches the paper")))
             }
         } @else if scan.pages.is_empty() {
             p { (l.t("Сначала добавьте страницы.", "Add pages first.")) }
@@ -247,11 +248,7 @@ async fn compose(signed: Signed, Path((id, document)): Path<(String, u32)>) -> S
 }
 
 async fn certify(Path((id, document)): Path<(String, u32)>, form: Brought) -> Shown {
-    let l = form.signed.l;
-    let Some(signature) = form.files("certificate").first().map(named) else {
-        return Err(Trouble::new(l, "")
-            .at("certificate", l.t("Выберите файл подписи", "Choose the signature's file")));
-    };
+    let signature = signing::brought(&form)?;
     let request = v1::CertifyScanRequest {
         meta: forms::meta(form.text("request"), 0),
         case_id: id.clone(),

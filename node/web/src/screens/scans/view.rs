@@ -2,11 +2,11 @@
 
 use super::edit::{LEFT, key};
 use crate::{
-    screens::files::{self, SCANS, SIGNATURES},
+    screens::{files::{self, SCANS, SIGNATURES}, signing},
     ui::{Language, counted, parts::nothing},
 };
 use maud::{Markup, html};
-use okno_client::v1::{FileRef, Scan, ScanSignature};
+use okno_client::v1::{FileRef, Scan, ScanSignature, SignatureCheck};
 
 /// Pages whose pictures stand beside a document in a list.
 const GLANCE_MAX: usize = 4;
@@ -48,8 +48,11 @@ pub fn glance(l: Language, scan: &Scan, address: &str) -> Markup {
     }
 }
 
-pub fn unchecked(l: Language) -> Markup {
-    html! { span.tag.unchecked { (l.t("подпись не проверена", "signature not checked")) } }
+/// The worst that is known of a scan's signatures; nothing if it has none.
+pub fn standing(l: Language, scan: &Scan) -> Markup {
+    let has = |check: &SignatureCheck| scan.signatures.iter().chain(&scan.certified).any(|one| one.check() == *check);
+    let worst = [SignatureCheck::Invalid, SignatureCheck::Unchecked, SignatureCheck::Valid].into_iter().find(has);
+    html! { @if let Some(check) = worst { (signing::tag(l, check)) } }
 }
 
 pub fn download(file: &FileRef) -> Markup {
@@ -57,7 +60,7 @@ pub fn download(file: &FileRef) -> Markup {
 }
 
 pub fn signature(l: Language, signature: &ScanSignature) -> Markup {
-    html! { @if let Some(file) = &signature.file { (download(file)) " " (unchecked(l)) } }
+    html! { @if let Some(file) = &signature.file { (download(file)) " " (signing::found(l, signature.check(), signature.finding.as_ref())) } }
 }
 
 impl Editor<'_> {

@@ -1,0 +1,245 @@
+//! Who signed what in a case (R-C14): officers' signatures of decisions and requests, and what is known of every signature.
+//!
+//! The domain computes no signature. A node has asked its signer before it gives the command; no client can name a [`Check`].
+//!
+//! Invariants:
+//! - a signed statement is never removed, and only its check ever changes; the case holds its text and its signature as files;
+//! - an officer's own signature that is known to be bad is refused; one that came beside a document is kept with its fault.
+
+use super::{
+    Case, Event, Reply, Stamp, Step, StepRecord,
+    decide::{done, stamp},
+    get, put,
+    scans::{self, Scan},
+};
+use crate::{
+    access,
+    entity::{Context, Decision, Refusal},
+    file::{self, FileId, FileRef, Media},
+    refusal::{CASE_LIMIT, SIGNATURE_EXPECTED, SIGNATURE_INVALID, SIGNATURE_UNKNOWN, refuse},
+};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Signed statements of one case: two for each request and decision of a long one.
+pub const SIGNED_MAX: usize = 200;
+
+/// What is known of a signature.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub enum Check {
+    /// It has the form of a signature; no signer has held it against the file and a certificate.
+    #[default]
+    Unchecked,
+    /// It was good at the moment at which it was brought.
+    Valid(Box<Holder>),
+    Invalid(Fault),
+}
+
+/// Whose certificate made a good signature. Texts have at most 200 characters.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Holder {
+    pub name: String,
+    pub issuer: String,
+    /// Hexadecimal.
+    pub serial: String,
+    pub from_ms: i64,
+    pub until_ms: i64,
+    /// False: the signer had no revocation list, and is set to go on without.
+    pub revocation_checked: bool,
+    /// The certificate was revoked after the signature was brought.
+    pub revoked_ms: Option<i64>,
+}
+
+/// Why a signature is bad.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fault {
+    Malformed,
+    UnsupportedAlgorithm,
+    Mismatch,
+    Untrusted,
+    NotYetValid,
+    Expired,
+    WrongUsage,
+    Revoked,
+    /// Good, but by somebody else than the officer who brought it.
+    NotOwn,
+    /// Nobody has said which certificates are this officer's.
+    NoSignatory,
+}
+
+impl Fault {
+    /// Its stable name, and what it means in Russian and English.
+    pub const fn words(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Self::Malformed => ("malformed", "файл подписи повреждён, или в нём нет сертификата", "the signature is damaged, or has no certificate in it"),
+            Self::UnsupportedAlgorithm => ("unsupported-algorithm", "подпись сделана не по ГОСТ Р 34.10-2012", "the signature is not one of GOST R 34.10-2012"),
+            Self::Mismatch => ("mismatch", "подписан другой файл, или его изменили после подписания", "another file was signed, or it was changed since"),
+            Self::Untrusted => ("untrusted", "сертификат выдан удостоверяющим центром, которого нет среди доверенных", "the certificate's authority is not a trusted one"),
+            Self::NotYetValid => ("not-yet-valid", "сертификат ещё не начал действовать", "the certificate is not valid yet"),
+            Self::Expired => ("expired", "срок действия сертификата истёк", "the certificate has run out"),
+            Self::WrongUsage => ("wrong-usage", "сертификат не предназначен для подписи", "the certificate is not one for signing"),
+            Self::Revoked => ("revoked", "сертификат отозван", "the certificate is revoked"),
+            Self::NotOwn => ("not-own", "это подпись другого человека: в сертификате не тот СНИЛС, что записан у сотрудника", "it is somebody else's: the certificate has not the officer's СНИЛС"),
+            Self::NoSignatory => ("no-signatory", "у сотрудника не записан СНИЛС: его вносит администратор", "no СНИЛС is entered for the officer: an administrator does that"),
+        }
+    }
+}
+
+impl Check {
+    /// Refuses what an officer must not put their name to.
+    pub fn expect_not_bad(&self) -> Result<(), Refusal> {
+        let Self::Invalid(fault) = self else { return Ok(()) };
+        let (name, russian, english) = fault.words();
+        let refusal = refuse(SIGNATURE_INVALID).with("fault", name);
+        Err(Refusal { text_ru: format!("Подпись не принята: {russian}"), text_en: format!("The signature is not taken: {english}"), ..refusal })
+    }
+}
+
+/// What a signature is about, by the number of the step, the interagency request or the document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    Decision(u32),
+    Request(u32),
+    /// The scan matches its paper.
+    Scan(u32),
+    /// Anybody's signature beside a file of the document.
+    Document(u32),
+}
+
+impl Subject {
+    /// Its kind's stable name, and its number.
+    pub const fn parts(self) -> (&'static str, u32) {
+        match self {
+            Self::Decision(number) => ("decision", number),
+            Self::Request(number) => ("request", number),
+            Self::Scan(number) => ("scan", number),
+            Self::Document(number) => ("document", number),
+        }
+    }
+
+    pub fn parse(kind: &str, number: u32) -> Option<Self> {
+        [Self::Decision, Self::Request, Self::Scan, Self::Document].map(|of| of(number)).into_iter().find(|subject| subject.parts().0 == kind)
+    }
+
+    /// The certificate must be that of the officer who brings the signature.
+    pub const fn is_officers(self) -> bool {
+        !matches!(self, Self::Document(_))
+    }
+}
+
+/// A signature with the bytes that it signs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signing {
+    pub subject: Subject,
+    pub content: FileRef,
+    pub signature: FileRef,
+    pub check: Check,
+}
+
+/// A signed statement of a decision or a request.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signed {
+    /// Within the case, from 1.
+    pub number: u32,
+    pub signing: Signing,
+    /// Who brought it.
+    pub stamp: Stamp,
+}
+
+/// What a node has found when it checked a signature again.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Found {
+    pub subject: Subject,
+    pub content: FileId,
+    pub signature: FileId,
+    /// Who brought it when: the check holds for that person and moment alone.
+    pub stamp: Stamp,
+    pub check: Check,
+}
+
+impl StepRecord {
+    /// An officer has decided something by it. Requests are signed by their own numbers.
+    pub fn is_decision(&self) -> bool {
+        self.stamp.by.kind == "operator" && !matches!(self.step, Step::RequestInteragency { .. } | Step::InteragencyAnswered { .. } | Step::Recount { .. })
+    }
+}
+
+fn unknown(subject: Subject) -> Refusal {
+    let (kind, number) = subject.parts();
+    refuse(SIGNATURE_UNKNOWN).with(kind, number.to_string())
+}
+
+fn of_scan(scan: &Scan) -> impl Iterator<Item = (Signing, &Stamp)> {
+    let beside = scan.signatures.iter().map(|one| (Subject::Document(scan.document), one));
+    beside.chain(scan.certified.iter().map(|one| (Subject::Scan(scan.document), one))).filter_map(|(subject, one)| {
+        let content = scan.files.iter().chain(&scan.composed).find(|file| file.id == one.signs)?.clone();
+        Some((Signing { subject, content, signature: one.file.clone(), check: one.check.clone() }, &one.stamp))
+    })
+}
+
+impl Case {
+    /// Every signature, those of scans too, with who brought it. The oldest first.
+    pub fn signatures(&self) -> Vec<(Signing, &Stamp)> {
+        let statements = self.signed.iter().map(|(_, signed)| (signed.signing.clone(), &signed.stamp));
+        let mut all: Vec<_> = statements.chain(self.scans().flat_map(of_scan)).collect();
+        all.sort_by_key(|(_, stamp)| stamp.at_ms);
+        all
+    }
+
+    pub(super) fn sign_statement(&self, signing: &Signing, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let office = &self.root.office;
+        match signing.subject {
+            Subject::Decision(number) => {
+                let record = get(&self.steps, number).filter(|record| record.is_decision());
+                if record.ok_or_else(|| unknown(signing.subject))?.stamp.by != context.origin.principal {
+                    access::head_of(context, office)?;
+                }
+            }
+            Subject::Request(number) if get(&self.requests, number).is_some() => {}
+            other => return Err(unknown(other)),
+        }
+        if signing.signature.media != Media::Signature {
+            return Err(refuse(SIGNATURE_EXPECTED).with("found", signing.signature.media.name()));
+        }
+        signing.check.expect_not_bad()?;
+        let same = |known: &Signed| (known.signing.subject, known.signing.signature.id, &known.stamp.by) == (signing.subject, signing.signature.id, &context.origin.principal);
+        if self.signed.iter().any(|(_, known)| same(known)) {
+            return Ok(done(Vec::new(), Reply::None));
+        }
+        if self.signed.len() >= SIGNED_MAX {
+            return Err(refuse(CASE_LIMIT).with("signatures", format!("at most {SIGNED_MAX} of decisions and requests")));
+        }
+        let number = self.signed.last().map_or(1, |(number, _)| number + 1);
+        let signed = Signed { number, signing: signing.clone(), stamp: stamp(office, context) };
+        let mut decision = done(vec![Event::Signed(Arc::new(signed))], Reply::None);
+        decision.sends.extend([&signing.content, &signing.signature].map(|file| file::held(file.id, office)));
+        Ok(decision)
+    }
+
+    /// Possible in every state: signatures are checked years later.
+    pub(super) fn note_check(&self, found: &Found) -> Result<Decision<Self>, Refusal> {
+        let meant = |content, signature, stamp: &Stamp| (content, signature, stamp) == (found.content, found.signature, &found.stamp);
+        let missing = || unknown(found.subject);
+        let event = match found.subject {
+            Subject::Decision(_) | Subject::Request(_) => {
+                let mut all = self.signed.iter().map(|(_, signed)| signed).filter(|signed| signed.signing.subject == found.subject);
+                let before = all.find(|one| meant(one.signing.content.id, one.signing.signature.id, &one.stamp)).ok_or_else(missing)?;
+                let mut after = Signed::clone(before);
+                after.signing.check = found.check.clone();
+                (after != **before).then(|| Event::SignatureChecked(Arc::new(after)))
+            }
+            Subject::Scan(document) | Subject::Document(document) => {
+                let before = self.scan(document).ok_or_else(missing)?;
+                let mut after = before.clone();
+                let place = if found.subject.is_officers() { after.certified.as_mut_slice() } else { after.signatures.as_mut_slice() };
+                place.iter_mut().find(|one| meant(one.signs, one.file.id, &one.stamp)).ok_or_else(missing)?.check = found.check.clone();
+                (after != *before).then(|| Event::Scanned { what: scans::Done::Checked, scan: Arc::new(after) })
+            }
+        };
+        Ok(done(event.into_iter().collect(), Reply::None))
+    }
+
+    pub(super) fn put_signed(&mut self, signed: &Arc<Signed>) {
+        put(&mut self.signed, signed.number, Arc::clone(signed));
+    }
+}

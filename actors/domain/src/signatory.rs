@@ -1,0 +1,127 @@
+//! Which certificates are an officer's own: those that bear the СНИЛС which an administrator has entered for them. One entity for
+//! each person, `signatory/<person>`.
+//!
+//! Every qualified certificate of a person has their СНИЛС, so a new certificate needs no new entry. Names decide nothing.
+
+use crate::{
+    access,
+    command::{KEEPERS, completes, rows},
+    entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
+    level,
+    message::Message,
+    refusal::{TIMER_UNKNOWN, refuse},
+    register::{quietly, unexpected, wrong},
+    typed, validators,
+};
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Signatory {
+    id: Box<str>,
+    root: Root,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Root {
+    /// Eleven digits; empty: it was taken away. `None`: never entered.
+    pub snils: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// As people write it; empty takes it away.
+    Put { snils: String },
+}
+
+rows! { Command {
+    Self::Put { .. } => completes(&["/okno.v1.SignatureService/PutSignatory"], KEEPERS).since(level::STATE),
+} }
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Event {
+    Put { snils: String },
+}
+
+/// It has none.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Part {}
+
+impl Signatory {
+    /// Eleven digits, or empty.
+    pub fn snils(&self) -> &str {
+        self.root.snils.as_deref().unwrap_or_default()
+    }
+}
+
+impl Entity for Signatory {
+    const KIND: Kind = Kind::Signatory;
+    type Command = Command;
+    type Event = Event;
+    type Reply = ();
+    type Root = Root;
+    type Part = Part;
+
+    fn empty(id: &str) -> Self {
+        Self { id: id.into(), root: Root::default() }
+    }
+
+    fn exists(&self) -> bool {
+        self.root.snils.is_some()
+    }
+
+    fn decide(&self, Command::Put { snils }: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let snils = typed::digits(snils.trim());
+        if !snils.is_empty() {
+            if context.directory.person(&self.id).is_none() {
+                return Err(wrong("person_id", "Такого сотрудника нет в справочнике", "a person of the directory"));
+            }
+            let russian = "В СНИЛС 11 цифр, и последние две должны сойтись с остальными: проверьте номер";
+            validators::snils(&snils).map_err(|expected| wrong("snils", russian, expected))?;
+        }
+        let snils: String = snils.chars().filter(char::is_ascii_digit).collect();
+        Ok(quietly((snils != self.snils()).then_some(Event::Put { snils }).into_iter().collect(), ()))
+    }
+
+    fn receive(&self, source: &EntityRef, message: &Message, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        Err(unexpected(source, message))
+    }
+
+    fn fire(&self, timer: &str, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        Err(refuse(TIMER_UNKNOWN).with("timer", timer))
+    }
+
+    fn evolve(&mut self, Event::Put { snils }: &Event, _meta: &EventMeta) {
+        self.root.snils = Some(snils.clone());
+    }
+
+    fn touched(_event: &Event) -> Vec<PartName> {
+        Vec::new()
+    }
+
+    fn level(_event: &Event) -> u32 {
+        level::STATE
+    }
+
+    fn root(&self) -> Root {
+        self.root.clone()
+    }
+
+    fn part(&self, _name: &str) -> Option<Part> {
+        None
+    }
+
+    fn load(id: &str, root: Root, _parts: Vec<(PartName, Part)>) -> Self {
+        Self { id: id.into(), root }
+    }
+
+    fn rows(&self, _part: Option<&str>) -> Vec<Row> {
+        Vec::new()
+    }
+
+    fn no_reply() {}
+
+    fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
+        command.row().check(context)?;
+        access::administrator(context)
+    }
+}

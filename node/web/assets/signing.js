@@ -1,0 +1,135 @@
+
+// ---- Signing by the CryptoPro browser plug-in (docs/signatures.md) ----
+//
+// The plug-in's extension brings its own script. We load that as its makers' loader does, which is not ours to ship. The signature
+// becomes the file of the form's field, so that it goes the way of one that was chosen by hand.
+
+/** Of Manifest V3, of V2, and that for Opera and Yandex Browser. */
+const CADES_EXTENSIONS = ['pfhgbfnnjiafkhfdkmpiflachepdcjod', 'iifchhfnnmpdbibifmljnfjhpififfog', 'epebfcehmdedogndhlcacafjaacknbcm'];
+const CADES = { CURRENT_USER: 2, MOST_ALLOWED: 2, BASE64_TO_BINARY: 1, BES: 1 };
+/** The plug-in's number of the digest for each kind of key. */
+const CADES_DIGESTS = { '1.2.643.7.1.1.1.1': 101, '1.2.643.7.1.1.1.2': 102 };
+/** Bytes that are handed to the plug-in at once. */
+const CADES_PIECE = 3 * 128 * 1024;
+const CADES_SILENT_MS = 4000;
+let cades;
+
+const loadScript = (src) => new Promise((loaded) => {
+  document.head.append(Object.assign(element('script'), { src, onload: () => loaded(true), onerror: () => loaded(false) }));
+});
+
+async function findPlugIn() {
+  const missing = new Error(words(
+    'КриптоПро ЭЦП Browser plug-in не отвечает: он не установлен или выключено его расширение. Можно подписать файл в другой программе и выбрать файл подписи ниже.',
+    'The CryptoPro browser plug-in does not answer: it is not installed, or its extension is off. You can sign the file in another program and choose the signature below.',
+  ));
+  let found;
+  // What the extension's script expects to find.
+  window.cadesplugin = {
+    LOG_LEVEL_DEBUG: 4, LOG_LEVEL_INFO: 2, LOG_LEVEL_ERROR: 1, current_log_level: 1, JSModuleVersion: '2.1.1',
+    set(object) { found = object; },
+    async async_spawn(steps, ...given) {
+      const run = steps(given);
+      let step = run.next();
+      while (!step.done) step = await Promise.resolve(step.value).then((value) => run.next(value), (error) => run.throw(error));
+      return step.value;
+    },
+  };
+  for (const id of CADES_EXTENSIONS) {
+    if (window.cpcsp_chrome_nmcades || await loadScript(`chrome-extension://${id}/nmcades_plugin_api.js`)) break;
+  }
+  const listening = new AbortController();
+  const said = await new Promise((answered) => {
+    const hear = ({ source, data }) => { if (source === window && typeof data === 'string' && data.startsWith('cadesplugin_loaded')) answered(data); };
+    addEventListener('message', hear, { signal: listening.signal });
+    postMessage('cadesplugin_echo_request', location.origin);
+    setTimeout(answered, CADES_SILENT_MS, '');
+  });
+  listening.abort();
+  // In Firefox only the extension knows its address.
+  const address = said.split('url:')[1];
+  if (!window.cpcsp_chrome_nmcades && address?.startsWith('moz-extension://')) await loadScript(address);
+  if (!said || !window.cpcsp_chrome_nmcades) throw missing;
+  await new Promise((works, fails) => window.cpcsp_chrome_nmcades.check_chrome_plugin(works, () => fails(missing)));
+  return found;
+}
+
+/** Those of GOST with a key that have not run out, by their thumbprints. */
+async function ownCertificates() {
+  const store = await cades.CreateObjectAsync('CAdESCOM.Store');
+  await store.Open(CADES.CURRENT_USER, 'My', CADES.MOST_ALLOWED);
+  const [all, usable] = [await store.Certificates, new Map()];
+  for (let place = 1, count = await all.Count; place <= count; place++) {
+    const certificate = await all.Item(place);
+    const until = new Date(await certificate.ValidToDate);
+    if (until < Date.now() || !await certificate.HasPrivateKey()) continue;
+    const digest = CADES_DIGESTS[await (await (await certificate.PublicKey()).Algorithm).Value];
+    const subject = await certificate.SubjectName;
+    const part = (name) => subject.match(new RegExp(`(?:^|, )${name}=("(?:[^"]|"")*"|[^,]*)`))?.[1] ?? '';
+    const name = `${part('SN')} ${part('G')}`.trim() || part('CN');
+    if (digest) usable.set(await certificate.Thumbprint, { certificate, digest, title: `${name}, ${words('до', 'until')} ${until.toLocaleDateString('ru')}` });
+  }
+  await store.Close();
+  return usable;
+}
+
+/** Detached CAdES-BES, as base64. */
+async function signBytes(bytes, { certificate, digest }) {
+  const hashed = await cades.CreateObjectAsync('CAdESCOM.HashedData');
+  await hashed.propset_Algorithm(digest);
+  await hashed.propset_DataEncoding(CADES.BASE64_TO_BINARY);
+  for (let at = 0; at < bytes.length; at += CADES_PIECE) {
+    await hashed.Hash(btoa(Array.from(bytes.subarray(at, at + CADES_PIECE), (byte) => String.fromCharCode(byte)).join('')));
+  }
+  const signer = await cades.CreateObjectAsync('CAdESCOM.CPSigner');
+  await signer.propset_Certificate(certificate);
+  return (await cades.CreateObjectAsync('CAdESCOM.CadesSignedData')).SignHash(hashed, signer, CADES.BES);
+}
+
+/** `undefined`: there are several, and the form now asks which. */
+function chooseCertificate(form, button, usable) {
+  if (!usable.size) throw new Error(words('Нет действующего сертификата с ключом. Вставьте носитель и нажмите кнопку снова.', 'There is no valid certificate with a key. Plug in your token and press the button again.'));
+  const picked = usable.size === 1 ? [...usable.values()][0] : usable.get($('select', form)?.value);
+  if (picked) return picked;
+  $('.which', form)?.remove();
+  const [field, select] = [Object.assign(element('div'), { className: 'field which' }), Object.assign(element('select'), { id: `${form.id}-which` })];
+  usable.forEach(({ title }, thumbprint) => select.add(new Option(title, thumbprint)));
+  field.append(Object.assign(element('label', words('Выберите сертификат и нажмите кнопку ещё раз', 'Choose a certificate and press the button again')), { htmlFor: select.id }), select);
+  button.parentElement.before(field);
+  select.focus();
+}
+
+/** The very bytes that the page names, or nothing. */
+async function bytesToSign(form) {
+  const answer = await fetch(form.dataset.signs, { headers: quiet }).catch(() => {});
+  if (!answer?.ok) throw new Error(words('Файл для подписи не загрузился. Обновите страницу и попробуйте ещё раз.', 'The file to sign did not come. Reload the page and try again.'));
+  const bytes = new Uint8Array(await answer.arrayBuffer());
+  const id = [...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
+  if (id !== form.elements.signs.value) throw new Error(words('Текст изменился. Обновите страницу и прочтите его заново.', 'The text has changed. Reload the page and read it again.'));
+  return bytes;
+}
+
+document.addEventListener('click', async (event) => {
+  const button = event.target.closest('[data-plug-in]');
+  if (!button || button.ariaBusy) return;
+  const { form } = button;
+  button.ariaBusy = 'true';
+  trouble(form);
+  try {
+    cades ??= await findPlugIn();
+    const own = chooseCertificate(form, button, await ownCertificates());
+    if (!own) return;
+    const carried = new DataTransfer();
+    carried.items.add(new File([await signBytes(await bytesToSign(form), own)], 'подпись.sig'));
+    if (!form.isConnected) return;
+    form.elements.certificate.files = carried.files;
+    form.elements.certificate.dispatchEvent(new Event('change', { bubbles: true }));
+    form.requestSubmit();
+  } catch (error) {
+    // The plug-in's own failures are plain objects or texts, in the language of its machine.
+    const text = error instanceof Error ? error.message : `${words('КриптоПро сообщает', 'CryptoPro says')}: ${error?.message ?? error}`;
+    trouble(form, Object.assign(element('p', text), { id: 'trouble', role: 'alert', tabIndex: -1 }));
+  } finally {
+    button.ariaBusy = null;
+  }
+});

@@ -1,0 +1,37 @@
+//! Which certificates are a person's own: their СНИЛС, on the page of the person.
+
+use super::{Keeper, fields::Fields, then};
+use crate::{
+    forms,
+    trouble::Shown,
+    ui::parts::{Field, field, request},
+};
+use axum::Form;
+use maud::{Markup, html};
+use okno_client::v1;
+
+/// Nothing for those who sign nothing, and on a node of the release before.
+pub(super) async fn panel(keeper: &Keeper, person: &v1::OfficePerson) -> Markup {
+    let l = keeper.l;
+    if !["officer", "head"].contains(&person.role.as_str()) {
+        return html! {};
+    }
+    let asked = v1::GetSignatoryRequest { read: None, person_id: person.person_id.clone() };
+    let Ok(known) = keeper.call(asked).await else { return html! {} };
+    let hint = l.t("От имени сотрудника принимаются только подписи, в сертификате которых этот СНИЛС. Пусто — подписывать нельзя.", "Only signatures whose certificate has this СНИЛС count as this person's. Empty: they cannot sign.");
+    html! {
+        form #signatory.panel method="post" action="/admin/people/signatory" {
+            h2 { (l.t("Электронная подпись", "Electronic signature")) }
+            (request())
+            input type="hidden" name="id" value=(person.person_id);
+            (field(Field { name: "snils", label: "СНИЛС", value: &known.snils, hint, digits: true, ..Field::default() }))
+            button { (l.t("Сохранить СНИЛС", "Save the СНИЛС")) }
+        }
+    }
+}
+
+pub(super) async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
+    let (person_id, snils) = (fields.get("id").to_owned(), fields.get("snils").to_owned());
+    keeper.call(v1::PutSignatoryRequest { meta: forms::meta(fields.get("request"), 0), person_id, snils }).await?;
+    Ok(then("/admin/people/one", &[("id", fields.get("id"))], "saved", "СНИЛС"))
+}

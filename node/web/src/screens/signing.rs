@@ -1,0 +1,225 @@
+//! Officers' signatures (R-C14, docs/signatures.md): who decided and signed what in a case, and the form by which anything is signed.
+//!
+//! The browser's plug-in only fills the form's field with a file (assets/signing.js), so every signature goes one way.
+
+use super::{
+    cases::WORKERS,
+    files::{self, Brought},
+    scans::view::download,
+};
+use crate::{
+    forms,
+    server::App,
+    trouble::{Shown, Trouble},
+    ui::{
+        Language, page,
+        parts::{act, note, nothing, request},
+        time,
+    },
+    visit::Signed,
+};
+use axum::{
+    Form, Router,
+    extract::{Path, Query},
+    response::{IntoResponse, Redirect},
+    routing::{get, post},
+};
+use http::header;
+use maud::{Markup, html};
+use okno_client::{
+    CallOptions,
+    v1::{self, SignatureCheck, SignatureFinding},
+};
+use serde::Deserialize;
+use std::{sync::Arc, time::Duration};
+
+/// A large scan is read through.
+const CHECKED_WITHIN: Duration = Duration::from_secs(120);
+
+/// The case, and the kind and number of what is signed.
+type About = Path<(String, String, u32)>;
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/cases/{id}/signatures", get(list))
+        .route("/cases/{id}/signatures/{kind}/{number}", get(statement))
+        .route("/files/signatures/{id}/{kind}/{number}", get(text).merge(files::receives(sign)))
+        .route("/files/signatures/{id}/{kind}/{number}/check", post(check))
+}
+
+pub fn path(case: &str) -> String {
+    format!("/cases/{case}/signatures")
+}
+
+/// What is known of a signature, in a word.
+pub fn tag(l: Language, check: SignatureCheck) -> Markup {
+    html! { @match check {
+        SignatureCheck::Valid => span.tag.valid { (l.t("подпись верна", "signature good")) },
+        SignatureCheck::Invalid => span.tag.bad { (l.t("подпись неверна", "signature bad")) },
+        _ => span.tag.unchecked { (l.t("подпись не проверена", "signature not checked")) },
+    } }
+}
+
+/// The same, with whose it is or why it is bad.
+pub fn found(l: Language, check: SignatureCheck, finding: Option<&SignatureFinding>) -> Markup {
+    html! { (tag(l, check)) @if let Some(finding) = finding { " " (finding.name) (finding.why) } }
+}
+
+/// Signs the bytes at the address `content`, whose id is `signs`. The signature comes in the field `certificate`.
+pub fn form(l: Language, id: &str, action: &str, (signs, content): (&str, &str), words: &str) -> Markup {
+    html! {
+        form.signing id=(id) method="post" action=(action) enctype="multipart/form-data" data-signs=(content) {
+            (request())
+            input type="hidden" name="signs" value=(signs);
+            div.plug-in {
+                p { button type="button" data-plug-in { (l.t("Подписать через КриптоПро", "Sign by CryptoPro")) } }
+                p { (l.t("Или подпишите файл в своей программе (открепленной подписью) и выберите файл подписи.", "Or sign the file in your own program (detached) and choose the signature's file.")) }
+            }
+            (files::field("certificate", l.t("Ваша подпись (.sig, .p7s)", "Your signature (.sig, .p7s)"), files::SIGNATURES, false))
+            button.second type="submit" { (words) }
+        }
+    }
+}
+
+/// The signature that such a form has brought.
+pub fn brought(form: &Brought) -> Shown<v1::NamedFile> {
+    let l = form.signed.l;
+    let missing = || Trouble::new(l, "").at("certificate", l.t("Выберите файл подписи", "Choose the signature's file"));
+    form.files("certificate").first().map(files::named).ok_or_else(missing)
+}
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+struct Asked {
+    done: String,
+}
+
+async fn list(signed: Signed, Path(id): Path<String>, Query(asked): Query<Asked>) -> Shown<Markup> {
+    signed.needs(&["officer", "head", "auditor"])?;
+    let l = signed.l;
+    let all = signed.call(v1::ListSignaturesRequest { read: None, case_id: id.clone() }).await?;
+    let (title, offset) = (l.t("Подписи", "Signatures"), all.utc_offset_minutes);
+    let content = html! {
+        @if signed.me.role != "auditor" { p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) } } }
+        h1 { (title) }
+        @match asked.done.as_str() {
+            "signed" => (note(l, true, l.t("Подпись проверена и сохранена в деле", "The signature is checked and kept in the case"))),
+            "kept" => (note(l, false, l.t("Подпись сохранена, но проверить её сейчас нельзя. Проверьте её позже на этой странице.", "The signature is kept, but cannot be checked now. Check it later on this page."))),
+            "good" => (note(l, true, l.t("Проверено заново: подпись верна", "Checked again: the signature is good"))),
+            "bad" => (note(l, false, l.t("Проверено заново: подпись неверна", "Checked again: the signature is bad"))),
+            _ => {},
+        }
+        section #signable.panel {
+            h2 { (l.t("Решения и запросы", "Decisions and requests")) }
+            @if all.signable.is_empty() { (nothing(l.t("Решений пока нет", "Nothing is decided yet"))) } @else {
+                table {
+                    thead { tr { th { (l.t("Что", "What")) } th { (l.t("Кто решил", "Decided by")) } th { (l.t("Когда", "When")) } th { (l.t("Подпись", "Signature")) } } }
+                    tbody { @for one in &all.signable {
+                        @let subject = one.subject.clone().unwrap_or_default();
+                        @let own: Vec<_> = all.signatures.iter().filter(|signature| signature.subject == one.subject).collect();
+                        tr {
+                            th scope="row" { (one.title) } td { (one.by_name) } td { (time::moment(one.at.as_ref(), offset)) }
+                            td {
+                                @for signature in &own { p { (tag(l, signature.check())) " " (signature.by_name) } }
+                                @if one.open {
+                                    a href=(format!("{}/{}/{}", path(&id), subject.kind, subject.number)) { (l.t("Подписать", "Sign")) span.unseen { ": " (one.title) } }
+                                } @else if own.is_empty() { (l.t("нет", "none")) }
+                            }
+                        }
+                    } }
+                }
+            }
+        }
+        section #signatures.panel {
+            h2 { (l.t("Кто что подписал", "Who signed what")) }
+            @if all.signatures.is_empty() { (nothing(l.t("Подписей пока нет", "No signatures yet"))) } @else {
+                table {
+                    thead { tr { th { (l.t("Что", "What")) } th { (l.t("Кто приложил", "Brought by")) } th { (l.t("Проверка", "Check")) } th.unprinted { span.unseen { (l.t("Действия", "Actions")) } } } }
+                    tbody { @for one in &all.signatures { (row(l, &id, one, offset)) } }
+                }
+                p { small { (l.t("Чтобы проверить подпись в другой программе, скачайте оба файла: подписанный и подпись.", "For a check in another program, download both files: the signed one and the signature.")) } }
+            }
+        }
+    };
+    Ok(page::full(&signed, title, content))
+}
+
+fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Markup {
+    let subject = one.subject.clone().unwrap_or_default();
+    let (content, signature) = (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
+    let fields = html! { input type="hidden" name="content" value=(content.id); input type="hidden" name="signature" value=(signature.id); };
+    html! {
+        tr {
+            th scope="row" { (one.title) small { (download(&content)) " · " (download(&signature)) } }
+            td { (one.by_name) small { (time::moment(one.at.as_ref(), offset)) } }
+            td {
+                (found(l, one.check(), one.finding.as_ref()))
+                @if let Some(finding) = one.finding.as_ref().filter(|_| one.check() == SignatureCheck::Valid) {
+                    small { (l.t("Сертификат ", "Certificate ")) (finding.serial) ", " (time::date(finding.valid_from.as_ref(), offset)) " — " (time::date(finding.valid_until.as_ref(), offset)) }
+                    small { (l.t("Выдан: ", "Issued by: ")) (finding.issuer) }
+                    @if let Some(at) = &finding.revoked_later { span.tag.unchecked { (l.t("сертификат отозван позже, ", "certificate revoked later, ")) (time::moment(Some(at), offset)) } }
+                    @if !finding.revocation_checked { span.tag.unchecked { (l.t("отзыв сертификата не проверялся", "revocation was not checked")) } }
+                }
+            }
+            td.actions.unprinted { (act(&format!("/files/signatures/{case}/{}/{}/check", subject.kind, subject.number), l.t("Проверить заново", "Check again"), "", "small", fields)) }
+        }
+    }
+}
+
+async fn stated(signed: &Signed, (case_id, kind, number): (String, String, u32)) -> Shown<v1::GetStatementResponse> {
+    signed.call(v1::GetStatementRequest { read: None, case_id, subject: Some(v1::SignedSubject { kind, number }) }).await
+}
+
+async fn statement(signed: Signed, Path(about): About) -> Shown<Markup> {
+    signed.needs(WORKERS)?;
+    let (l, stated) = (signed.l, stated(&signed, about.clone()).await?);
+    let (id, kind, number) = about;
+    let action = format!("/files/signatures/{id}/{kind}/{number}");
+    let content = html! {
+        p { a href=(path(&id)) { "← " (l.t("К подписям", "To the signatures")) } }
+        h1 { (stated.title) }
+        section.panel {
+            h2 { (l.t("Вы подписываете этот текст", "You sign this text")) }
+            pre #statement lang="ru" { (stated.text) }
+            p { (l.t("Файл для подписи: ", "The file to sign: ")) a href=(action) download { (stated.name) } }
+            (form(l, "sign", &action, (&stated.id, &action), l.t("Приложить подпись", "Attach the signature")))
+        }
+    };
+    Ok(page::full(&signed, &stated.title, content))
+}
+
+async fn text(signed: Signed, Path(about): About) -> Shown {
+    let stated = stated(&signed, about).await?;
+    let name: String = stated.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let headers = [(header::CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()), (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}"))];
+    Ok((headers, stated.text).into_response())
+}
+
+fn back(case: &str, done: &str) -> Shown {
+    Ok(Redirect::to(&format!("{}?done={done}", path(case))).into_response())
+}
+
+async fn sign(Path((id, kind, number)): About, form: Brought) -> Shown {
+    let request = v1::SignStatementRequest {
+        meta: forms::meta(form.text("request"), 0),
+        case_id: id.clone(),
+        subject: Some(v1::SignedSubject { kind, number }),
+        signs: form.text("signs").to_owned(),
+        signature: Some(brought(&form)?),
+    };
+    back(&id, if form.signed.call(request).await?.check() == SignatureCheck::Valid { "signed" } else { "kept" })
+}
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+struct Pair {
+    content: String,
+    signature: String,
+}
+
+async fn check(signed: Signed, Path((id, kind, number)): About, Form(Pair { content, signature }): Form<Pair>) -> Shown {
+    let request = v1::CheckSignatureRequest { read: None, case_id: id.clone(), subject: Some(v1::SignedSubject { kind, number }), content, signature };
+    let options = CallOptions { deadline: Some(CHECKED_WITHIN), ..CallOptions::default() };
+    let answer = signed.client.call_with(request, options).await.map_err(|error| Trouble::of(signed.l, &error))?;
+    back(&id, if answer.response.signature.is_some_and(|one| one.check() == SignatureCheck::Valid) { "good" } else { "bad" })
+}
