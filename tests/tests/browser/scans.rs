@@ -51,7 +51,7 @@ pub async fn scan_in_reception(browser: &Browser, samples: &[&str], extent: &str
 /// On the page of a case's scan that is one file: "the scan matches the paper".
 pub async fn certify(browser: &Browser) {
     choose(browser, "#certify [type=file]", &[sample("officer.sig")]).await;
-    browser.click("#certify button").await;
+    browser.click("#certify [type=submit]").await;
     browser.see("#scan-whole .note.good", "Скан соответствует бумаге").await;
     browser.see("#scan-whole .unchecked", "подпись не проверена").await;
 }
