@@ -8,6 +8,7 @@ pub mod browser;
 pub mod calendars;
 mod faulty;
 pub mod released;
+pub mod signer;
 pub mod station;
 
 pub use faulty::faulty;

@@ -79,6 +79,7 @@ impl Walk<'_> {
         // Links that open another page, and no question about paper.
         const LINKS: &str = "return [...document.links]
             .filter((link) => link.origin === location.origin && !link.hash && !link.target && !link.search.includes('print'))
+            .filter((link) => !link.hasAttribute('download'))
             .map((link) => link.pathname + link.search)";
         // As a click on a link does. What is shown then has no mark.
         const GO: &str = "document.querySelector('main').dataset.left = 1; go(arguments[0])";

@@ -27,6 +27,7 @@ mod registers;
 mod registry;
 mod scans;
 mod script;
+mod signatures;
 mod transfers;
 mod validators;
 mod world;

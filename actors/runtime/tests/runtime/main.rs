@@ -19,6 +19,7 @@ mod notice_samples;
 mod probe;
 mod register_samples;
 mod scan_samples;
+mod signature_samples;
 mod shard_scripts;
 mod timers_core;
 mod transfer_samples;
