@@ -46,7 +46,7 @@ build: setup ## build every program, for developing
 	cargo build --locked --workspace --bins
 
 dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors --bins
+	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer --bins
 
 # Without assertions, which development builds have, and nothing but the program that it starts. The small test beside it makes
 # cargo give the dependencies the features that tests need, so that `make test` does not compile them again.
@@ -76,7 +76,7 @@ bench: dist ## durable writes and linearizable reads at 1, 16, 64 and 256 client
 	sh scripts/bench.sh $(DIST)
 
 dist-measure: setup ## build the same programs and those that measure them
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-tests -p okno-runtime \
+	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-tests -p okno-runtime \
 		--bins --example call_next
 
 measure-operations: dist-measure ## what planned work, backups and restores cost: half an hour on a quiet machine

@@ -44,6 +44,7 @@ for file in /usr/bin/okno /usr/bin/oknoctl /usr/share/man/man1/okno.1.gz /usr/sh
     /usr/share/doc/okno/grafana/overview.json /usr/share/doc/okno/grafana/channels.json \
     /usr/bin/okno-notify /usr/share/man/man1/okno-notify.1.gz /usr/share/okno/notices/rules.toml \
     /usr/share/okno/notices/mail-channel.toml /usr/share/okno/notices/sms.toml \
+    /usr/bin/okno-signer /lib/systemd/system/okno-signer.service /usr/share/doc/okno/examples/signer.toml /etc/okno-signer/lists \
     /usr/bin/okno-https /usr/share/man/man1/okno-https.1.gz /usr/share/doc/okno/channels.md /usr/share/doc/okno/queue.md; do
     [ -e "$root$file" ] || fail "$file is missing"
 done
@@ -72,7 +73,7 @@ inside okno-https --config /tmp/egrn.toml --check >"$root/tmp/egrn.log" 2>&1 || 
 rm "$root/tmp/egrn.toml" "$root/tmp/egrn.log"
 inside okno check-config 2>&1 | grep -q 'cluster.name' || fail "check-config does not say what is missing"
 inside systemd-analyze verify --man=no /lib/systemd/system/okno.service /lib/systemd/system/okno-poweroff.service \
-    /lib/systemd/system/okno-poweroff.path || fail "systemd-analyze verify"
+    /lib/systemd/system/okno-poweroff.path /lib/systemd/system/okno-signer.service || fail "systemd-analyze verify"
 inside systemd-analyze security --offline=true /lib/systemd/system/okno.service | tail -n 1
 
 # Settings that were edited outlive the same package installed again, a newer one with another example, and a removal. The

@@ -59,7 +59,11 @@ fn fault(reason: Reason) -> Option<Fault> {
         Reason::Expired => Fault::Expired,
         Reason::WrongUsage => Fault::WrongUsage,
         Reason::Revoked => Fault::Revoked,
-        Reason::BadRequest | Reason::Busy | Reason::UnknownKey | Reason::RevocationUnknown | Reason::Failure => return None,
+        Reason::BadRequest
+        | Reason::Busy
+        | Reason::UnknownKey
+        | Reason::RevocationUnknown
+        | Reason::Failure => return None,
     })
 }
 
@@ -86,13 +90,24 @@ impl Backend {
     /// The СНИЛС in a person's own certificates; empty: none is entered.
     pub fn signatory(&self, person: &str) -> Result<String, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<Signatory>(person));
-        Ok(found.map_err(|error| self.unreadable(error))?.map(|read| read.value.snils().to_owned()).unwrap_or_default())
+        Ok(found
+            .map_err(|error| self.unreadable(error))?
+            .map(|read| read.value.snils().to_owned())
+            .unwrap_or_default())
     }
 
     /// For a signature that is being brought. Work at the desk does not stop for the signer: without its answer, it is unchecked.
-    pub async fn check_brought(self: &Arc<Self>, context: &CallContext, signature: &FileRef, against: Against<'_>) -> Result<Check, Failure> {
+    pub async fn check_brought(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signature: &FileRef,
+        against: Against<'_>,
+    ) -> Result<Check, Failure> {
         // What is no signature, the case refuses in better words.
-        if self.signer.is_none() || signature.media != Media::Signature || !level::allows(self.cluster.level(), level::STATE) {
+        if self.signer.is_none()
+            || signature.media != Media::Signature
+            || !level::allows(self.cluster.level(), level::STATE)
+        {
             return Ok(Check::Unchecked);
         }
         match self.check_signature(context, signature, against).await {
@@ -102,20 +117,32 @@ impl Backend {
     }
 
     /// Valid or invalid; refused as `SIGNER_AWAY` when nothing is known. The caller must be one who may read both files.
-    pub async fn check_signature(self: &Arc<Self>, context: &CallContext, signature: &FileRef, against: Against<'_>) -> Result<Check, Failure> {
+    pub async fn check_signature(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signature: &FileRef,
+        against: Against<'_>,
+    ) -> Result<Check, Failure> {
         let signer = self.signer().ok_or_else(|| {
-            away("На этом сервере не настроена проверка подписей: сообщите администратору", "this node's settings name no signer")
+            away(
+                "На этом сервере не настроена проверка подписей: сообщите администратору",
+                "this node's settings name no signer",
+            )
         })?;
         // Base64 in lines is a third longer.
         if signature.size > 2 * MAX_SIGNATURE as u64 {
             return Ok(Check::Invalid(Fault::Malformed));
         }
         let (_, file) = self.read_file_bytes(context, signature.id).await?;
-        let Some(der) = okno_signing::signature_der(&file) else { return Ok(Check::Invalid(Fault::Malformed)) };
+        let Some(der) = okno_signing::signature_der(&file) else {
+            return Ok(Check::Invalid(Fault::Malformed));
+        };
         let left = context.deadline.saturating_duration_since(Instant::now());
         let asked = self.verify(context, signer, &der, &against);
         let answer = tokio::time::timeout(left - FOR_THE_COMMAND.min(left / 2), asked).await;
-        let verified = match answer.unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))? {
+        let verified = match answer
+            .unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))?
+        {
             Ok(verified) => verified,
             Err(error) => {
                 return error.reason().and_then(fault).map(Check::Invalid).ok_or_else(|| {
@@ -135,10 +162,18 @@ impl Backend {
     }
 
     /// A file goes to the signer piece by piece.
-    async fn verify(self: &Arc<Self>, context: &CallContext, signer: &Signer, der: &[u8], against: &Against<'_>) -> Result<Result<Verified, Error>, Failure> {
+    async fn verify(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signer: &Signer,
+        der: &[u8],
+        against: &Against<'_>,
+    ) -> Result<Result<Verified, Error>, Failure> {
         let at = against.at_ms.map(|ms| ms.div_euclid(1_000));
         let id = match &against.content {
-            Checked::Text(text) => return Ok(signer.verify_cms_from(text.as_bytes(), text.len() as u64, der, at).await),
+            Checked::Text(text) => {
+                return Ok(signer.verify_cms_from(text.as_bytes(), text.len() as u64, der, at).await);
+            }
             Checked::File(id) => *id,
         };
         let known = self.file_readable(context, id).await?;

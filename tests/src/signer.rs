@@ -20,13 +20,18 @@ pub async fn sign(rig: &Rig, holder: &str, content: &[u8]) -> Vec<u8> {
 
 /// Revokes a holder's certificate as of now.
 pub fn revoke(rig: &Rig, holder: &str) {
-    let output = bare(&sibling("okno-signer")).args(["trial", "--revoke", holder, "--dir"]).arg(&rig.keys).output();
+    let output =
+        bare(&sibling("okno-signer")).args(["trial", "--revoke", holder, "--dir"]).arg(&rig.keys).output();
     let output = output.expect("okno-signer can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// Makes the certificate `colleague` the head's own.
 pub async fn enter_head(cluster: &Cluster) {
-    let request = proto::PutSignatoryRequest { meta: None, person_id: people::HEAD.into(), snils: COLLEAGUE_SNILS.into() };
+    let request = proto::PutSignatoryRequest {
+        meta: None,
+        person_id: people::HEAD.into(),
+        snils: COLLEAGUE_SNILS.into(),
+    };
     cluster.admin().call(request).await.expect("a good СНИЛС");
 }

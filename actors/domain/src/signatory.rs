@@ -69,11 +69,19 @@ impl Entity for Signatory {
         self.root.snils.is_some()
     }
 
-    fn decide(&self, Command::Put { snils }: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    fn decide(
+        &self,
+        Command::Put { snils }: &Command,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let snils = typed::digits(snils.trim());
         if !snils.is_empty() {
             if context.directory.person(&self.id).is_none() {
-                return Err(wrong("person_id", "Такого сотрудника нет в справочнике", "a person of the directory"));
+                return Err(wrong(
+                    "person_id",
+                    "Такого сотрудника нет в справочнике",
+                    "a person of the directory",
+                ));
             }
             let russian = "В СНИЛС 11 цифр, и последние две должны сойтись с остальными: проверьте номер";
             validators::snils(&snils).map_err(|expected| wrong("snils", russian, expected))?;
@@ -82,7 +90,12 @@ impl Entity for Signatory {
         Ok(quietly((snils != self.snils()).then_some(Event::Put { snils }).into_iter().collect(), ()))
     }
 
-    fn receive(&self, source: &EntityRef, message: &Message, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    fn receive(
+        &self,
+        source: &EntityRef,
+        message: &Message,
+        _context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         Err(unexpected(source, message))
     }
 

@@ -16,7 +16,7 @@ use tracing_subscriber::EnvFilter;
 #[command(name = "okno-signer", version, args_conflicts_with_subcommands = true)]
 struct Arguments {
     /// The settings: socket, keys, trusted authorities, revocation lists.
-    #[arg(long, value_name = "FILE", default_value = "/etc/okno/signer.toml")]
+    #[arg(long, value_name = "FILE", default_value = "/etc/okno-signer/signer.toml")]
     config: PathBuf,
     /// Read the settings and every file that they name, say what is wrong, and end.
     #[arg(long)]

@@ -54,9 +54,13 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
         AnyEvent::Complaint(_) => {
             told("complaint_changed", language, "Жалоба изменилась".into(), "complaint changed".into(), [])
         }
-        AnyEvent::Signatory(_) => {
-            told("signatory_changed", language, "СНИЛС для подписи изменён".into(), "signatory changed".into(), [])
-        }
+        AnyEvent::Signatory(_) => told(
+            "signatory_changed",
+            language,
+            "СНИЛС для подписи изменён".into(),
+            "signatory changed".into(),
+            [],
+        ),
         AnyEvent::Guide(_) => {
             told("guide_changed", language, "Подсказки изменились".into(), "guide changed".into(), [])
         }

@@ -86,7 +86,9 @@ pub(super) fn tell(what: Done, scan: &Scan, language: Language) -> EventText {
         Done::Signed => scan.signatures.last(),
         Done::Certified => scan.certified.as_ref(),
     };
-    let told_of = signature.into_iter().chain(scan.signatures.iter().chain(&scan.certified).filter(|_| what == Done::Checked));
+    let told_of = signature
+        .into_iter()
+        .chain(scan.signatures.iter().chain(&scan.certified).filter(|_| what == Done::Checked));
     let (found_ru, found_en): (Vec<_>, Vec<_>) = told_of.map(|one| check_words(&one.check)).unzip();
     let (found_ru, found_en) = (found_ru.join("; "), found_en.join("; "));
     let (kind, russian, english) = match what {

@@ -21,7 +21,11 @@ use okno_proto::v1;
 
 pub fn subject_from(subject: Option<&v1::SignedSubject>) -> Converted<Subject> {
     subject.and_then(|subject| Subject::parse(&subject.kind, subject.number)).ok_or_else(|| {
-        Failure::field("subject.kind", "ожидается decision, request, scan или document", "expected decision, request, scan or document")
+        Failure::field(
+            "subject.kind",
+            "ожидается decision, request, scan или document",
+            "expected decision, request, scan or document",
+        )
     })
 }
 
@@ -58,8 +62,12 @@ pub fn check(check: &Check, language: Language) -> (v1::SignatureCheck, Option<v
 pub(super) fn check_words(check: &Check) -> (String, String) {
     match check {
         Check::Unchecked => ("подпись не проверена".to_owned(), "signature unchecked".to_owned()),
-        Check::Valid(holder) => (format!("подпись верна: {}", holder.name), format!("signature good: {}", holder.name)),
-        Check::Invalid(fault) => (format!("подпись неверна: {}", fault.words().1), format!("signature bad: {}", fault.words().2)),
+        Check::Valid(holder) => {
+            (format!("подпись верна: {}", holder.name), format!("signature good: {}", holder.name))
+        }
+        Check::Invalid(fault) => {
+            (format!("подпись неверна: {}", fault.words().1), format!("signature bad: {}", fault.words().2))
+        }
     }
 }
 
@@ -69,11 +77,29 @@ pub(super) fn tell(signed: &Signed, again: bool, language: Language) -> EventTex
     let ((kind, number), (russian, english)) = (subject.parts(), check_words(check));
     let what = if matches!(subject, Subject::Request(_)) { "запроса" } else { "решения" };
     let (name, russian, english) = if again {
-        ("signature_checked", format!("Повторная проверка {what} № {number}: {russian}"), format!("{kind} {number} checked again: {english}"))
+        (
+            "signature_checked",
+            format!("Повторная проверка {what} № {number}: {russian}"),
+            format!("{kind} {number} checked again: {english}"),
+        )
     } else {
-        ("signed", format!("Подписан текст {what} № {number} ({russian})"), format!("{kind} {number} is signed ({english})"))
+        (
+            "signed",
+            format!("Подписан текст {what} № {number} ({russian})"),
+            format!("{kind} {number} is signed ({english})"),
+        )
     };
-    told(name, language, russian, english, [(kind, number.to_string()), ("content", content.id.to_string()), ("signature", signature.id.to_string())])
+    told(
+        name,
+        language,
+        russian,
+        english,
+        [
+            (kind, number.to_string()),
+            ("content", content.id.to_string()),
+            ("signature", signature.id.to_string()),
+        ],
+    )
 }
 
 fn decided(step: &Step) -> (&'static str, &'static str) {
@@ -106,7 +132,9 @@ struct Text(String);
 
 impl Text {
     fn line(&mut self, label: &str, value: &str) {
-        let breaks = |sign: char| sign.is_control() || matches!(sign, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        let breaks = |sign: char| {
+            sign.is_control() || matches!(sign, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+        };
         let value = format!("{label}: {value}");
         self.0.push_str(value.replace(breaks, " ").trim_end());
         self.0.push_str("\r\n");
@@ -136,10 +164,18 @@ impl Named<'_> {
         let ((russian, english), about) = match subject {
             Subject::Decision(number) => {
                 let words = self.decision(number).map(|record| decided(&record.step));
-                (("Решение", "Decision"), words.map(|(russian, english)| language.pick(russian, english).to_owned()))
+                (
+                    ("Решение", "Decision"),
+                    words.map(|(russian, english)| language.pick(russian, english).to_owned()),
+                )
             }
-            Subject::Request(number) => (("Запрос", "Request"), self.case.requests().find(|one| one.number == number).map(|one| one.subject.clone())),
-            Subject::Scan(number) => (("Соответствие бумаге, документ", "Matches the paper, document"), document(number)),
+            Subject::Request(number) => (
+                ("Запрос", "Request"),
+                self.case.requests().find(|one| one.number == number).map(|one| one.subject.clone()),
+            ),
+            Subject::Scan(number) => {
+                (("Соответствие бумаге, документ", "Matches the paper, document"), document(number))
+            }
             Subject::Document(number) => (("Документ", "Document"), document(number)),
         };
         format!("{} № {}: {}", language.pick(russian, english), subject.parts().1, about.unwrap_or_default())
@@ -180,9 +216,13 @@ impl Named<'_> {
                 text.line("Когда", &sheets::moment(self.directory, office, request.sent_ms));
                 if let Some(exchange) = case.exchanges().find(|one| one.number == number) {
                     text.line("Вид сведений", &exchange.kind);
-                    let fields = body.and_then(|body| serde_json::from_slice::<serde_json::Map<_, _>>(body).ok());
+                    let fields =
+                        body.and_then(|body| serde_json::from_slice::<serde_json::Map<_, _>>(body).ok());
                     for (name, value) in fields.iter().flatten() {
-                        text.line(&format!("Поле {name}"), &value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+                        text.line(
+                            &format!("Поле {name}"),
+                            &value.as_str().map_or_else(|| value.to_string(), str::to_owned),
+                        );
                     }
                     text.line("SHA-256 отправленного", &hex(&exchange.body.sha256));
                 }
@@ -204,7 +244,9 @@ impl Named<'_> {
             text.line(&format!("Документ № {}", document.number), &format!("{name} {}", document.reference));
             // Files that were there before the step can change no more.
             let scan = self.case.scan(document.number).filter(|scan| scan.after_step < record.number);
-            scan.iter().flat_map(|scan| &scan.files).for_each(|file| text.line("  SHA-256 файла", &file.id.to_string()));
+            scan.iter()
+                .flat_map(|scan| &scan.files)
+                .for_each(|file| text.line("  SHA-256 файла", &file.id.to_string()));
         }
     }
 }

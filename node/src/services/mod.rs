@@ -112,7 +112,10 @@ pub fn services(
             catalogue_service_server::CatalogueServiceServer,
             catalogue::Catalogues(backend.clone())
         ))
-        .add_service(server!(signature_service_server::SignatureServiceServer, signatures::Signatures(backend.clone())))
+        .add_service(server!(
+            signature_service_server::SignatureServiceServer,
+            signatures::Signatures(backend.clone())
+        ))
         .add_service(server!(scan_service_server::ScanServiceServer, scans::Scans(backend.clone())))
         .add_service(server!(
             directory_service_server::DirectoryServiceServer,

@@ -225,7 +225,9 @@ impl ScanService for Scans {
             let request = WriteRequest::of(&context, message.meta.take(), &message)?;
             let place = Place::of(&message.case_id, message.document)?;
             let signs = file_id("signs", &message.signs)?;
-            let (meta, check) = backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), false).await?;
+            let (meta, check) = backend
+                .bring_signature(&context, request, place, (signs, message.signature.as_ref()), false)
+                .await?;
             Ok(v1::AttachSignatureResponse { meta, check })
         };
         self.0.handle(request, handler).await
@@ -239,7 +241,9 @@ impl ScanService for Scans {
             let request = WriteRequest::of(&context, message.meta.take(), &message)?;
             let place = Place::of(&message.case_id, message.document)?;
             let signs = file_id("signs", &message.signs)?;
-            let (meta, check) = backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), true).await?;
+            let (meta, check) = backend
+                .bring_signature(&context, request, place, (signs, message.signature.as_ref()), true)
+                .await?;
             Ok(v1::CertifyScanResponse { meta, check })
         };
         self.0.handle(request, handler).await
@@ -255,7 +259,11 @@ impl ScanService for Scans {
             let case = backend.readable_case(&context, &target.id)?;
             Ok(v1::ListScansResponse {
                 meta: backend.read_meta_at(case.applied_index),
-                scans: case.value.scans().map(|scan| scans::scan(&case.value, scan, context.language)).collect(),
+                scans: case
+                    .value
+                    .scans()
+                    .map(|scan| scans::scan(&case.value, scan, context.language))
+                    .collect(),
             })
         };
         self.0.handle(request, handler).await

@@ -46,7 +46,11 @@ fn unknown(subject: Subject) -> Failure {
 }
 
 fn file_name(subject: Subject) -> String {
-    format!("{}-{}.txt", if matches!(subject, Subject::Request(_)) { "запрос" } else { "решение" }, subject.parts().1)
+    format!(
+        "{}-{}.txt",
+        if matches!(subject, Subject::Request(_)) { "запрос" } else { "решение" },
+        subject.parts().1
+    )
 }
 
 fn person_id(typed: &str) -> Result<String, Failure> {
@@ -69,7 +73,12 @@ impl Backend {
     /// The caller's role, if they are a person of the directory.
     fn role_of_caller(&self, context: &CallContext) -> Option<Role> {
         let caller = context.caller();
-        self.query.world().directory.person(&caller.id).filter(|_| caller.kind == Caller::Operator).map(|person| person.role)
+        self.query
+            .world()
+            .directory
+            .person(&caller.id)
+            .filter(|_| caller.kind == Caller::Operator)
+            .map(|person| person.role)
     }
 
     fn denied(&self, context: &CallContext) -> Failure {
@@ -78,14 +87,22 @@ impl Backend {
     }
 }
 
-async fn list(backend: Arc<Backend>, context: CallContext, message: v1::ListSignaturesRequest) -> Result<v1::ListSignaturesResponse, Failure> {
+async fn list(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListSignaturesRequest,
+) -> Result<v1::ListSignaturesResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     backend.read_point(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &target.id)?;
     let (case, language, me) = (&read.value, context.language, context.caller().id.to_string());
     let role = backend.role_of_caller(&context).filter(|role| matches!(role, Role::Officer | Role::Head));
     let all = case.signatures();
-    let signed = |subject| all.iter().any(|(one, stamp)| one.subject == subject && stamp.by.id == me && matches!(one.check, Check::Valid(_)));
+    let signed = |subject| {
+        all.iter().any(|(one, stamp)| {
+            one.subject == subject && stamp.by.id == me && matches!(one.check, Check::Valid(_))
+        })
+    };
     Ok(backend.named(case, |named| {
         let signable = |subject, at_ms, may: bool| v1::Signable {
             subject: wire::subject(subject),
@@ -99,20 +116,35 @@ async fn list(backend: Arc<Backend>, context: CallContext, message: v1::ListSign
             v1::Signable {
                 by: actor(&stamp.by, &stamp.workstation, &stamp.window),
                 by_name: named.person(stamp),
-                ..signable(Subject::Decision(record.number), stamp.at_ms, stamp.by.id == me || role == Some(Role::Head))
+                ..signable(
+                    Subject::Decision(record.number),
+                    stamp.at_ms,
+                    stamp.by.id == me || role == Some(Role::Head),
+                )
             }
         });
-        let requests = case.requests().map(|request| signable(Subject::Request(request.number), request.sent_ms, true));
+        let requests =
+            case.requests().map(|request| signable(Subject::Request(request.number), request.sent_ms, true));
         v1::ListSignaturesResponse {
             meta: backend.read_meta_at(read.applied_index),
-            signatures: all.iter().map(|(signing, stamp)| named.signature(signing, stamp, language)).collect(),
+            signatures: all
+                .iter()
+                .map(|(signing, stamp)| named.signature(signing, stamp, language))
+                .collect(),
             signable: decisions.chain(requests).collect(),
-            utc_offset_minutes: named.directory.office(&case.head().office).map_or(0, |office| office.utc_offset_minutes),
+            utc_offset_minutes: named
+                .directory
+                .office(&case.head().office)
+                .map_or(0, |office| office.utc_offset_minutes),
         }
     }))
 }
 
-async fn sign(backend: Arc<Backend>, context: CallContext, mut message: v1::SignStatementRequest) -> Result<v1::SignStatementResponse, Failure> {
+async fn sign(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::SignStatementRequest,
+) -> Result<v1::SignStatementResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
     let signs = file_id("signs", &message.signs)?;
@@ -125,7 +157,10 @@ async fn sign(backend: Arc<Backend>, context: CallContext, mut message: v1::Sign
     }
     let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
     // An attempt that got through stands, whatever has changed since.
-    let earlier = case.signatures().into_iter().find(|(one, stamp)| (one.subject, one.content.id, one.signature.id, &stamp.by) == (subject, signs, signature.id, &request.principal));
+    let earlier = case.signatures().into_iter().find(|(one, stamp)| {
+        (one.subject, one.content.id, one.signature.id, &stamp.by)
+            == (subject, signs, signature.id, &request.principal)
+    });
     let signing = match earlier {
         Some((signing, _)) => signing,
         None => {
@@ -133,30 +168,52 @@ async fn sign(backend: Arc<Backend>, context: CallContext, mut message: v1::Sign
             if sha256(text.as_bytes()) != signs.0 {
                 return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
             }
-            let against = Against { content: Checked::Text(text.clone()), officer: Some(&request.principal.id), at_ms: None };
+            let against = Against {
+                content: Checked::Text(text.clone()),
+                officer: Some(&request.principal.id),
+                at_ms: None,
+            };
             let check = backend.check_brought(&context, &signature, against).await?;
             check.expect_not_bad().map_err(Failure::Refused)?;
-            let content = backend.keep_file(&context, &case.head().office, &file_name(subject), Media::Other, text.into_bytes()).await?;
+            let content = backend
+                .keep_file(
+                    &context,
+                    &case.head().office,
+                    &file_name(subject),
+                    Media::Other,
+                    text.into_bytes(),
+                )
+                .await?;
             Signing { subject, content, signature, check }
         }
     };
     let (check, _) = wire::check(&signing.check, context.language);
-    let (_, meta) = backend.command_to::<Case>(&context, request, target, Command::SignStatement(Box::new(signing))).await?;
+    let (_, meta) = backend
+        .command_to::<Case>(&context, request, target, Command::SignStatement(Box::new(signing)))
+        .await?;
     Ok(v1::SignStatementResponse { meta, check: check.into() })
 }
 
-async fn check(backend: Arc<Backend>, context: CallContext, message: v1::CheckSignatureRequest) -> Result<v1::CheckSignatureResponse, Failure> {
+async fn check(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::CheckSignatureRequest,
+) -> Result<v1::CheckSignatureResponse, Failure> {
     let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
-    let (content, signature) = (file_id("content", &message.content)?, file_id("signature", &message.signature)?);
+    let (content, signature) =
+        (file_id("content", &message.content)?, file_id("signature", &message.signature)?);
     backend.needs_level(&context, level::STATE).await?;
     backend.read_point(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
-    let meant = |(one, _): &(Signing, _)| (one.subject, one.content.id, one.signature.id) == (subject, content, signature);
+    let meant = |(one, _): &(Signing, _)| {
+        (one.subject, one.content.id, one.signature.id) == (subject, content, signature)
+    };
     let mut answer = None;
     // Two officers may have brought the same file; it is the own of one at most.
     for (mut signing, stamp) in case.signatures().into_iter().filter(meant) {
         // Whose it is was settled when it was first found good: the officer may have left since.
-        let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_))).then_some(stamp.by.id.as_str());
+        let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_)))
+            .then_some(stamp.by.id.as_str());
         let against = Against { content: Checked::File(content), officer, at_ms: Some(stamp.at_ms) };
         let check = backend.check_signature(&context, &signing.signature, against).await?;
         if check == Check::Invalid(Fault::NoSignatory) {
@@ -170,24 +227,36 @@ async fn check(backend: Arc<Backend>, context: CallContext, message: v1::CheckSi
             match backend.own_command(target.clone(), command, "", within).await {
                 CallResult::Done { .. } => {}
                 CallResult::Refused(refusal) => return Err(Failure::Refused(refusal)),
-                CallResult::NotApplied { reason, retry_after_ms } => return Err(not_applied(reason, retry_after_ms)),
+                CallResult::NotApplied { reason, retry_after_ms } => {
+                    return Err(not_applied(reason, retry_after_ms));
+                }
                 // Checking twice does no harm.
                 CallResult::Unknown { .. } => return Err(not_applied("NO_LEADER".to_owned(), 200)),
             }
         }
         signing.check = check;
-        answer = answer.or(Some(backend.named(&case, |named| named.signature(&signing, stamp, context.language))));
+        answer =
+            answer.or(Some(backend.named(&case, |named| named.signature(&signing, stamp, context.language))));
     }
-    Ok(v1::CheckSignatureResponse { meta: backend.read_meta(), signature: Some(answer.ok_or_else(|| unknown(subject))?) })
+    Ok(v1::CheckSignatureResponse {
+        meta: backend.read_meta(),
+        signature: Some(answer.ok_or_else(|| unknown(subject))?),
+    })
 }
 
 #[tonic::async_trait]
 impl SignatureService for Signatures {
-    async fn list_signatures(&self, request: Request<v1::ListSignaturesRequest>) -> Result<Response<v1::ListSignaturesResponse>, Status> {
+    async fn list_signatures(
+        &self,
+        request: Request<v1::ListSignaturesRequest>,
+    ) -> Result<Response<v1::ListSignaturesResponse>, Status> {
         self.0.handle(request, list).await
     }
 
-    async fn get_statement(&self, request: Request<v1::GetStatementRequest>) -> Result<Response<v1::GetStatementResponse>, Status> {
+    async fn get_statement(
+        &self,
+        request: Request<v1::GetStatementRequest>,
+    ) -> Result<Response<v1::GetStatementResponse>, Status> {
         let handler = |backend: Arc<Backend>, context: CallContext, message: v1::GetStatementRequest| async move {
             let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
             backend.read_point(&context, message.read.as_ref()).await?;
@@ -204,15 +273,24 @@ impl SignatureService for Signatures {
         self.0.handle(request, handler).await
     }
 
-    async fn sign_statement(&self, request: Request<v1::SignStatementRequest>) -> Result<Response<v1::SignStatementResponse>, Status> {
+    async fn sign_statement(
+        &self,
+        request: Request<v1::SignStatementRequest>,
+    ) -> Result<Response<v1::SignStatementResponse>, Status> {
         self.0.handle(request, sign).await
     }
 
-    async fn check_signature(&self, request: Request<v1::CheckSignatureRequest>) -> Result<Response<v1::CheckSignatureResponse>, Status> {
+    async fn check_signature(
+        &self,
+        request: Request<v1::CheckSignatureRequest>,
+    ) -> Result<Response<v1::CheckSignatureResponse>, Status> {
         self.0.handle(request, check).await
     }
 
-    async fn put_signatory(&self, request: Request<v1::PutSignatoryRequest>) -> Result<Response<v1::PutSignatoryResponse>, Status> {
+    async fn put_signatory(
+        &self,
+        request: Request<v1::PutSignatoryRequest>,
+    ) -> Result<Response<v1::PutSignatoryResponse>, Status> {
         let handler = |backend: Arc<Backend>, context: CallContext, mut message: v1::PutSignatoryRequest| async move {
             let request = WriteRequest::of(&context, message.meta.take(), &message)?;
             let target = EntityRef { kind: Kind::Signatory, id: person_id(&message.person_id)? };
@@ -223,7 +301,10 @@ impl SignatureService for Signatures {
         self.0.handle(request, handler).await
     }
 
-    async fn get_signatory(&self, request: Request<v1::GetSignatoryRequest>) -> Result<Response<v1::GetSignatoryResponse>, Status> {
+    async fn get_signatory(
+        &self,
+        request: Request<v1::GetSignatoryRequest>,
+    ) -> Result<Response<v1::GetSignatoryResponse>, Status> {
         let handler = |backend: Arc<Backend>, context: CallContext, message: v1::GetSignatoryRequest| async move {
             let (person, caller) = (person_id(&message.person_id)?, context.caller());
             backend.read_point(&context, message.read.as_ref()).await?;

@@ -41,7 +41,11 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/admin.css"),
     include_str!("../assets/style/registers.css"),
 );
-const SCRIPTS: &str = concat!(include_str!("../assets/page.js"), include_str!("../assets/uploads.js"), include_str!("../assets/signing.js"));
+const SCRIPTS: &str = concat!(
+    include_str!("../assets/page.js"),
+    include_str!("../assets/uploads.js"),
+    include_str!("../assets/signing.js")
+);
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 
 static STYLE: LazyLock<Asset> =

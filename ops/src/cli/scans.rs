@@ -116,13 +116,17 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
             let (case_id, signature) = (cases::by_id(session, case).await?, Some(signature));
             let response =
                 session.call(AttachSignatureRequest { meta, case_id, document, signs, signature }).await?;
-            output::print(session.format, &response, |r| format!("attached; the signature is {}", word(r.check())));
+            output::print(session.format, &response, |r| {
+                format!("attached; the signature is {}", word(r.check()))
+            });
         }
         ScanCommand::Certify(Signed { place: Place { case, document }, signs, signature }) => {
             let (case_id, signature) = (cases::by_id(session, case).await?, Some(signature));
             let response =
                 session.call(CertifyScanRequest { meta, case_id, document, signs, signature }).await?;
-            output::print(session.format, &response, |r| format!("certified; the signature is {}", word(r.check())));
+            output::print(session.format, &response, |r| {
+                format!("certified; the signature is {}", word(r.check()))
+            });
         }
     }
     Ok(())
@@ -135,7 +139,10 @@ async fn list(session: &Session, case_id: String) -> Result<ListScansResponse, F
 fn scans(response: &ListScansResponse) -> String {
     let rows = response.scans.iter().map(|scan| {
         let files: Vec<_> = scan.files.iter().map(|file| format!("{} {}", file.id, file.name)).collect();
-        let certifier = scan.certified.as_ref().and_then(|certified| Some((certified.by.as_ref()?, word(certified.check()))));
+        let certifier = scan
+            .certified
+            .as_ref()
+            .and_then(|certified| Some((certified.by.as_ref()?, word(certified.check()))));
         [
             scan.document.to_string(),
             scan.pages.len().to_string(),

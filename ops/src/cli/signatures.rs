@@ -79,17 +79,23 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
             let (_, response) = list(session, case).await?;
             DirBuilder::new().mode(0o700).create(&out).map_err(files::of_path(&out))?;
             for (place, one) in (1..).zip(&response.signatures) {
-                let (content, signature) = (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
+                let (content, signature) =
+                    (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
                 // A file's name on disk has at most 255 bytes; its end says what it is.
-                let letters: Vec<char> = content.name.chars().map(|sign| if sign == '/' { '_' } else { sign }).collect();
-                let name = format!("{place}-{}", String::from_iter(&letters[letters.len().saturating_sub(60)..]));
+                let letters: Vec<char> =
+                    content.name.chars().map(|sign| if sign == '/' { '_' } else { sign }).collect();
+                let name =
+                    format!("{place}-{}", String::from_iter(&letters[letters.len().saturating_sub(60)..]));
                 for (id, name) in [(content.id, name.clone()), (signature.id, format!("{name}.sig"))] {
-                    let request = v1::GetFileContentRequest { id, read: session.read(), ..Default::default() };
+                    let request =
+                        v1::GetFileContentRequest { id, read: session.read(), ..Default::default() };
                     let path = out.join(name);
                     files::save(session.client.file_content(request).await?, create(&path)?, &path).await?;
                 }
             }
-            output::print(format, &response, |r| format!("{}: {} files, each beside its signature", out.display(), r.signatures.len()));
+            output::print(format, &response, |r| {
+                format!("{}: {} files, each beside its signature", out.display(), r.signatures.len())
+            });
         }
         SignatureCommand::Text { about, out } => {
             let (_, _, response) = statement(session, about).await?;
@@ -102,7 +108,9 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
             let file = files::upload(session, &case.unwrap_or_default().office, &signature).await?;
             let signature = Some(v1::NamedFile { id: file.id, name: file.name });
             let request = v1::SignStatementRequest { meta, case_id, subject, signs: statement.id, signature };
-            output::print(format, &session.call(request).await?, |r| format!("signed; the signature is {}", word(r.check())));
+            output::print(format, &session.call(request).await?, |r| {
+                format!("signed; the signature is {}", word(r.check()))
+            });
         }
         SignatureCommand::Owner { person: person_id, snils: Some(snils) } => {
             let response = session.call(v1::PutSignatoryRequest { meta, person_id, snils }).await?;
@@ -110,7 +118,9 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
         }
         SignatureCommand::Owner { person: person_id, snils: None } => {
             let response = session.call(v1::GetSignatoryRequest { read, person_id }).await?;
-            output::print(format, &response, |r| if r.snils.is_empty() { "no СНИЛС is entered".to_owned() } else { r.snils.clone() });
+            output::print(format, &response, |r| {
+                if r.snils.is_empty() { "no СНИЛС is entered".to_owned() } else { r.snils.clone() }
+            });
         }
     }
     Ok(())
@@ -126,9 +136,13 @@ async fn list(session: &Session, case: String) -> Result<(String, v1::ListSignat
     Ok((case_id.clone(), session.call(v1::ListSignaturesRequest { read: session.read(), case_id }).await?))
 }
 
-async fn statement(session: &Session, About { case, kind, number }: About) -> Result<(String, Option<v1::SignedSubject>, v1::GetStatementResponse), Failure> {
+async fn statement(
+    session: &Session,
+    About { case, kind, number }: About,
+) -> Result<(String, Option<v1::SignedSubject>, v1::GetStatementResponse), Failure> {
     let (case_id, subject) = (cases::by_id(session, case).await?, Some(v1::SignedSubject { kind, number }));
-    let request = v1::GetStatementRequest { read: session.read(), case_id: case_id.clone(), subject: subject.clone() };
+    let request =
+        v1::GetStatementRequest { read: session.read(), case_id: case_id.clone(), subject: subject.clone() };
     Ok((case_id, subject, session.call(request).await?))
 }
 
@@ -136,7 +150,13 @@ async fn check(session: &Session, case: String) -> Result<(), Failure> {
     let (case_id, before) = list(session, case).await?;
     for one in &before.signatures {
         let id = |file: &Option<v1::FileRef>| file.as_ref().map(|file| file.id.clone()).unwrap_or_default();
-        let request = v1::CheckSignatureRequest { read: None, case_id: case_id.clone(), subject: one.subject.clone(), content: id(&one.content), signature: id(&one.signature) };
+        let request = v1::CheckSignatureRequest {
+            read: None,
+            case_id: case_id.clone(),
+            subject: one.subject.clone(),
+            content: id(&one.content),
+            signature: id(&one.signature),
+        };
         let options = CallOptions { deadline: Some(CHECKED_WITHIN), ..CallOptions::default() };
         session.client.call_with(request, options).await?;
     }
@@ -144,7 +164,9 @@ async fn check(session: &Session, case: String) -> Result<(), Failure> {
     output::print(session.format, &response, listed);
     match response.signatures.iter().filter(|one| one.check() != SignatureCheck::Valid).count() {
         0 => Ok(()),
-        bad => Err(Failure::Broken(format!("{bad} of {} signatures are not good", response.signatures.len()))),
+        bad => {
+            Err(Failure::Broken(format!("{bad} of {} signatures are not good", response.signatures.len())))
+        }
     }
 }
 
@@ -160,18 +182,49 @@ fn found(one: &CaseSignature) -> String {
     let finding = one.finding.clone().unwrap_or_default();
     let mut lines = vec![word(one.check()).to_owned(), finding.why, finding.name, finding.serial];
     lines.extend(finding.revoked_later.map(|at| format!("revoked later, {}", output::moment(Some(&at)))));
-    lines.extend((one.check() == SignatureCheck::Valid && !finding.revocation_checked).then(|| "revocation not checked".to_owned()));
+    lines.extend(
+        (one.check() == SignatureCheck::Valid && !finding.revocation_checked)
+            .then(|| "revocation not checked".to_owned()),
+    );
     lines.retain(|line| !line.is_empty());
     lines.join("\n")
 }
 
 fn listed(response: &v1::ListSignaturesResponse) -> String {
-    let named = |subject: &Option<v1::SignedSubject>| subject.as_ref().map(|one| format!("{} {}", one.kind, one.number)).unwrap_or_default();
-    let decided = |subject| response.signable.iter().find(|one| one.subject == subject).map(|one| one.by_name.clone()).unwrap_or_default();
+    let named = |subject: &Option<v1::SignedSubject>| {
+        subject.as_ref().map(|one| format!("{} {}", one.kind, one.number)).unwrap_or_default()
+    };
+    let decided = |subject| {
+        response
+            .signable
+            .iter()
+            .find(|one| one.subject == subject)
+            .map(|one| one.by_name.clone())
+            .unwrap_or_default()
+    };
     let signed = response.signatures.iter().map(|one| {
-        [named(&one.subject), one.title.clone(), decided(one.subject.clone()), one.by_name.clone(), output::moment(one.at.as_ref()), found(one)]
+        [
+            named(&one.subject),
+            one.title.clone(),
+            decided(one.subject.clone()),
+            one.by_name.clone(),
+            output::moment(one.at.as_ref()),
+            found(one),
+        ]
     });
-    let unsigned = response.signable.iter().filter(|one| response.signatures.iter().all(|signature| signature.subject != one.subject));
-    let unsigned = unsigned.map(|one| [named(&one.subject), one.title.clone(), one.by_name.clone(), String::new(), String::new(), "none".to_owned()]);
+    let unsigned = response
+        .signable
+        .iter()
+        .filter(|one| response.signatures.iter().all(|signature| signature.subject != one.subject));
+    let unsigned = unsigned.map(|one| {
+        [
+            named(&one.subject),
+            one.title.clone(),
+            one.by_name.clone(),
+            String::new(),
+            String::new(),
+            "none".to_owned(),
+        ]
+    });
     table(["WHAT", "TITLE", "DECIDED BY", "BROUGHT BY", "AT", "SIGNATURE"], signed.chain(unsigned))
 }

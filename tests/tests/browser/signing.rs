@@ -9,8 +9,8 @@ use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_tests::{
     accounts,
     browser::Browser,
-    people, queue,
     cluster::Cluster,
+    people, queue,
     rig::Rig,
     signer::{OFFICER_SNILS, sign},
 };
@@ -70,7 +70,8 @@ async fn look(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let picture = browser.client.screenshot().await.expect("a picture");
-        std::fs::write(std::path::Path::new(&folder).join(format!("signing-{name}.png")), picture).expect("written");
+        std::fs::write(std::path::Path::new(&folder).join(format!("signing-{name}.png")), picture)
+            .expect("written");
     }
 }
 
@@ -83,9 +84,14 @@ async fn ask(browser: &Browser, holder: &str) {
 
 /// Signs what the plug-in was given, with the certificate that it was given.
 async fn answer(browser: &Browser, rig: &Rig) {
-    let asked = browser.client.execute("return [asked.holder, asked.content]", Vec::new()).await.expect("it was asked");
+    let asked = browser
+        .client
+        .execute("return [asked.holder, asked.content]", Vec::new())
+        .await
+        .expect("it was asked");
     let [holder, content]: [String; 2] = serde_json::from_value(asked).expect("two texts");
-    let signature = BASE64_STANDARD.encode(sign(rig, &holder, &BASE64_STANDARD.decode(content).expect("base64")).await);
+    let signature =
+        BASE64_STANDARD.encode(sign(rig, &holder, &BASE64_STANDARD.decode(content).expect("base64")).await);
     let script = r"asked.answer(arguments[0].replace(/.{64}/g, '$&\r\n')); window.asked = null";
     browser.client.execute(script, vec![json!(signature)]).await.expect("answered");
 }
@@ -124,10 +130,23 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.client.execute(STAND_IN, Vec::new()).await.expect("the stand-in");
     browser.click(PLUG_IN).await;
     browser.see(".which", "Выберите сертификат").await;
-    let offered = browser.client.execute("return [...document.querySelectorAll('.which option')].map((one) => one.text)", Vec::new()).await;
-    assert_eq!(offered.expect("options"), json!(["Примеров Борис Петрович, до 01.01.2099", "Образцова Анна Ивановна, до 01.01.2099"]));
+    let offered = browser
+        .client
+        .execute("return [...document.querySelectorAll('.which option')].map((one) => one.text)", Vec::new())
+        .await;
+    assert_eq!(
+        offered.expect("options"),
+        json!(["Примеров Борис Петрович, до 01.01.2099", "Образцова Анна Ивановна, до 01.01.2099"])
+    );
     ask(&browser, "officer").await;
-    browser.client.execute("asked.refuse({ message: 'Действие отменено пользователем' }); window.asked = null", Vec::new()).await.expect("cancelled");
+    browser
+        .client
+        .execute(
+            "asked.refuse({ message: 'Действие отменено пользователем' }); window.asked = null",
+            Vec::new(),
+        )
+        .await
+        .expect("cancelled");
     browser.see("#trouble", "КриптоПро сообщает: Действие отменено").await;
     ask(&browser, "colleague").await;
     answer(&browser, &rig).await;
@@ -139,7 +158,10 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
 
     // A decision, by the plug-in.
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
-    let request = proto::RequestInteragencyStep { authority: "rosreestr".into(), subject: "<b>Выписка</b>".into() };
+    let request = proto::RequestInteragencyStep {
+        authority: "rosreestr".into(),
+        subject: "<b>Выписка</b>".into(),
+    };
     desk.step(&case, Step::RequestInteragency(request)).await.expect("asked");
     browser.press("Готово: к делу").await;
     browser.click("main [href$='/signatures']").await;
@@ -155,9 +177,19 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     // A request, by a file, while the signer is away.
     browser.click("#signable [href$='/request/1']").await;
     browser.see("#statement", "<b>Выписка</b>").await;
-    let text = browser.client.execute("return fetch(document.querySelector('main [download]').href).then((answer) => answer.text())", Vec::new()).await;
+    let text = browser
+        .client
+        .execute(
+            "return fetch(document.querySelector('main [download]').href).then((answer) => answer.text())",
+            Vec::new(),
+        )
+        .await;
     let text = text.expect("the file to sign");
-    std::fs::write(rig.keys.join("запрос.sig"), sign(&rig, "officer", text.as_str().expect("a text").as_bytes()).await).expect("written");
+    std::fs::write(
+        rig.keys.join("запрос.sig"),
+        sign(&rig, "officer", text.as_str().expect("a text").as_bytes()).await,
+    )
+    .expect("written");
     rig.kill_signer();
     choose(&browser, "#sign [type=file]", &[rig.keys.join("запрос.sig")]).await;
     browser.press("Приложить подпись").await;

@@ -415,7 +415,9 @@ impl Entity for Case {
             }
             Event::Printed(print) => vec![part_name("print", print.number)],
             Event::Scanned { scan, .. } => vec![part_name("scan", scan.document)],
-            Event::Signed(signed) | Event::SignatureChecked(signed) => vec![part_name("signed", signed.number)],
+            Event::Signed(signed) | Event::SignatureChecked(signed) => {
+                vec![part_name("signed", signed.number)]
+            }
             Event::ScanRemoved { document } => vec![part_name("scan", *document)],
             Event::Handover(_) => vec![part_name("handover", 1)],
             Event::OfficerSet(_) => vec![part_name("officer", 1)],

@@ -71,16 +71,46 @@ impl Fault {
     /// Its stable name, and what it means in Russian and English.
     pub const fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
-            Self::Malformed => ("malformed", "файл подписи повреждён, или в нём нет сертификата", "the signature is damaged, or has no certificate in it"),
-            Self::UnsupportedAlgorithm => ("unsupported-algorithm", "подпись сделана не по ГОСТ Р 34.10-2012", "the signature is not one of GOST R 34.10-2012"),
-            Self::Mismatch => ("mismatch", "подписан другой файл, или его изменили после подписания", "another file was signed, or it was changed since"),
-            Self::Untrusted => ("untrusted", "сертификат выдан удостоверяющим центром, которого нет среди доверенных", "the certificate's authority is not a trusted one"),
-            Self::NotYetValid => ("not-yet-valid", "сертификат ещё не начал действовать", "the certificate is not valid yet"),
+            Self::Malformed => (
+                "malformed",
+                "файл подписи повреждён, или в нём нет сертификата",
+                "the signature is damaged, or has no certificate in it",
+            ),
+            Self::UnsupportedAlgorithm => (
+                "unsupported-algorithm",
+                "подпись сделана не по ГОСТ Р 34.10-2012",
+                "the signature is not one of GOST R 34.10-2012",
+            ),
+            Self::Mismatch => (
+                "mismatch",
+                "подписан другой файл, или его изменили после подписания",
+                "another file was signed, or it was changed since",
+            ),
+            Self::Untrusted => (
+                "untrusted",
+                "сертификат выдан удостоверяющим центром, которого нет среди доверенных",
+                "the certificate's authority is not a trusted one",
+            ),
+            Self::NotYetValid => {
+                ("not-yet-valid", "сертификат ещё не начал действовать", "the certificate is not valid yet")
+            }
             Self::Expired => ("expired", "срок действия сертификата истёк", "the certificate has run out"),
-            Self::WrongUsage => ("wrong-usage", "сертификат не предназначен для подписи", "the certificate is not one for signing"),
+            Self::WrongUsage => (
+                "wrong-usage",
+                "сертификат не предназначен для подписи",
+                "the certificate is not one for signing",
+            ),
             Self::Revoked => ("revoked", "сертификат отозван", "the certificate is revoked"),
-            Self::NotOwn => ("not-own", "это подпись другого человека: в сертификате не тот СНИЛС, что записан у сотрудника", "it is somebody else's: the certificate has not the officer's СНИЛС"),
-            Self::NoSignatory => ("no-signatory", "у сотрудника не записан СНИЛС: его вносит администратор", "no СНИЛС is entered for the officer: an administrator does that"),
+            Self::NotOwn => (
+                "not-own",
+                "это подпись другого человека: в сертификате не тот СНИЛС, что записан у сотрудника",
+                "it is somebody else's: the certificate has not the officer's СНИЛС",
+            ),
+            Self::NoSignatory => (
+                "no-signatory",
+                "у сотрудника не записан СНИЛС: его вносит администратор",
+                "no СНИЛС is entered for the officer: an administrator does that",
+            ),
         }
     }
 }
@@ -91,7 +121,11 @@ impl Check {
         let Self::Invalid(fault) = self else { return Ok(()) };
         let (name, russian, english) = fault.words();
         let refusal = refuse(SIGNATURE_INVALID).with("fault", name);
-        Err(Refusal { text_ru: format!("Подпись не принята: {russian}"), text_en: format!("The signature is not taken: {english}"), ..refusal })
+        Err(Refusal {
+            text_ru: format!("Подпись не принята: {russian}"),
+            text_en: format!("The signature is not taken: {english}"),
+            ..refusal
+        })
     }
 }
 
@@ -118,7 +152,10 @@ impl Subject {
     }
 
     pub fn parse(kind: &str, number: u32) -> Option<Self> {
-        [Self::Decision, Self::Request, Self::Scan, Self::Document].map(|of| of(number)).into_iter().find(|subject| subject.parts().0 == kind)
+        [Self::Decision, Self::Request, Self::Scan, Self::Document]
+            .map(|of| of(number))
+            .into_iter()
+            .find(|subject| subject.parts().0 == kind)
     }
 
     /// The certificate must be that of the officer who brings the signature.
@@ -160,7 +197,11 @@ pub struct Found {
 impl StepRecord {
     /// An officer has decided something by it. Requests are signed by their own numbers.
     pub fn is_decision(&self) -> bool {
-        self.stamp.by.kind == "operator" && !matches!(self.step, Step::RequestInteragency { .. } | Step::InteragencyAnswered { .. } | Step::Recount { .. })
+        self.stamp.by.kind == "operator"
+            && !matches!(
+                self.step,
+                Step::RequestInteragency { .. } | Step::InteragencyAnswered { .. } | Step::Recount { .. }
+            )
     }
 }
 
@@ -171,10 +212,15 @@ fn unknown(subject: Subject) -> Refusal {
 
 fn of_scan(scan: &Scan) -> impl Iterator<Item = (Signing, &Stamp)> {
     let beside = scan.signatures.iter().map(|one| (Subject::Document(scan.document), one));
-    beside.chain(scan.certified.iter().map(|one| (Subject::Scan(scan.document), one))).filter_map(|(subject, one)| {
-        let content = scan.files.iter().chain(&scan.composed).find(|file| file.id == one.signs)?.clone();
-        Some((Signing { subject, content, signature: one.file.clone(), check: one.check.clone() }, &one.stamp))
-    })
+    beside.chain(scan.certified.iter().map(|one| (Subject::Scan(scan.document), one))).filter_map(
+        |(subject, one)| {
+            let content = scan.files.iter().chain(&scan.composed).find(|file| file.id == one.signs)?.clone();
+            Some((
+                Signing { subject, content, signature: one.file.clone(), check: one.check.clone() },
+                &one.stamp,
+            ))
+        },
+    )
 }
 
 impl Case {
@@ -186,7 +232,11 @@ impl Case {
         all
     }
 
-    pub(super) fn sign_statement(&self, signing: &Signing, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn sign_statement(
+        &self,
+        signing: &Signing,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let office = &self.root.office;
         match signing.subject {
             Subject::Decision(number) => {
@@ -202,12 +252,16 @@ impl Case {
             return Err(refuse(SIGNATURE_EXPECTED).with("found", signing.signature.media.name()));
         }
         signing.check.expect_not_bad()?;
-        let same = |known: &Signed| (known.signing.subject, known.signing.signature.id, &known.stamp.by) == (signing.subject, signing.signature.id, &context.origin.principal);
+        let same = |known: &Signed| {
+            (known.signing.subject, known.signing.signature.id, &known.stamp.by)
+                == (signing.subject, signing.signature.id, &context.origin.principal)
+        };
         if self.signed.iter().any(|(_, known)| same(known)) {
             return Ok(done(Vec::new(), Reply::None));
         }
         if self.signed.len() >= SIGNED_MAX {
-            return Err(refuse(CASE_LIMIT).with("signatures", format!("at most {SIGNED_MAX} of decisions and requests")));
+            return Err(refuse(CASE_LIMIT)
+                .with("signatures", format!("at most {SIGNED_MAX} of decisions and requests")));
         }
         let number = self.signed.last().map_or(1, |(number, _)| number + 1);
         let signed = Signed { number, signing: signing.clone(), stamp: stamp(office, context) };
@@ -218,12 +272,20 @@ impl Case {
 
     /// Possible in every state: signatures are checked years later.
     pub(super) fn note_check(&self, found: &Found) -> Result<Decision<Self>, Refusal> {
-        let meant = |content, signature, stamp: &Stamp| (content, signature, stamp) == (found.content, found.signature, &found.stamp);
+        let meant = |content, signature, stamp: &Stamp| {
+            (content, signature, stamp) == (found.content, found.signature, &found.stamp)
+        };
         let missing = || unknown(found.subject);
         let event = match found.subject {
             Subject::Decision(_) | Subject::Request(_) => {
-                let mut all = self.signed.iter().map(|(_, signed)| signed).filter(|signed| signed.signing.subject == found.subject);
-                let before = all.find(|one| meant(one.signing.content.id, one.signing.signature.id, &one.stamp)).ok_or_else(missing)?;
+                let mut all = self
+                    .signed
+                    .iter()
+                    .map(|(_, signed)| signed)
+                    .filter(|signed| signed.signing.subject == found.subject);
+                let before = all
+                    .find(|one| meant(one.signing.content.id, one.signing.signature.id, &one.stamp))
+                    .ok_or_else(missing)?;
                 let mut after = Signed::clone(before);
                 after.signing.check = found.check.clone();
                 (after != **before).then(|| Event::SignatureChecked(Arc::new(after)))
@@ -231,9 +293,18 @@ impl Case {
             Subject::Scan(document) | Subject::Document(document) => {
                 let before = self.scan(document).ok_or_else(missing)?;
                 let mut after = before.clone();
-                let place = if found.subject.is_officers() { after.certified.as_mut_slice() } else { after.signatures.as_mut_slice() };
-                place.iter_mut().find(|one| meant(one.signs, one.file.id, &one.stamp)).ok_or_else(missing)?.check = found.check.clone();
-                (after != *before).then(|| Event::Scanned { what: scans::Done::Checked, scan: Arc::new(after) })
+                let place = if found.subject.is_officers() {
+                    after.certified.as_mut_slice()
+                } else {
+                    after.signatures.as_mut_slice()
+                };
+                place
+                    .iter_mut()
+                    .find(|one| meant(one.signs, one.file.id, &one.stamp))
+                    .ok_or_else(missing)?
+                    .check = found.check.clone();
+                (after != *before)
+                    .then(|| Event::Scanned { what: scans::Done::Checked, scan: Arc::new(after) })
             }
         };
         Ok(done(event.into_iter().collect(), Reply::None))

@@ -54,7 +54,8 @@ impl Desk {
     }
 
     fn act_on(&mut self, document: u32, act: Act) -> Result<(), Refusal> {
-        let change = Change { document, revision: None, case_bytes_max: 150_000, act, check: Default::default() };
+        let change =
+            Change { document, revision: None, case_bytes_max: 150_000, act, check: Default::default() };
         self.world.case(&self.case, &Command::Scan(Box::new(change))).map(drop)
     }
 
@@ -94,7 +95,13 @@ fn pages_are_turned_moved_and_scanned_again_until_acceptance() {
     assert_eq!(desk.act(arrange(&[(&tiff, 3, 0)], &[])), Err("FIELD_INVALID".into()));
     desk.act(arrange(&pages, &[&sharp])).unwrap();
     assert_eq!(desk.scan().shown().collect::<Vec<_>>(), [(sharp.id, 1, 0), (tiff.id, 2, 1), (tiff.id, 1, 0)]);
-    let stale = Change { document: 1, revision: Some(2), case_bytes_max: u64::MAX, act: arrange(&[], &[]), check: Default::default() };
+    let stale = Change {
+        document: 1,
+        revision: Some(2),
+        case_bytes_max: u64::MAX,
+        act: arrange(&[], &[]),
+        check: Default::default(),
+    };
     let refused = desk.world.case(&desk.case, &Command::Scan(Box::new(stale)));
     assert_eq!(refused.unwrap_err().reason, "SCAN_CHANGED");
 

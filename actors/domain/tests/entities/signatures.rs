@@ -23,7 +23,12 @@ fn stored(world: &mut World, byte: u8, media: Media) -> FileRef {
     let id = FileId([byte; 32]);
     world.origin = origin("node", "1", "");
     let facts = Facts { size: 1_000, media, pages: 0, holders: vec![1, 2] };
-    world.give::<File>(&id.to_string(), &file::Command::Stored { facts, reader: Reader::Office("tikhaya".into()) }).unwrap();
+    world
+        .give::<File>(
+            &id.to_string(),
+            &file::Command::Stored { facts, reader: Reader::Office("tikhaya".into()) },
+        )
+        .unwrap();
     FileRef { id, size: 1_000, media, pages: 0, name: "файл".into() }
 }
 
@@ -33,15 +38,24 @@ fn a_decision_is_signed_by_who_took_it_or_a_head_and_only_nodes_note_checks() {
     world.level = level::STATE;
     let (case, opened) = world.open(&Opening::new("tikhaya", "paper", [person()]).into());
     opened.unwrap();
-    let [anna, boris, head, node] = [("operator", "anna"), ("operator", "boris"), ("operator", "vera"), ("node", "1")];
+    let [anna, boris, head, node] =
+        [("operator", "anna"), ("operator", "boris"), ("operator", "vera"), ("node", "1")];
     give(&mut world, &case, anna, Command::Advance { step: Step::Accept }).unwrap();
     world.origin = origin("admin", "dev", "");
     for (id, role) in [("boris", Role::Officer), ("vera", Role::Head)] {
-        let person = Person { id: id.into(), name: "Вымыслов".into(), role, offices: vec!["tikhaya".into()] };
+        let person =
+            Person { id: id.into(), name: "Вымыслов".into(), role, offices: vec!["tikhaya".into()] };
         world.directory(&directory::Command::PutPerson(person)).unwrap();
     }
     let (content, signature) = (stored(&mut world, 0, Media::Other), stored(&mut world, 1, Media::Signature));
-    let sign = |subject, signature: &FileRef, check| Command::SignStatement(Box::new(Signing { subject, content: content.clone(), signature: signature.clone(), check }));
+    let sign = |subject, signature: &FileRef, check| {
+        Command::SignStatement(Box::new(Signing {
+            subject,
+            content: content.clone(),
+            signature: signature.clone(),
+            check,
+        }))
+    };
     let plain = || sign(Subject::Decision(1), &signature, Check::Unchecked);
     for (who, command, reason) in [
         (boris, plain(), "ACCESS_DENIED"),
@@ -56,12 +70,23 @@ fn a_decision_is_signed_by_who_took_it_or_a_head_and_only_nodes_note_checks() {
     for who in [anna, anna, head] {
         give(&mut world, &case, who, plain()).unwrap();
     }
-    let checks = |world: &World| world.cases[&case].state.signatures().into_iter().map(|(one, _)| one.check).collect::<Vec<_>>();
+    let checks = |world: &World| {
+        world.cases[&case].state.signatures().into_iter().map(|(one, _)| one.check).collect::<Vec<_>>()
+    };
     assert_eq!(checks(&world), [Check::Unchecked, Check::Unchecked]);
 
     let (stamp, check) = (world.cases[&case].state.signatures()[1].1.clone(), Check::Invalid(Fault::NotOwn));
-    let found = Found { subject: Subject::Decision(1), content: content.id, signature: signature.id, stamp, check: check.clone() };
-    assert_eq!(give(&mut world, &case, head, Command::NoteCheck(Box::new(found.clone()))).unwrap_err(), "ACCESS_DENIED");
+    let found = Found {
+        subject: Subject::Decision(1),
+        content: content.id,
+        signature: signature.id,
+        stamp,
+        check: check.clone(),
+    };
+    assert_eq!(
+        give(&mut world, &case, head, Command::NoteCheck(Box::new(found.clone()))).unwrap_err(),
+        "ACCESS_DENIED"
+    );
     give(&mut world, &case, node, Command::NoteCheck(Box::new(found))).unwrap();
     assert_eq!(checks(&world), [Check::Unchecked, check]);
 

@@ -66,7 +66,8 @@ impl Desk {
     }
 
     fn scan(&mut self, id: &str, document: u32, act: Act) {
-        let change = Change { document, revision: None, case_bytes_max: u64::MAX, act, check: Default::default() };
+        let change =
+            Change { document, revision: None, case_bytes_max: u64::MAX, act, check: Default::default() };
         self.world.case(id, &case::Command::Scan(Box::new(change))).unwrap();
     }
 

@@ -18,7 +18,10 @@ use std::sync::Arc;
 pub fn records() -> Vec<Record> {
     let by = origin("operator", "anna").principal;
     let stamp = Stamp { at_ms: START_MS, by, workstation: "ws-1".into(), window: "1".into() };
-    let file = |byte, media| FileRef { id: FileId([byte; 32]), size: 900, media, pages: 0, name: "решение".into() };
+    let file =
+        |byte, media| FileRef {
+            id: FileId([byte; 32]), size: 900, media, pages: 0, name: "решение".into()
+        };
     let valid = Check::Valid(Box::new(Holder {
         name: "Вымыслова Анна".into(),
         issuer: "CN=УЦ".into(),
@@ -29,10 +32,20 @@ pub fn records() -> Vec<Record> {
         revoked_ms: Some(START_MS + 2),
     }));
     let signed = |subject| {
-        let signing = Signing { subject, content: file(1, Media::Other), signature: file(2, Media::Signature), check: valid.clone() };
+        let signing = Signing {
+            subject,
+            content: file(1, Media::Other),
+            signature: file(2, Media::Signature),
+            check: valid.clone(),
+        };
         Arc::new(Signed { number: 1, signing, stamp: stamp.clone() })
     };
-    let beside = |check| Signature { file: file(2, Media::Signature), signs: FileId([1; 32]), check, stamp: stamp.clone() };
+    let beside = |check| Signature {
+        file: file(2, Media::Signature),
+        signs: FileId([1; 32]),
+        check,
+        stamp: stamp.clone(),
+    };
     let faults = [
         Fault::Malformed,
         Fault::UnsupportedAlgorithm,
@@ -56,8 +69,12 @@ pub fn records() -> Vec<Record> {
         certified: Some(beside(valid.clone())),
         changed: stamp.clone(),
     });
-    let events = [Subject::Decision, Subject::Request, Subject::Scan, Subject::Document].map(|of| case::Event::Signed(signed(of(1))));
-    let events = events.into_iter().chain([case::Event::SignatureChecked(signed(Subject::Decision(1))), case::Event::Scanned { what: Done::Checked, scan }]);
+    let events = [Subject::Decision, Subject::Request, Subject::Scan, Subject::Document]
+        .map(|of| case::Event::Signed(signed(of(1))));
+    let events = events.into_iter().chain([
+        case::Event::SignatureChecked(signed(Subject::Decision(1))),
+        case::Event::Scanned { what: Done::Checked, scan },
+    ]);
     let mut records: Vec<_> = events.map(|event| encoded(What::Event(Kind::Case), &event)).collect();
     let snils = "11223344595".to_owned();
     records.extend([

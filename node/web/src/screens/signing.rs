@@ -84,7 +84,8 @@ pub fn form(l: Language, id: &str, action: &str, (signs, content): (&str, &str),
 /// The signature that such a form has brought.
 pub fn brought(form: &Brought) -> Shown<v1::NamedFile> {
     let l = form.signed.l;
-    let missing = || Trouble::new(l, "").at("certificate", l.t("Выберите файл подписи", "Choose the signature's file"));
+    let missing =
+        || Trouble::new(l, "").at("certificate", l.t("Выберите файл подписи", "Choose the signature's file"));
     form.files("certificate").first().map(files::named).ok_or_else(missing)
 }
 
@@ -146,7 +147,8 @@ async fn list(signed: Signed, Path(id): Path<String>, Query(asked): Query<Asked>
 
 fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Markup {
     let subject = one.subject.clone().unwrap_or_default();
-    let (content, signature) = (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
+    let (content, signature) =
+        (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
     let fields = html! { input type="hidden" name="content" value=(content.id); input type="hidden" name="signature" value=(signature.id); };
     html! {
         tr {
@@ -166,8 +168,17 @@ fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Markup 
     }
 }
 
-async fn stated(signed: &Signed, (case_id, kind, number): (String, String, u32)) -> Shown<v1::GetStatementResponse> {
-    signed.call(v1::GetStatementRequest { read: None, case_id, subject: Some(v1::SignedSubject { kind, number }) }).await
+async fn stated(
+    signed: &Signed,
+    (case_id, kind, number): (String, String, u32),
+) -> Shown<v1::GetStatementResponse> {
+    signed
+        .call(v1::GetStatementRequest {
+            read: None,
+            case_id,
+            subject: Some(v1::SignedSubject { kind, number }),
+        })
+        .await
 }
 
 async fn statement(signed: Signed, Path(about): About) -> Shown<Markup> {
@@ -191,7 +202,10 @@ async fn statement(signed: Signed, Path(about): About) -> Shown<Markup> {
 async fn text(signed: Signed, Path(about): About) -> Shown {
     let stated = stated(&signed, about).await?;
     let name: String = stated.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let headers = [(header::CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()), (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}"))];
+    let headers = [
+        (header::CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")),
+    ];
     Ok((headers, stated.text).into_response())
 }
 
@@ -207,7 +221,10 @@ async fn sign(Path((id, kind, number)): About, form: Brought) -> Shown {
         signs: form.text("signs").to_owned(),
         signature: Some(brought(&form)?),
     };
-    back(&id, if form.signed.call(request).await?.check() == SignatureCheck::Valid { "signed" } else { "kept" })
+    back(
+        &id,
+        if form.signed.call(request).await?.check() == SignatureCheck::Valid { "signed" } else { "kept" },
+    )
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -217,9 +234,27 @@ struct Pair {
     signature: String,
 }
 
-async fn check(signed: Signed, Path((id, kind, number)): About, Form(Pair { content, signature }): Form<Pair>) -> Shown {
-    let request = v1::CheckSignatureRequest { read: None, case_id: id.clone(), subject: Some(v1::SignedSubject { kind, number }), content, signature };
+async fn check(
+    signed: Signed,
+    Path((id, kind, number)): About,
+    Form(Pair { content, signature }): Form<Pair>,
+) -> Shown {
+    let request = v1::CheckSignatureRequest {
+        read: None,
+        case_id: id.clone(),
+        subject: Some(v1::SignedSubject { kind, number }),
+        content,
+        signature,
+    };
     let options = CallOptions { deadline: Some(CHECKED_WITHIN), ..CallOptions::default() };
-    let answer = signed.client.call_with(request, options).await.map_err(|error| Trouble::of(signed.l, &error))?;
-    back(&id, if answer.response.signature.is_some_and(|one| one.check() == SignatureCheck::Valid) { "good" } else { "bad" })
+    let answer =
+        signed.client.call_with(request, options).await.map_err(|error| Trouble::of(signed.l, &error))?;
+    back(
+        &id,
+        if answer.response.signature.is_some_and(|one| one.check() == SignatureCheck::Valid) {
+            "good"
+        } else {
+            "bad"
+        },
+    )
 }

@@ -32,6 +32,8 @@ pub(super) async fn panel(keeper: &Keeper, person: &v1::OfficePerson) -> Markup 
 
 pub(super) async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
     let (person_id, snils) = (fields.get("id").to_owned(), fields.get("snils").to_owned());
-    keeper.call(v1::PutSignatoryRequest { meta: forms::meta(fields.get("request"), 0), person_id, snils }).await?;
+    keeper
+        .call(v1::PutSignatoryRequest { meta: forms::meta(fields.get("request"), 0), person_id, snils })
+        .await?;
     Ok(then("/admin/people/one", &[("id", fields.get("id"))], "saved", "СНИЛС"))
 }

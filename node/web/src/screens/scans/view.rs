@@ -2,7 +2,10 @@
 
 use super::edit::{LEFT, key};
 use crate::{
-    screens::{files::{self, SCANS, SIGNATURES}, signing},
+    screens::{
+        files::{self, SCANS, SIGNATURES},
+        signing,
+    },
     ui::{Language, counted, parts::nothing},
 };
 use maud::{Markup, html};
@@ -50,8 +53,11 @@ pub fn glance(l: Language, scan: &Scan, address: &str) -> Markup {
 
 /// The worst that is known of a scan's signatures; nothing if it has none.
 pub fn standing(l: Language, scan: &Scan) -> Markup {
-    let has = |check: &SignatureCheck| scan.signatures.iter().chain(&scan.certified).any(|one| one.check() == *check);
-    let worst = [SignatureCheck::Invalid, SignatureCheck::Unchecked, SignatureCheck::Valid].into_iter().find(has);
+    let has = |check: &SignatureCheck| {
+        scan.signatures.iter().chain(&scan.certified).any(|one| one.check() == *check)
+    };
+    let worst =
+        [SignatureCheck::Invalid, SignatureCheck::Unchecked, SignatureCheck::Valid].into_iter().find(has);
     html! { @if let Some(check) = worst { (signing::tag(l, check)) } }
 }
 
