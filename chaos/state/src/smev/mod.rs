@@ -1,4 +1,4 @@
-//! The six operations of SMEV 3. A call is judged in this order: envelope, signature, sender, schema, id, files, repeat.
+//! The six operations of SMEV 3. A call is judged in this order: envelope, signature, sender, id, schema, files, repeat.
 
 pub mod fault;
 mod files;
@@ -105,6 +105,14 @@ fn invalid(why: impl Into<String>) -> Fault {
     Fault::new("InvalidContent", why)
 }
 
+fn fresh(id: &str) -> Result<(), Fault> {
+    let made = message::made_at(id).ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
+    if (-ID_AHEAD_MAX_S..ID_AGE_MAX_S).contains(&(jiff::Timestamp::now().as_second() - made.as_second())) {
+        return Ok(());
+    }
+    Err(Fault::new("StaleMessageId", format!("идентификатор создан {made}")))
+}
+
 impl Call<'_> {
     fn serve(&mut self, action: &str, content_type: &str, body: &[u8]) -> Result<Reply, Fault> {
         let parts = mtom::split(content_type, body).ok_or_else(|| poor("MIME не читается"))?;
@@ -134,6 +142,9 @@ impl Call<'_> {
         self.line.id = text(data, "MessageID").chars().take(64).collect();
         self.caller(call, data)?;
         self.ordered(source)?;
+        if matches!(operation, Operation::SendRequest | Operation::SendResponse) {
+            fresh(&self.line.id)?;
+        }
         if parts.files.is_empty()
             && let Some(objection) = self.emulator.schemas.objection(call)
         {
@@ -235,12 +246,6 @@ impl Call<'_> {
         let request = self.line.operation == Operation::SendRequest;
         self.in_order(data, if request { OF_REQUEST } else { OF_RESPONSE })?;
         let now = jiff::Timestamp::now();
-        let made = message::made_at(&self.line.id);
-        let made =
-            made.ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
-        if !(-ID_AHEAD_MAX_S..ID_AGE_MAX_S).contains(&(now.as_second() - made.as_second())) {
-            return Err(Fault::new("StaleMessageId", format!("идентификатор создан {made}")));
-        }
         if text(data, "EOL").parse::<jiff::Timestamp>().is_ok_and(|end| end < now) {
             return Err(Fault::new("EndOfLifeReached", "срок жизни сообщения истёк"));
         }

@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use std::collections::HashMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use uppsala::XsdValidator;
 
 const DEPTH_MAX: usize = 6;
@@ -13,22 +13,14 @@ pub struct Schemas(HashMap<String, XsdValidator>);
 impl Schemas {
     /// Reads every `.xsd` in and below a folder.
     pub fn read(folder: &Path) -> anyhow::Result<Self> {
+        let (mended, mut files) = (tempfile::tempdir()?, Vec::new());
+        copy(folder, mended.path(), 0, &mut files).with_context(|| format!("--schemas {}", folder.display()))?;
+        anyhow::ensure!(!files.is_empty(), "--schemas {} has no .xsd", folder.display());
         let mut schemas = Self::default();
-        schemas.add(folder, 0)?;
-        anyhow::ensure!(!schemas.0.is_empty(), "{} has no .xsd", folder.display());
-        Ok(schemas)
-    }
-
-    fn add(&mut self, folder: &Path, depth: usize) -> anyhow::Result<()> {
-        for entry in std::fs::read_dir(folder).with_context(|| folder.display().to_string())? {
-            let path = entry?.path();
-            if path.is_dir() && depth < DEPTH_MAX {
-                self.add(&path, depth + 1)?;
-            } else if path.extension().is_some_and(|extension| extension == "xsd") {
-                self.one(&path).with_context(|| path.display().to_string())?;
-            }
+        for file in files {
+            schemas.one(&file).with_context(|| format!("the schema {:?}", file.file_name().unwrap_or_default()))?;
         }
-        Ok(())
+        Ok(schemas)
     }
 
     fn one(&mut self, path: &Path) -> anyhow::Result<()> {
@@ -52,4 +44,37 @@ impl Schemas {
             Err(error) => Some(error.to_string()),
         }
     }
+}
+
+/// Copies the schemas with their patterns joined: the validator reads what they import from the disk itself.
+fn copy(from: &Path, to: &Path, depth: usize, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
+    std::fs::create_dir_all(to)?;
+    for entry in std::fs::read_dir(from)? {
+        let entry = entry?;
+        let (path, target) = (entry.path(), to.join(entry.file_name()));
+        if path.is_dir() && depth < DEPTH_MAX {
+            copy(&path, &target, depth + 1, files)?;
+        } else if path.extension().is_some_and(|extension| extension == "xsd") {
+            let text = std::fs::read_to_string(&path).with_context(|| path.display().to_string())?;
+            std::fs::write(&target, join_patterns(&text).with_context(|| path.display().to_string())?)?;
+            files.push(target);
+        }
+    }
+    Ok(())
+}
+
+/// Of several patterns in one restriction a value must match one (XML Schema 2, 4.3.4.3); uppsala 0.12 wants all. So each
+/// becomes the choice of them all.
+fn join_patterns(schema: &str) -> anyhow::Result<String> {
+    let tree = roxmltree::Document::parse(schema)?;
+    let (mut out, mut done) = (String::new(), 0);
+    for pattern in crate::xml::all(tree.root(), "pattern") {
+        let (Some(value), Some(restriction)) = (pattern.attribute_node("value"), pattern.parent()) else { continue };
+        let siblings = restriction.children().filter(|node| node.tag_name() == pattern.tag_name());
+        let choices: Vec<_> = siblings.filter_map(|node| node.attribute("value")).collect();
+        out += &schema[done..value.range().start];
+        out += &format!("value=\"{}\"", crate::xml::escape(&choices.join("|")));
+        done = value.range().end;
+    }
+    Ok(out + &schema[done..])
 }
