@@ -48,12 +48,12 @@ build: setup ## build every program, for developing
 dist: setup ## build the programs that are shipped and measured, optimised
 	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer --bins
 
-# Without assertions, which development builds have, and nothing but the program that it starts. The small test beside it makes
+# Without assertions, which development builds have, and nothing but the programs that it starts. The small test beside it makes
 # cargo give the dependencies the features that tests need, so that `make test` does not compile them again.
 run: export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS := false
 run: export CARGO_PROFILE_DEV_OVERFLOW_CHECKS := false
 run: setup ## three nodes on loopback, the story of a case whose leader is killed, and then pages to try
-	cargo build --locked --workspace --bin okno --test retries
+	cargo build --locked --workspace --bin okno --bin okno-signer --bin okno-state --bin okno-smev --test retries
 	if [ -t 1 ]; then $(BIN)/okno dev; else $(BIN)/okno dev --once; fi
 
 test: export OKNO_AXE := $(AXE)

@@ -28,6 +28,8 @@ fn the_story_ends_well_and_leaves_nothing_behind() {
         "С первого раза не вышло",
         "попыток: 2",
         "хранятся байт в байт",
+        "Ответ ГИС ГМП",
+        "к оплате 2000,00",
     ] {
         assert!(out.contains(text), "{text:?} was not told:\n{out}");
     }

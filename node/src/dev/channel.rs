@@ -18,7 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 /// The channel, and the connector whose certificate a development cluster has.
-pub const CHANNEL: &str = "smev";
+pub const CHANNEL: &str = "register";
 const CONNECTOR: &str = "smev";
 const ASK: &str = "register-extract";
 const REQUEST: &str = "<Запрос><Предмет>сведения из реестра</Предмет></Запрос>";
@@ -36,7 +36,7 @@ fn module(service: &str) -> String {
 
 [channel]
 code = "{CHANNEL}"
-title = {{ ru = "Межведомственный обмен", en = "Interagency exchange" }}
+title = {{ ru = "Учебный реестр", en = "A trial register" }}
 connectors = ["{CONNECTOR}"]
 
 [channel.retry]
@@ -57,7 +57,7 @@ requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
 
 /// Installs the module.
 pub async fn install(admin: &Desk, service: &str, terminal: &Terminal) -> Result<()> {
-    let version = admin.install_module("smev.toml", module(service)).await.context("installing a module")?;
+    let version = admin.install_module("register.toml", module(service)).await.context("installing a module")?;
     terminal.say(&format!("Установлен модуль обмена: канал {CHANNEL}, версия настроек {version}"));
     Ok(())
 }
@@ -142,7 +142,7 @@ impl Channel<'_> {
     pub async fn tell(&self, cluster: &DevCluster) -> Result<()> {
         let say = |text: String| self.terminal.say(&text);
         let before = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
-        let case = self.accepted_case().await?;
+        let case = self.accepted_case("channel").await?;
         let asked = Instant::now();
         self.officer
             .ask(self.ledger, &case, ASK, "Сведения из реестра", REQUEST.as_bytes())
@@ -173,7 +173,7 @@ impl Channel<'_> {
     }
 
     /// Opens a case and has its documents accepted: before that it may ask nobody.
-    async fn accepted_case(&self) -> Result<String> {
+    pub(super) async fn accepted_case(&self, purpose: &str) -> Result<String> {
         let (office, service) = (fixtures::STORY_OFFICE, &self.service.code);
         let case = self
             .officer
@@ -187,7 +187,7 @@ impl Channel<'_> {
             kinds.push("other");
         }
         for (number, kind) in kinds.iter().enumerate() {
-            let reference = format!("{}-channel-{number}", self.run);
+            let reference = format!("{}-{purpose}-{number}", self.run);
             self.officer
                 .add_document(self.ledger, &case, kind, &reference)
                 .await
@@ -230,7 +230,7 @@ impl Channel<'_> {
     }
 
     /// Enters what the channel did to the case: the officer saw it, so it must be there in the end.
-    async fn enter(&self, case: &str) -> Result<()> {
+    pub(super) async fn enter(&self, case: &str) -> Result<()> {
         let read = self.officer.get_case(case).await.context("reading the case")?;
         if read.state() != proto::CaseState::Accepted {
             bail!("case {case} has its answer and is {:?}", read.state());
@@ -242,7 +242,7 @@ impl Channel<'_> {
     }
 
     /// Asks until it is there.
-    async fn until<T, F>(&self, what: &str, mut ask: impl FnMut() -> F) -> Result<T>
+    pub(super) async fn until<T, F>(&self, what: &str, mut ask: impl FnMut() -> F) -> Result<T>
     where
         F: Future<Output = Result<Option<T>>>,
     {
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn the_module_is_one_the_product_takes() {
-        let file = okno_domain::catalogue::SourceFile::new("smev.toml", module("rosreestr.rights"));
+        let file = okno_domain::catalogue::SourceFile::new("register.toml", module("rosreestr.rights"));
         let read = okno_domain::channel::files::read(&file);
         assert!(read.is_ok(), "{read:?}");
     }

@@ -16,6 +16,7 @@
 //! | `books` | examples of registers and guides |
 //! | `hall` | the hall board, and a workstation that dies |
 //! | `channel` | a channel, and the connector that a node looks after |
+//! | `state` | signer, emulator of the state and connector to it, and a request that travels there |
 //! | `writers` | the clients that work beside it |
 //! | `verdict` | every acknowledged step read back from every node's own store |
 //!
@@ -35,6 +36,7 @@ mod prepare;
 mod processes;
 mod receipt;
 mod scene;
+mod state;
 mod station;
 mod story;
 mod terminal;

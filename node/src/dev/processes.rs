@@ -5,6 +5,7 @@
 //! own process id only.
 
 use anyhow::{Context, Result, bail};
+use std::ffi::OsString;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -18,23 +19,22 @@ pub const STOP_WITHIN: Duration = Duration::from_secs(15);
 pub struct NodeProcess {
     pub id: u64,
     binary: PathBuf,
-    settings: PathBuf,
+    arguments: Vec<OsString>,
     log: PathBuf,
     child: Option<Child>,
 }
 
 impl NodeProcess {
     pub fn new(id: u64, binary: &Path, settings: &Path, log: &Path) -> Self {
-        Self {
-            id,
-            binary: binary.to_owned(),
-            settings: settings.to_owned(),
-            log: log.to_owned(),
-            child: None,
-        }
+        Self { id, ..Self::program(binary, vec!["serve".into(), "--config".into(), settings.into()], log) }
     }
 
-    /// Starts `okno serve`; what it says goes to the end of its log.
+    /// Another program that lives and ends as a node does. Its `id` is 0.
+    pub fn program(binary: &Path, arguments: Vec<OsString>, log: &Path) -> Self {
+        Self { id: 0, binary: binary.to_owned(), arguments, log: log.to_owned(), child: None }
+    }
+
+    /// Starts it; what it says goes to the end of its log.
     pub fn start(&mut self) -> Result<()> {
         if self.child.is_some() {
             bail!("node {} is running already", self.id);
@@ -51,15 +51,13 @@ impl NodeProcess {
             command.env_remove(name);
         }
         command
-            .arg("serve")
-            .arg("--config")
-            .arg(&self.settings)
+            .args(&self.arguments)
             .stdin(Stdio::null())
             .stdout(log)
             .stderr(errors)
             .kill_on_drop(true);
         let command = die_with_parent(&mut command);
-        let child = command.spawn().with_context(|| format!("starting {} serve", self.binary.display()))?;
+        let child = command.spawn().with_context(|| format!("starting {}", self.binary.display()))?;
         self.child = Some(child);
         Ok(())
     }
@@ -116,7 +114,7 @@ impl NodeProcess {
 }
 
 /// Environment variables that a node would take for settings.
-pub fn foreign_settings() -> Vec<std::ffi::OsString> {
+pub fn foreign_settings() -> Vec<OsString> {
     let names = std::env::vars_os().map(|(name, _)| name);
     names.filter(|name| name.to_string_lossy().starts_with(crate::settings::ENV_PREFIX)).collect()
 }

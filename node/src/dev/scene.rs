@@ -6,6 +6,7 @@ use super::cluster::DevCluster;
 use super::demo;
 use super::hall::Hall;
 use super::ledger::Ledger;
+use super::state::State;
 use super::station::Station;
 use super::story::Story;
 use super::terminal::{Terminal, counted, decimal};
@@ -39,9 +40,10 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     let mut terminate = signal(SignalKind::terminate()).context("listening for SIGTERM")?;
     let mut cluster = DevCluster::open(directory, arguments.nodes)?;
     channel::name_connector(&cluster.file)?;
+    let mut state = State::start(&cluster.file).await;
     let local = LocalSet::new();
     let played = tokio::select! {
-        played = local.run_until(play(arguments, &mut cluster, terminal)) => played.map(|()| true),
+        played = local.run_until(play(arguments, &mut cluster, &mut state, terminal)) => played.map(|()| true),
         _ = interrupt.recv() => Ok(false),
         _ = terminate.recv() => Ok(false),
     };
@@ -50,6 +52,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     let stays = matches!(played, Ok(true)) && !arguments.once;
     if stays {
         how_to_talk(&cluster, terminal);
+        state.iter().for_each(|state| state.how_to_talk(terminal));
         if let Err(error) = demo::open(&cluster, terminal).await {
             terminal.say(&format!("Войти на страницы не получится: {error:#}"));
         }
@@ -60,6 +63,9 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
         }
     }
     terminal.say("Узлы останавливаются…");
+    if let Ok(state) = &mut state {
+        state.stop().await;
+    }
     let bad = cluster.stop_all().await;
     if !bad.is_empty() {
         terminal.say(&format!("Не остановились сами или завершились с ошибкой: узлы {bad:?}"));
@@ -77,7 +83,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     }
 }
 
-async fn play(arguments: &DevArgs, cluster: &mut DevCluster, terminal: &Terminal) -> Result<()> {
+async fn play(arguments: &DevArgs, cluster: &mut DevCluster, state: &mut Result<State>, terminal: &Terminal) -> Result<()> {
     let seed = arguments.seed.unwrap_or_else(|| rand::thread_rng().r#gen::<u32>().into());
     let run = format!("{:08x}", rand::thread_rng().r#gen::<u32>());
     let nodes = cluster.node_ids();
@@ -149,6 +155,10 @@ async fn play(arguments: &DevArgs, cluster: &mut DevCluster, terminal: &Terminal
     hall.tell(cluster, station).await.context("the hall")?;
     let exchange = Channel { terminal, officer: &officer, ledger: &ledger, service: &service, run: &run };
     exchange.tell(cluster).await.context("the channel")?;
+    match state {
+        Ok(state) => state.tell(cluster, &exchange).await.context("the request to the state")?,
+        Err(why) => terminal.say(&format!("Запрос в учебную СМЭВ не показан: {why:#}")),
+    }
     cluster.check_running()?;
 
     let verdict = verdict::reach(cluster, &ledger).await?;
