@@ -46,6 +46,8 @@ pub enum Need {
     Oknoctl,
     /// Network UPS Tools: `upsd` and `dummy-ups`.
     Nut,
+    /// `okno-signer`, `okno-state` and `okno-smev` beside `okno`, and the shipped modules.
+    State,
 }
 
 impl Need {
@@ -74,6 +76,7 @@ impl Need {
             Self::FaultyBinary => binary_missing("okno-faulty"),
             Self::Oknoctl => binary_missing("oknoctl"),
             Self::Nut => crate::harness::ups::missing(),
+            Self::State => crate::harness::rig::missing(),
         }
     }
 }

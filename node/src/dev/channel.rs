@@ -57,7 +57,8 @@ requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
 
 /// Installs the module.
 pub async fn install(admin: &Desk, service: &str, terminal: &Terminal) -> Result<()> {
-    let version = admin.install_module("register.toml", module(service)).await.context("installing a module")?;
+    let version =
+        admin.install_module("register.toml", module(service)).await.context("installing a module")?;
     terminal.say(&format!("Установлен модуль обмена: канал {CHANNEL}, версия настроек {version}"));
     Ok(())
 }

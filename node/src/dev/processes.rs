@@ -50,12 +50,7 @@ impl NodeProcess {
         for name in foreign_settings() {
             command.env_remove(name);
         }
-        command
-            .args(&self.arguments)
-            .stdin(Stdio::null())
-            .stdout(log)
-            .stderr(errors)
-            .kill_on_drop(true);
+        command.args(&self.arguments).stdin(Stdio::null()).stdout(log).stderr(errors).kill_on_drop(true);
         let command = die_with_parent(&mut command);
         let child = command.spawn().with_context(|| format!("starting {}", self.binary.display()))?;
         self.child = Some(child);

@@ -83,7 +83,12 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     }
 }
 
-async fn play(arguments: &DevArgs, cluster: &mut DevCluster, state: &mut Result<State>, terminal: &Terminal) -> Result<()> {
+async fn play(
+    arguments: &DevArgs,
+    cluster: &mut DevCluster,
+    state: &mut Result<State>,
+    terminal: &Terminal,
+) -> Result<()> {
     let seed = arguments.seed.unwrap_or_else(|| rand::thread_rng().r#gen::<u32>().into());
     let run = format!("{:08x}", rand::thread_rng().r#gen::<u32>());
     let nodes = cluster.node_ids();

@@ -17,7 +17,8 @@ const CHANNEL: &str = "smev";
 /// The emulator has an unpaid charge under it.
 const UIN: &str = "18810000000000000001";
 /// Where the modules are: in the source tree of this build, or as packaged.
-const MODULES: [&str; 2] = [concat!(env!("CARGO_MANIFEST_DIR"), "/../ops/modules"), "/usr/share/okno/modules"];
+const MODULES: [&str; 2] =
+    [concat!(env!("CARGO_MANIFEST_DIR"), "/../ops/modules"), "/usr/share/okno/modules"];
 const READY_WITHIN: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -45,14 +46,22 @@ impl State {
         let (ready, socket) = (folder.join("state.json"), folder.join("signer.sock"));
         let config = |name: &str| vec!["--config".into(), folder.join(name).into()];
         let mut signer = program("okno-signer", config("signer.toml"))?;
-        let flags = ["--listen".into(), "127.0.0.1:0".into(), "--keys".into(), folder.clone(), "--ready".into(), ready.clone()];
+        let flags = [
+            "--listen".into(),
+            "127.0.0.1:0".into(),
+            "--keys".into(),
+            folder.clone(),
+            "--ready".into(),
+            ready.clone(),
+        ];
         let mut emulator = program("okno-state", flags.map(OsString::from).into())?;
         let connector = program("okno-smev", config("smev.toml"))?;
         let modules = MODULES.iter().find_map(|place| Path::new(place).canonicalize().ok());
         let modules = modules.context("нет каталога модулей ops/modules")?;
 
         let mut trial = tokio::process::Command::new(own.with_file_name("okno-signer"));
-        let made = trial.args(["trial", "--dir"]).arg(&folder).output().await.context("starting okno-signer")?;
+        let made =
+            trial.args(["trial", "--dir"]).arg(&folder).output().await.context("starting okno-signer")?;
         ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr).trim());
         // That of an earlier run would be taken for this one's.
         std::fs::write(&ready, "").with_context(|| format!("writing {}", ready.display()))?;
@@ -65,7 +74,8 @@ impl State {
         std::fs::write(folder.join("smev.toml"), settings(file, &modules, &http, &ftp)?)
             .context("writing the connector's file")?;
         for node in &file.nodes {
-            name_signer(&node.settings, &socket).with_context(|| format!("in {}", node.settings.display()))?;
+            name_signer(&node.settings, &socket)
+                .with_context(|| format!("in {}", node.settings.display()))?;
         }
         Ok(Self { folder, modules, http, programs: [connector, emulator, signer] })
     }
@@ -79,10 +89,13 @@ impl State {
         let case = story.accepted_case("state").await?;
         let values = [("uin".to_owned(), UIN.to_owned())].into();
         let request = proto::KindRequest { kind: "gmp.charges-by-uin".into(), values, ..Default::default() };
-        let ask = proto::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
+        let ask =
+            proto::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
         let asked = Instant::now();
         let number = *story.officer.read(ask).await?.requests.first().context("an ask has a request")?;
-        say(format!("Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ"));
+        say(format!(
+            "Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ"
+        ));
         let answer = story.until("the state's answer", || async {
             let request = proto::GetAnswerRequest { case_id: case.clone(), number, ..Default::default() };
             let read = story.officer.read(request).await?;
@@ -93,7 +106,8 @@ impl State {
                 other => bail!("it ended as {other}: {}", request.summary),
             }
         });
-        let answer = answer.await.with_context(|| format!("okno-smev said: {}", self.programs[0].log_tail(5)))?;
+        let answer =
+            answer.await.with_context(|| format!("okno-smev said: {}", self.programs[0].log_tail(5)))?;
         let charge = answer.charges.first().context("the answer has no charge")?;
         say(format!(
             "Ответ ГИС ГМП через {} с: «{}», к оплате {},{:02} ₽; подпись проверена: {}",
@@ -110,12 +124,18 @@ impl State {
     async fn install(&self, cluster: &DevCluster) -> Result<Vec<String>> {
         let entries = std::fs::read_dir(&self.modules).context("reading the modules")?.flatten();
         let folders = entries.filter(|entry| entry.path().join("module.toml").is_file());
-        let mut names: Vec<String> = folders.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+        let mut names: Vec<String> =
+            folders.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
         names.sort();
         let files = names.iter().map(|name| format!("{name}/module.toml"));
         for file in [format!("{CHANNEL}.toml")].into_iter().chain(files) {
-            let text = std::fs::read_to_string(self.modules.join(&file)).with_context(|| format!("reading {file}"))?;
-            cluster.admin().install_module(&file, text).await.with_context(|| format!("installing {file}"))?;
+            let text = std::fs::read_to_string(self.modules.join(&file))
+                .with_context(|| format!("reading {file}"))?;
+            cluster
+                .admin()
+                .install_module(&file, text)
+                .await
+                .with_context(|| format!("installing {file}"))?;
         }
         Ok(names)
     }
@@ -154,7 +174,8 @@ fn name_signer(settings: &Path, socket: &Path) -> Result<()> {
     let mut table: toml::Table = text.parse()?;
     let section = toml::Table::from_iter([("socket".to_owned(), socket.display().to_string().into())]);
     table.insert("signer".into(), section.into());
-    let heading: String = text.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();
+    let heading: String =
+        text.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();
     Ok(std::fs::write(settings, heading + &toml::to_string(&table)?)?)
 }
 
@@ -162,8 +183,9 @@ fn name_signer(settings: &Path, socket: &Path) -> Result<()> {
 fn settings(file: &DevFile, modules: &Path, http: &str, ftp: &str) -> Result<String> {
     let pair = file.identity("connector", CHANNEL)?;
     let endpoints: Vec<String> = file.nodes.iter().map(|node| node.clients.to_string()).collect();
-    let [ca, cert, key, modules] = [&file.clients_authority()?.certificate, &pair.certificate, &pair.key, modules]
-        .map(|path: &Path| toml::Value::from(path.display().to_string()));
+    let [ca, cert, key, modules] =
+        [&file.clients_authority()?.certificate, &pair.certificate, &pair.key, modules]
+            .map(|path: &Path| toml::Value::from(path.display().to_string()));
     let cluster = &file.cluster;
     Ok(format!(
         r#"# The connector of a development cluster, as `okno dev` writes it at every start.

@@ -24,6 +24,7 @@ pub mod power;
 pub mod power_supply;
 pub mod process;
 pub mod resources;
+pub mod state;
 pub mod upgrade;
 pub mod workstations;
 
@@ -51,6 +52,8 @@ pub const ALL: &[Drill] = &[
     connectors::LEADER_LOST_IN_BETWEEN,
     connector_lies::CONNECTOR_LYING,
     connector_lies::OLD_TOKEN,
+    state::STATE_LIES,
+    state::SIGNER_LOST,
     overload::OVERLOAD,
     input::MALFORMED,
     input::HUGE_MESSAGES,
@@ -141,7 +144,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     /// How many faults `docs/drills.md` lists.
-    const FAULTS: u32 = 50;
+    const FAULTS: u32 = 52;
 
     #[test]
     fn names_are_unique_and_plain() {

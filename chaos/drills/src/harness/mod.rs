@@ -3,6 +3,7 @@
 //!
 //! | module | does |
 //! |---|---|
+//! | [`asks`] | requests to the state, and what must become of its lies |
 //! | [`channel`] | a channel, what cases ask it, and connectors that speak the wire themselves |
 //! | [`cluster`] | nodes as child processes: start, kill, stop, pause, wait |
 //! | [`desk`] | one caller's calls, short to write |
@@ -23,6 +24,7 @@
 //! (a file lock), so that timings mean something; what is learned from a node goes through that node's own
 //! endpoint. An expectation that does not hold unwinds: a test fails by it, and a drill's runner reports it.
 
+pub mod asks;
 pub mod channel;
 pub mod cluster;
 pub mod desk;

@@ -87,11 +87,9 @@ impl Rig {
         })
         .await;
         for node in &cluster.file.nodes {
-            plan::edit(node, |table| {
-                if let Some(section) = table.get_mut("signer").and_then(toml::Value::as_table_mut) {
-                    section.insert("socket".into(), path_value(&keys.join("signer.sock")));
-                }
-            });
+            let section =
+                toml::Table::from_iter([("socket".to_owned(), path_value(&keys.join("signer.sock")))]);
+            plan::edit(node, |table| drop(table.insert("signer".into(), section.into())));
         }
         let settings = settings(cluster, http, ftp);
         let mut rig = Self { keys, http, ftp, settings, connector: None, signer: None, _emulator: emulator };

@@ -106,7 +106,8 @@ fn invalid(why: impl Into<String>) -> Fault {
 }
 
 fn fresh(id: &str) -> Result<(), Fault> {
-    let made = message::made_at(id).ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
+    let made = message::made_at(id)
+        .ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
     if (-ID_AHEAD_MAX_S..ID_AGE_MAX_S).contains(&(jiff::Timestamp::now().as_second() - made.as_second())) {
         return Ok(());
     }

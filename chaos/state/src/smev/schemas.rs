@@ -14,11 +14,14 @@ impl Schemas {
     /// Reads every `.xsd` in and below a folder.
     pub fn read(folder: &Path) -> anyhow::Result<Self> {
         let (mended, mut files) = (tempfile::tempdir()?, Vec::new());
-        copy(folder, mended.path(), 0, &mut files).with_context(|| format!("--schemas {}", folder.display()))?;
+        copy(folder, mended.path(), 0, &mut files)
+            .with_context(|| format!("--schemas {}", folder.display()))?;
         anyhow::ensure!(!files.is_empty(), "--schemas {} has no .xsd", folder.display());
         let mut schemas = Self::default();
         for file in files {
-            schemas.one(&file).with_context(|| format!("the schema {:?}", file.file_name().unwrap_or_default()))?;
+            schemas
+                .one(&file)
+                .with_context(|| format!("the schema {:?}", file.file_name().unwrap_or_default()))?;
         }
         Ok(schemas)
     }
@@ -69,7 +72,9 @@ fn join_patterns(schema: &str) -> anyhow::Result<String> {
     let tree = roxmltree::Document::parse(schema)?;
     let (mut out, mut done) = (String::new(), 0);
     for pattern in crate::xml::all(tree.root(), "pattern") {
-        let (Some(value), Some(restriction)) = (pattern.attribute_node("value"), pattern.parent()) else { continue };
+        let (Some(value), Some(restriction)) = (pattern.attribute_node("value"), pattern.parent()) else {
+            continue;
+        };
         let siblings = restriction.children().filter(|node| node.tag_name() == pattern.tag_name());
         let choices: Vec<_> = siblings.filter_map(|node| node.attribute("value")).collect();
         out += &schema[done..value.range().start];

@@ -1,0 +1,172 @@
+//! The state lies, and the signer is lost: no false answer reaches a case, no request is lost or sent twice, the centre works on.
+
+use crate::bench::Bench;
+use crate::drill::{Drill, Need};
+use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
+use crate::harness::asks::{self, Asked, LIES};
+use crate::harness::desk::Desk;
+use crate::harness::plan::Plan;
+use crate::harness::rig::{ANSWERED_WITHIN, Rig};
+use crate::harness::{channel, eventually};
+use okno_checks::invariants::Invariant;
+use rand::seq::SliceRandom;
+use serde_json::json;
+
+pub const STATE_LIES: Drill = Drill {
+    name: "state-lies",
+    faults: &[51],
+    needs: &[Need::State],
+    scenario: "The emulator of SMEV answers with changed bodies, bad certificates, signatures over other elements, 50 MB, an XML \
+               bomb, an external entity, and for requests that nobody made; it repeats itself and loses calls and replies. \
+               Half way the leader and the connector are killed.",
+    expected: "Each lie is parked with its reason and acknowledged as it must be; every case gets the true answer, once; SMEV \
+               has taken every request once, and its queue ends empty.",
+    run: |bench| Box::pin(state_lies(bench)),
+};
+
+pub const SIGNER_LOST: Drill = Drill {
+    name: "signer-lost",
+    faults: &[52],
+    needs: &[Need::State],
+    scenario: "The signer is killed while requests are to be sent and answers wait in SMEV, and is started again; then it hangs \
+               and goes on.",
+    expected: "Officers work on, and their requests wait and say why. Nothing leaves unsigned, and no answer is taken or refused \
+               unchecked. With the signer back all are answered, once, and nobody has to do anything.",
+    run: |bench| Box::pin(signer_lost(bench)),
+};
+
+/// Requests of each step.
+const REQUESTS: u32 = 5;
+
+async fn start(bench: &mut Bench) -> (Rig, Desk) {
+    let mut rig = Rig::prepare(bench.prepare(Plan::default()), &[]).await;
+    bench.begin().await;
+    rig.connect(bench.cluster()).await;
+    (rig, bench.cluster().officer())
+}
+
+async fn ask(officer: &Desk, asked: &mut Vec<Asked>, count: u32) {
+    for visitor in (asked.len() as u32..).take(count as usize) {
+        asked.push(Asked::charge(officer, visitor).await);
+    }
+}
+
+/// Every request has the true answer and nothing else, SMEV took each once, and so many letters are parked.
+async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked], parked: usize) {
+    let mut wrong = Vec::new();
+    for one in asked {
+        wrong.extend(one.truly_answered(officer).await.err());
+    }
+    rig.drained().await;
+    for one in asked {
+        let letters = channel::exchanges(officer, &one.case).await.expect("a case is read").letters;
+        wrong.extend(letters.iter().map(|letter| format!("{one:?} has a letter: {}", letter.subject)));
+    }
+    let (counts, letters) = (rig.counts().await, asks::parked(&bench.cluster().admin()).await.len());
+    let held = wrong.is_empty() && counts["requests"] == asked.len() && letters == parked;
+    let detail = format!(
+        "{} requests, {} taken by SMEV, {letters} letters parked {wrong:?}",
+        asked.len(),
+        counts["requests"]
+    );
+    bench.check(Invariant::AnsweredOnce, held, detail);
+}
+
+async fn state_lies(bench: &mut Bench) {
+    for kind in ["lie", "lost-call"] {
+        bench.injected(kind, 0);
+    }
+    let (mut rig, officer) = start(bench).await;
+    let (mut asked, mut lies) = (Vec::new(), LIES);
+    lies.shuffle(&mut bench.rng);
+    let fault = bench.fault("the state lies, repeats and loses");
+    for (what, on) in
+        [("request", "SendRequest"), ("reply", "SendRequest"), ("request", "Ack"), ("reply", "Ack")]
+    {
+        rig.order(json!({"do": "lose", "what": what, "on": on, "times": 2})).await;
+    }
+    rig.order(json!({"do": "repeat", "times": REQUESTS})).await;
+    for (lie, ..) in lies {
+        asks::order_lie(&rig, lie, "follows").await;
+    }
+    let half = LIES.len() as u32 / 2;
+    ask(&officer, &mut asked, half).await;
+    rig.counted("delivered", half.into()).await;
+    let leader = bench.cluster().leader().await;
+    let killed = bench.fault(format!("the leader, node {leader}, and the connector are killed"));
+    bench.cluster().kill(leader);
+    rig.kill_connector();
+    rig.start_connector();
+    ask(&officer, &mut asked, half + REQUESTS).await;
+    bench.recovered(killed, NEXT_WRITE_WITHIN).await;
+    bench.cluster().start_node(leader);
+    bench.redundant(killed, REDUNDANT_WITHIN).await;
+    bench.over(killed);
+    let admin = bench.cluster().admin();
+    for lie in lies {
+        let outcome = asks::refused(&rig, &admin, lie).await;
+        bench.injected("lie", 1);
+        let detail =
+            outcome.as_ref().map_or_else(Clone::clone, |letter| format!("{}: {}", lie.0, letter.reason));
+        bench.check(Invariant::Refused, outcome.is_ok(), detail);
+    }
+    settle(bench, &rig, &officer, &asked, LIES.len()).await;
+    bench.over(fault);
+    let counts = rig.counts().await;
+    bench.injected("lost-call", counts["lost"].as_u64().unwrap_or_default());
+    let fetched = &counts["entity_fetched"];
+    bench.check(Invariant::Refused, fetched == 0, format!("the external entity was fetched {fetched} times"));
+    assert!(rig.connector().is_some(), "the connector has ended");
+    bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+}
+
+async fn signer_lost(bench: &mut Bench) {
+    let (mut rig, officer) = start(bench).await;
+    let mut asked = Vec::new();
+    rig.order(json!({"do": "hold"})).await;
+    ask(&officer, &mut asked, REQUESTS).await;
+    rig.counted("requests", REQUESTS.into()).await;
+
+    let fault = bench.fault("the signer is killed");
+    rig.kill_signer();
+    bench.injected("signer-killed", 1);
+    rig.order(json!({"do": "release"})).await;
+    ask(&officer, &mut asked, REQUESTS).await;
+    let last = asked.last().expect("some were asked");
+    let why = eventually("a word on why a request waits", ANSWERED_WITHIN, async || {
+        let (request, _) = last.read(&officer).await;
+        if request.summary.to_lowercase().contains("подпис") {
+            Ok(request.summary)
+        } else {
+            Err(request)
+        }
+    })
+    .await;
+    bench.recovered(fault, NEXT_WRITE_WITHIN).await;
+    bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+    let counts = rig.counts().await;
+    let mut still = counts["requests"] == REQUESTS && counts["accepted"] == 0 && counts["rejected"] == 0;
+    for one in &asked {
+        still &= one.read(&officer).await.0.state == "sent";
+    }
+    bench.check(Invariant::StopsWhenWrong, still, format!("without a signer: {why}; SMEV counts {counts}"));
+    rig.start_signer().await;
+    bench.over(fault);
+    let back = std::time::Instant::now();
+    settle(bench, &rig, &officer, &asked, 0).await;
+    bench.figure("all_answered_after_ms", back.elapsed().as_secs_f64() * 1e3);
+
+    let fault = bench.fault("the signer hangs");
+    rig.signal_signer(libc::SIGSTOP);
+    bench.injected("signer-paused", 1);
+    ask(&officer, &mut asked, REQUESTS).await;
+    bench.recovered(fault, NEXT_WRITE_WITHIN).await;
+    bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+    rig.signal_signer(libc::SIGCONT);
+    bench.over(fault);
+    settle(bench, &rig, &officer, &asked, 0).await;
+    let faults = &rig.counts().await["faults"];
+    let unsigned = !faults["NoSignatureFound"].is_null() || !faults["SignatureIsInvalid"].is_null();
+    bench.check(Invariant::StopsWhenWrong, !unsigned, format!("SMEV's faults: {faults}"));
+    assert!(rig.connector().is_some(), "the connector has ended");
+}
