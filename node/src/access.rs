@@ -99,6 +99,8 @@ use Kind::{Admin, Auditor, Board, Connector, Kiosk, Operator, Peer, Portal, Web,
 const CLIENTS: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin];
 /// The same, and a server of pages for somebody who has not signed in.
 const ANYBODY: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Web];
+/// Who reads what is told to anybody who asks: clients, and a call centre.
+const INFORMED: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
 /// Those who work at or with a window.
 const WINDOW: &[Kind] = &[Operator, Workstation];
 
@@ -130,11 +132,11 @@ const OTHERS: &[Rule] = &[
     )),
     // A portal is told of its own bookings alone.
     stream(rule("/okno.v1.QueueService/WatchQueue", &[Operator, Connector, Portal, Auditor, Admin])),
-    rule("/okno.v1.CatalogueService/GetService", CLIENTS),
-    rule("/okno.v1.CatalogueService/ListServices", CLIENTS),
+    rule("/okno.v1.CatalogueService/GetService", INFORMED),
+    rule("/okno.v1.CatalogueService/ListServices", INFORMED),
     rule("/okno.v1.CatalogueService/GetCalendar", CLIENTS),
-    rule("/okno.v1.DirectoryService/GetOffice", CLIENTS),
-    rule("/okno.v1.DirectoryService/ListOffices", CLIENTS),
+    rule("/okno.v1.DirectoryService/GetOffice", INFORMED),
+    rule("/okno.v1.DirectoryService/ListOffices", INFORMED),
     rule("/okno.v1.DirectoryService/ListWindows", CLIENTS),
     rule("/okno.v1.DirectoryService/GetPerson", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/ListPeople", &[Operator, Auditor, Admin]),
@@ -194,8 +196,8 @@ const OTHERS: &[Rule] = &[
     personal(rule("/okno.v1.ComplaintService/ListComplaints", &[Operator, Auditor, Admin])),
     rule("/okno.v1.ComplaintService/GetComplaintCounts", &[Operator, Connector, Auditor, Admin]),
     personal(rule("/okno.v1.CorrespondenceService/ListWaitingRequests", &[Operator, Auditor, Admin])),
-    rule("/okno.v1.GuideService/GetGuide", CLIENTS),
-    rule("/okno.v1.GuideService/ListGuides", CLIENTS),
+    rule("/okno.v1.GuideService/GetGuide", INFORMED),
+    rule("/okno.v1.GuideService/ListGuides", INFORMED),
     rule("/okno.v1.AccountService/GetSession", &[Operator, Workstation, Kiosk, Board]),
     rule("/okno.v1.AccountService/ListAccounts", &[Operator, Auditor, Admin]),
     rule("/okno.v1.FormService/ListForms", &[Operator, Auditor, Admin]),
@@ -221,6 +223,12 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.ApplicantService/ListVisitSlots", &[Web]),
     rule("/okno.v1.ApplicantService/BookVisit", &[Web]),
     rule("/okno.v1.ApplicantService/CancelVisit", &[Web]),
+    rule("/okno.v1.MarkService/CheckMark", &[Kiosk, Web]),
+    rule("/okno.v1.MarkService/GetMarkSummary", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.MarkService/GetMarkRules", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.TelephoneService/GetCaseByTelephone", &[Kind::Telephone])),
+    personal(rule("/okno.v1.TelephoneService/ListCallerCases", &[Kind::Telephone])),
+    rule("/okno.v1.PublicationService/GetPublication", &[Portal, Auditor, Admin, Web, Kind::Telephone]),
     stream(rule("/okno.v1.BackupService/CreateBackup", &[Admin])),
     rule("/okno.v1.BackupService/ListBackups", &[Auditor, Admin]),
     rule("/okno.v1.BackupService/ListMissingFiles", &[Auditor, Admin]),

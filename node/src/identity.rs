@@ -29,10 +29,12 @@ pub enum Kind {
     Admin,
     /// Serves pages. What it does for a person or a device, it does with their session.
     Web,
+    /// A call centre: tells a caller how a case stands whose receipt they have, and reads what is public.
+    Telephone,
 }
 
 impl Kind {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Peer,
         Self::Operator,
         Self::Workstation,
@@ -43,6 +45,7 @@ impl Kind {
         Self::Auditor,
         Self::Admin,
         Self::Web,
+        Self::Telephone,
     ];
 
     pub fn name(self) -> &'static str {
@@ -57,6 +60,7 @@ impl Kind {
             Self::Auditor => "auditor",
             Self::Admin => "admin",
             Self::Web => "web",
+            Self::Telephone => "telephone",
         }
     }
 

@@ -19,6 +19,9 @@ const OWN: &[&str] = &[
     "/okno.v1.ApplicantService/ListVisitSlots",
     "/okno.v1.ApplicantService/BookVisit",
     "/okno.v1.ApplicantService/CancelVisit",
+    "/okno.v1.MarkService/CheckMark",
+    "/okno.v1.MarkService/GiveMark",
+    "/okno.v1.PublicationService/GetPublication",
     "/okno.v1.RegisterService/ListRegisters",
     "/okno.v1.RegisterService/ListPublicEntries",
 ];

@@ -30,6 +30,7 @@ pub mod guide;
 pub mod ids;
 pub mod kinds;
 pub mod level;
+pub mod mark;
 pub mod message;
 pub mod notice;
 pub mod number;

@@ -53,6 +53,21 @@ reasons! {
     TIMER_UNKNOWN FailedPrecondition
         "Неизвестный таймер"
         "The entity has no such timer";
+    MARK_CASE_UNKNOWN NotFound
+        "Дела с таким номером нет: проверьте номер по расписке"
+        "No case has this number: compare it with the receipt";
+    MARK_OFFICE_FOREIGN PermissionDenied
+        "Это дело другого офиса: оцените его там или по ссылке с расписки"
+        "The case is another office's: it is rated there, or by the link on the receipt";
+    MARK_EARLY FailedPrecondition
+        "Оценить услугу можно, когда вы получите результат"
+        "The case is rated once its result was handed over";
+    MARK_GIVEN FailedPrecondition
+        "По этому делу оценка уже поставлена"
+        "The case has been rated already";
+    MARK_RULES_INVALID InvalidArgument
+        "В файле правил для оценок есть ошибки"
+        "The file of rules for quality marks is wrong; details name each key and what was expected";
     CASE_EXISTS FailedPrecondition
         "Дело с таким номером уже есть"
         "A case with this id was opened already";

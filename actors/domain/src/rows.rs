@@ -56,6 +56,8 @@ pub enum Table {
     ComplaintOpen = 63,
     /// Id of a guide that has a text.
     Guide = 64,
+    /// Office ‖ day ‖ the five marks ‖ standing ‖ service; see [`crate::mark::Listed`].
+    MarkByDay = 80,
 }
 
 impl Table {
@@ -81,6 +83,7 @@ impl Table {
         Self::ComplaintByDay,
         Self::ComplaintOpen,
         Self::Guide,
+        Self::MarkByDay,
     ];
 
     pub const fn number(self) -> u16 {

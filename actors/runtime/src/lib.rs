@@ -36,6 +36,7 @@ pub mod files;
 pub mod gateway;
 pub mod intake;
 pub mod load;
+mod marks;
 mod places;
 pub mod query;
 pub mod runtime;

@@ -53,6 +53,7 @@ pub fn choice(choice: &Choice) -> v1::NoticeChoice {
     v1::NoticeChoice {
         email: choice.to.email.clone(),
         phone: choice.to.phone.clone(),
+        call: choice.to.call.clone(),
         chosen_at: timestamp(choice.at_ms),
         chosen_by: format!("{}/{}", choice.by.kind, choice.by.id),
     }
@@ -95,7 +96,7 @@ pub fn notice(case: &str, notice: &Notice, words: Words) -> v1::CaseNotice {
 pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
     let mut faults = BTreeMap::new();
     let mut examples = Vec::new();
-    for template in &rules.templates {
+    for template in rules.templates.iter().filter(|template| template.way != Way::Call) {
         let (occasion, way) = (template.occasion.name(), template.way);
         let mut filled = |key: &str, source: &str| {
             let checked = fill(source, way, true).and_then(|_| fill(source, way, false));
@@ -131,15 +132,20 @@ fn fill(source: &str, way: Way, sparse: bool) -> Result<String, String> {
 
 /// The addresses stand in the case, not in its history's words.
 pub(super) fn tell_choice(choice: &Choice, language: Language) -> EventText {
-    let (russian, english, ways) = match Way::ALL.map(|way| choice.to.of(way).is_some()) {
-        [true, true] => {
-            ("Заявитель выбрал уведомления: письма и СМС", "notices by mail and text message", "mail sms")
-        }
-        [true, false] => ("Заявитель выбрал уведомления: письма", "notices by mail", "mail"),
-        [false, true] => ("Заявитель выбрал уведомления: СМС", "notices by text message", "sms"),
-        [false, false] => ("Заявитель отказался от уведомлений", "no notices are wanted", ""),
+    let chosen: Vec<_> = Way::ALL.into_iter().filter(|way| choice.to.of(*way).is_some()).collect();
+    let words = |way: &Way| match way {
+        Way::Mail => ("письма", "mail"),
+        Way::Sms => ("СМС", "text message"),
+        Way::Call => ("звонки", "telephone"),
     };
-    told("notices_chosen", language, russian.into(), english.into(), [("ways", ways.to_owned())])
+    let (russian, english): (Vec<_>, Vec<_>) = chosen.iter().map(words).unzip();
+    let (russian, english) = if chosen.is_empty() {
+        ("Заявитель отказался от уведомлений".to_owned(), "no notices are wanted".to_owned())
+    } else {
+        (format!("Заявитель выбрал уведомления: {}", russian.join(" и ")), format!("notices by {}", english.join(" and ")))
+    };
+    let ways = chosen.iter().map(|way| way.name()).collect::<Vec<_>>().join(" ");
+    told("notices_chosen", language, russian, english, [("ways", ways)])
 }
 
 pub(super) fn tell(noticed: &Noticed, language: Language) -> EventText {

@@ -1,4 +1,4 @@
-//! `okno.v1.NoticeService`: word to the applicant by e-mail and text message (R-C18).
+//! `okno.v1.NoticeService`: word to the applicant by e-mail, text message and telephone (R-C18).
 
 use super::{
     backend::{Backend, WriteRequest, wrong_reply},
@@ -57,13 +57,13 @@ impl NoticeService for ApplicantNotices {
             let meta = message.meta.take();
             let request = WriteRequest::of(&context, meta, &message)?;
             let target = case_ref(&message.case_id)?;
-            for (field, text) in [("email", &message.email), ("phone", &message.phone)] {
+            for (field, text) in [("email", &message.email), ("phone", &message.phone), ("call", &message.call)] {
                 if text.len() > TYPED_MAX {
                     return Err(Failure::field(field, "слишком длинно", "expected at most 1,024 bytes"));
                 }
             }
             let to =
-                Addresses { email: typed::email(&message.email), phone: message.phone.trim().to_owned() };
+                Addresses { email: typed::email(&message.email), phone: message.phone.trim().to_owned(), call: message.call.trim().to_owned() };
             let command = case::Command::ChooseNotices(Box::new(to));
             let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
             Ok(v1::ChooseNoticesResponse { meta })
@@ -105,6 +105,8 @@ impl NoticeService for ApplicantNotices {
             backend.read_point(&context, None).await?;
             backend.keeps_forms(&context)?;
             let rules = Arc::new(Rules::read(&message.text).map_err(Failure::Refused)?);
+            // The leader may run the release before this one, which knows no calls.
+            backend.needs_level(&context, rules.level()).await?;
             let tried = Arc::clone(&rules);
             let examples = backend.press.run(move || wire::examples(&tried)).await??;
             let missing_channels = backend.missing_channels(&rules)?;

@@ -20,7 +20,7 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, applicant_service_server::ApplicantService};
 use okno_runtime::CaseFilter;
-use std::{sync::Arc, time::Instant};
+use std::{sync::Arc, time::{Duration, Instant}};
 use tonic::{Request, Response, Status};
 
 /// Wrong codes for one number in an hour and node: with a million codes, a year of guessing finds one in twelve times.
@@ -28,18 +28,31 @@ const TRIES_OF_NUMBER: u32 = 3;
 /// Wrong receipts from one address in an hour and node.
 const TRIES_OF_ADDRESS: u32 = 30;
 
+/// Wrong tries by case number and by address.
+pub type ReceiptTries = Arc<(Tries, Tries)>;
+
+pub fn receipt_tries() -> ReceiptTries {
+    Arc::new((Tries::new(TRIES_OF_NUMBER), Tries::new(TRIES_OF_ADDRESS)))
+}
+
 pub struct Applicants {
     pub backend: Arc<Backend>,
-    tries: Arc<(Tries, Tries)>,
+    pub tries: ReceiptTries,
 }
 
-impl Applicants {
-    pub fn new(backend: Arc<Backend>) -> Self {
-        Self { backend, tries: Arc::new((Tries::new(TRIES_OF_NUMBER), Tries::new(TRIES_OF_ADDRESS))) }
-    }
+/// The refusal of who has guessed too often; it is recorded.
+pub(super) fn exhausted(backend: &Backend, context: &CallContext, wait: Duration) -> Failure {
+    let minutes = wait.as_secs() / 60 + 1;
+    backend.record_denial(context, "TRIES_EXHAUSTED");
+    Failure::refused(
+        RefusalClass::PermissionDenied,
+        "TRIES_EXHAUSTED",
+        &format!("Слишком много неверных попыток. Попробуйте через {minutes} мин."),
+        &format!("too many wrong tries: wait {minutes} min"),
+    )
 }
 
-fn wrong() -> Failure {
+pub(super) fn wrong() -> Failure {
     Failure::refused(
         RefusalClass::NotFound,
         "RECEIPT_UNKNOWN",
@@ -49,7 +62,7 @@ fn wrong() -> Failure {
 }
 
 /// The case that a receipt proves.
-fn proved(
+pub(super) fn proved(
     backend: &Backend,
     context: &CallContext,
     (numbers, addresses): &(Tries, Tries),
@@ -61,24 +74,12 @@ fn proved(
     let number = receipt.number.parse::<CaseNumber>().ok();
     let shown = number.map(|number| number.to_string()).unwrap_or_default();
     if let Err(wait) = numbers.check(&shown, now).and(addresses.check(&address, now)) {
-        let minutes = wait.as_secs() / 60 + 1;
-        backend.record_denial(context, "TRIES_EXHAUSTED");
-        return Err(Failure::refused(
-            RefusalClass::PermissionDenied,
-            "TRIES_EXHAUSTED",
-            &format!("Слишком много неверных попыток. Попробуйте через {minutes} мин."),
-            &format!("too many wrong tries: wait {minutes} min"),
-        ));
+        return Err(exhausted(backend, context, wait));
     }
-    let found = match number {
-        Some(number) => {
-            backend.long_read(|| backend.query.list_cases(&CaseFilter::Number(number), None, 1))?.cases
-        }
-        None => Vec::new(),
-    };
+    let found = number.map(|number| backend.numbered_case(number)).transpose()?.flatten();
     let code = typed::digits(&receipt.code);
-    match (found.into_iter().next(), number) {
-        (Some(case), Some(number)) if receipt_code(case.value.id()) == code => Ok((case.value, number)),
+    match (found, number) {
+        (Some(case), Some(number)) if receipt_code(case.id()) == code => Ok((case, number)),
         (found, _) => {
             if found.is_some() {
                 numbers.failed(&shown, now);
@@ -96,6 +97,12 @@ fn as_portal(request: WriteRequest) -> WriteRequest {
 }
 
 impl Backend {
+    /// The accepted case with this number.
+    pub(super) fn numbered_case(&self, number: CaseNumber) -> Result<Option<Case>, Failure> {
+        let found = self.long_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+        Ok(found.cases.into_iter().next().map(|read| read.value))
+    }
+
     fn visits(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
         let queue = self.long_read(|| self.query.queue(office, Share::Slots))?;
         let reference = number.to_string();

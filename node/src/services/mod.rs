@@ -25,6 +25,7 @@ mod guides;
 pub mod hand_out;
 mod handover;
 mod later;
+mod marks;
 pub(crate) mod members;
 pub mod notices;
 mod operations;
@@ -32,6 +33,7 @@ mod paging;
 pub mod pictures;
 mod places;
 mod prints;
+mod publication;
 mod queue;
 mod queue_stream;
 mod reader;
@@ -40,6 +42,7 @@ mod returns;
 mod scans;
 mod scope;
 mod signatures;
+mod telephone;
 mod transfers;
 mod tries;
 mod watch;
@@ -107,6 +110,7 @@ pub fn services(
                 .max_encoding_message_size(RESPONSE_BYTES_MAX)
         };
     }
+    let tries = applicants::receipt_tries();
     let others = Routes::default()
         .add_service(server!(
             catalogue_service_server::CatalogueServiceServer,
@@ -159,8 +163,11 @@ pub fn services(
         .add_service(server!(guide_service_server::GuideServiceServer, guides::Guides(backend.clone())))
         .add_service(server!(
             applicant_service_server::ApplicantServiceServer,
-            applicants::Applicants::new(backend.clone())
+            applicants::Applicants { backend: backend.clone(), tries: tries.clone() }
         ))
+        .add_service(server!(mark_service_server::MarkServiceServer, marks::Marks { backend: backend.clone(), tries }))
+        .add_service(server!(telephone_service_server::TelephoneServiceServer, telephone::Telephone::new(backend.clone())))
+        .add_service(server!(publication_service_server::PublicationServiceServer, publication::Publication(backend.clone())))
         .add_service(server!(
             workstation_service_server::WorkstationServiceServer,
             workstations::Workstations(backend.clone())

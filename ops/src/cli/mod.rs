@@ -61,6 +61,7 @@ mod handover;
 mod health;
 mod journal;
 mod log_level;
+mod marks;
 mod members;
 mod notify;
 mod output;
@@ -178,6 +179,9 @@ pub enum Command {
     /// Word to applicants by e-mail and text message
     #[command(subcommand)]
     Notify(notify::NotifyCommand),
+    /// Quality marks: their summary, and the rules for passing them on
+    #[command(subcommand)]
+    Mark(marks::MarkCommand),
     /// Offices, windows and people
     #[command(subcommand)]
     Directory(directory::DirectoryCommand),
@@ -243,6 +247,7 @@ impl Command {
             | Self::Catalogue(_)
             | Self::Channel(_)
             | Self::Notify(_)
+            | Self::Mark(_)
             | Self::Directory(_)
             | Self::Account(_)
             | Self::Call(_)
@@ -473,6 +478,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Inbox(command) => handover::inbox(session, command).await,
         Command::Catalogue(command) => catalogue::run(session, command).await,
         Command::Channel(command) => channel::run(session, command).await,
+        Command::Mark(command) => marks::run(session, command).await,
         Command::Notify(command) => notify::run(session, command).await,
         Command::Directory(command) => directory::run(session, command).await,
         Command::Account(command) => account::run(session, command).await,

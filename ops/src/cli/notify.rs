@@ -28,8 +28,11 @@ pub enum NotifyCommand {
         /// Text messages to this mobile number
         #[arg(long, group = "where")]
         phone: Option<String>,
+        /// Calls to this Russian number
+        #[arg(long, group = "where")]
+        call: Option<String>,
         /// Nowhere
-        #[arg(long, group = "where", conflicts_with_all = ["email", "phone"])]
+        #[arg(long, group = "where", conflicts_with_all = ["email", "phone", "call"])]
         none: bool,
     },
     /// The notices of a case, with their fates and what was sent; the reading is recorded
@@ -54,11 +57,11 @@ pub enum NotifyCommand {
 
 pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failure> {
     match command {
-        NotifyCommand::Choose { case, email, phone, none } => {
+        NotifyCommand::Choose { case, email, phone, call, none } => {
             let case_id = cases::by_id(session, case).await?;
             let (email, phone) = (email.unwrap_or_default(), phone.unwrap_or_default());
             let response =
-                session.call(ChooseNoticesRequest { meta: session.meta(), case_id, email, phone }).await?;
+                session.call(ChooseNoticesRequest { meta: session.meta(), case_id, email, phone, call: call.unwrap_or_default() }).await?;
             let said = if none { "nothing more will be sent" } else { "the choice is kept" };
             output::print(session.format, &response, |_| said.to_owned());
         }
@@ -117,8 +120,9 @@ fn listed(response: &ListCaseNoticesResponse) -> String {
     let choice = match &response.choice {
         None => "the applicant has not chosen".to_owned(),
         Some(choice) => {
-            let to: Vec<_> =
+            let mut to: Vec<_> =
                 [&choice.email, &choice.phone].into_iter().filter(|to| !to.is_empty()).cloned().collect();
+            to.extend((!choice.call.is_empty()).then(|| format!("calls to {}", choice.call)));
             let to = if to.is_empty() { "none".to_owned() } else { to.join(", ") };
             format!("chosen: {to} ({}, {})", moment(choice.chosen_at.as_ref()), choice.chosen_by)
         }
@@ -129,7 +133,7 @@ fn listed(response: &ListCaseNoticesResponse) -> String {
         [
             one.number.to_string(),
             one.occasion.clone(),
-            one.to.clone(),
+            if one.way == "call" { format!("call {}", one.to) } else { one.to.clone() },
             one.state.clone(),
             moment(one.state_since.as_ref()),
             why.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": "),

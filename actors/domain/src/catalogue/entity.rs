@@ -67,6 +67,8 @@ pub enum Command {
     LoadNotices(Arc<Rules>),
     /// A module's kinds of data, in place of those it had. Other modules' stay.
     LoadKinds(Arc<KindsModule>),
+    /// The region's rules for quality marks, in place of those before.
+    LoadMarks(Arc<crate::mark::Rules>),
 }
 
 // A load may be megabytes, and can wait.
@@ -78,6 +80,7 @@ rows! { Command {
     Self::PutRegister(_) => begins(&["/okno.v1.RegisterService/PutRegister"], KEEPERS).since(level::PAPERS),
     Self::LoadNotices(_) => begins(&["/okno.v1.NoticeService/LoadNoticeRules"], KEEPERS).since(level::PAPERS),
     Self::LoadKinds(_) => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS).since(level::STATE),
+    Self::LoadMarks(_) => begins(&["/okno.v1.MarkService/LoadMarkRules"], KEEPERS).since(level::STATE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,6 +127,8 @@ pub enum Part {
     Notices(Arc<Rules>),
     /// `kinds:<module>`.
     Kinds(Arc<KindsModule>),
+    /// `marks:`.
+    Marks(Arc<crate::mark::Rules>),
 }
 
 impl Part {
@@ -137,6 +142,7 @@ impl Part {
             Part::Register(register) => format!("register:{}", register.code),
             Part::Notices(_) => "notices:".to_owned(),
             Part::Kinds(module) => format!("kinds:{}", module.code),
+            Part::Marks(_) => "marks:".to_owned(),
         }
     }
 }
@@ -154,6 +160,7 @@ pub struct Catalogue {
     registers: BTreeMap<String, Arc<Definition>>,
     notices: Option<Arc<Rules>>,
     kinds: BTreeMap<String, Arc<KindsModule>>,
+    marks: Option<Arc<crate::mark::Rules>>,
 }
 
 impl Catalogue {
@@ -258,6 +265,9 @@ impl Catalogue {
     /// The modules that have brought kinds of data, by code.
     pub fn kinds_modules(&self) -> impl Iterator<Item = &KindsModule> {
         self.kinds.values().map(Arc::as_ref)
+    /// `None`: every accepted case may be rated, and marks stay in the region.
+    pub fn mark_rules(&self) -> Option<&crate::mark::Rules> {
+        self.marks.as_deref()
     }
 
     /// Does the region add days of its own in any year?
@@ -288,6 +298,7 @@ impl Catalogue {
             Part::Kinds(module) => {
                 self.kinds.insert(module.code.clone(), module);
             }
+            Part::Marks(rules) => self.marks = Some(rules),
         }
     }
 
@@ -303,6 +314,7 @@ impl Catalogue {
             Part::Register(register) => self.registers.get(&register.code) == Some(register),
             Part::Notices(rules) => self.notices.as_ref() == Some(rules),
             Part::Kinds(module) => self.kinds.get(&module.code) == Some(module),
+            Part::Marks(rules) => self.marks.as_ref() == Some(rules),
         }
     }
 
@@ -381,7 +393,7 @@ impl Entity for Catalogue {
         self.root.version > 0
     }
 
-    fn decide(&self, command: &Command, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         match command {
             Command::Load(load) => self.decide_load(load),
             Command::LoadProcesses(processes) => self.decide_load_processes(processes),
@@ -392,7 +404,9 @@ impl Entity for Catalogue {
                 let events = if self.has(&part) { Vec::new() } else { vec![Event::Put(part)] };
                 Ok(Decision { events, reply: Reply::Nothing, sends: Vec::new(), timers: Vec::new() })
             }
+            Command::LoadMarks(rules) => Ok(self.put_all(std::iter::once(Part::Marks(Arc::clone(rules))))),
             Command::LoadNotices(rules) => {
+                level::needs(rules.level(), context)?;
                 Ok(self.put_all(std::iter::once(Part::Notices(Arc::clone(rules)))))
             }
             Command::LoadKinds(module) => match module.problems(self).as_slice() {
@@ -449,6 +463,8 @@ impl Entity for Catalogue {
             Event::Put(Part::Register(_)) => level::PAPERS,
             Event::Put(Part::Notices(_)) => level::PAPERS,
             Event::Put(Part::Kinds(_)) => level::STATE,
+            Event::Put(Part::Notices(rules)) => rules.level(),
+            Event::Put(Part::Marks(_)) => level::STATE,
             _ => level::BASE,
         }
     }
@@ -474,6 +490,7 @@ impl Entity for Catalogue {
             }
             "notices" => self.notices.clone().map(Part::Notices),
             "kinds" => self.kinds.get(code).cloned().map(Part::Kinds),
+            "marks" => self.marks.clone().map(Part::Marks),
             "counted" => self.counted.map(Part::Counted),
             "register" => self.registers.get(code).cloned().map(Part::Register),
             _ => None,

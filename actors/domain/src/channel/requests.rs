@@ -28,6 +28,8 @@ impl Channel {
             (Message::ChannelRequest(request), Kind::Case | Kind::Channel) => {
                 self.accept(source, request, context)
             }
+            (Message::ChannelRequest(request), Kind::Mark) => self.accept(source, request, context),
+            (Message::ForgetBodies { numbers }, Kind::Mark) => self.forget(source, numbers, context),
             (Message::RequestWithdrawn { id }, Kind::Case | Kind::Channel) => {
                 self.withdraw(source, id, context)
             }

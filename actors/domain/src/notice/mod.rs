@@ -17,21 +17,24 @@ use std::collections::BTreeMap;
 pub enum Way {
     Mail,
     Sms,
+    /// From [`crate::level::STATE`] on (R-I13).
+    Call,
 }
 
 impl Way {
-    pub const ALL: [Self; 2] = [Self::Mail, Self::Sms];
+    pub const ALL: [Self; 3] = [Self::Mail, Self::Sms, Self::Call];
 
     /// Also the kind of the request that a channel gets.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Mail => "mail",
             Self::Sms => "sms",
+            Self::Call => "call",
         }
     }
 
     /// The facts that its templates may name. A text message passes operators in clear and shows on a locked screen: it
-    /// cannot say who asked for what, nor why it was refused.
+    /// cannot say who asked for what, nor why it was refused. Nor can a call, which anybody in the house may take.
     pub fn facts(self) -> impl Iterator<Item = &'static str> {
         let open = ["number", "office", "address", "deadline", "until"];
         let personal = ["name", "service", "reason", "refusal"];
@@ -97,7 +100,7 @@ pub struct Order<'a> {
     /// An e-mail address, or a telephone number as `+79000000000`.
     pub to: &'a str,
     pub occasion: &'static str,
-    /// Templates; a text message has an empty subject.
+    /// Templates; a text message has an empty subject, a call has neither.
     pub subject: &'a str,
     pub text: &'a str,
     /// All of [`Way::facts`]; what is not known is empty.
@@ -140,4 +143,20 @@ pub fn mobile(typed: &str) -> Option<String> {
         (false, _) => &digits,
     };
     (national.len() == 10 && national.starts_with('9')).then(|| format!("+7{national}"))
+}
+
+/// A number that the centre may call, in the international form; `None`: it is none. Only Russian ones with their area code:
+/// nobody is to run up the region's bill by naming a number abroad or one of the paid 80x.
+pub fn callable(typed: &str) -> Option<String> {
+    let text = crate::typed::phone(typed);
+    if crate::validators::phone(&text).is_err() || text.contains(crate::typed::EXTENSION) {
+        return None;
+    }
+    let digits: String = text.chars().filter(char::is_ascii_digit).collect();
+    let national = match (text.starts_with('+'), digits.len(), digits.as_bytes()) {
+        (true, 11, [b'7', ..]) | (false, 11, [b'7' | b'8', ..]) => &digits[1..],
+        (false, 10, _) => &digits,
+        _ => return None,
+    };
+    (national.starts_with(['3', '4', '8', '9']) && !national.starts_with("80")).then(|| format!("+7{national}"))
 }

@@ -87,6 +87,7 @@ struct FileV1 {
     remind_days: Option<u8>,
     mail: Option<RouteV1>,
     sms: Option<RouteV1>,
+    call: Option<RouteV1>,
     #[serde(default)]
     on: BTreeMap<String, TextsV1>,
 }
@@ -104,6 +105,9 @@ struct TextsV1 {
     subject: Option<String>,
     mail: Option<String>,
     sms: Option<String>,
+    /// What is said is the exchange's: it has a recording for each occasion.
+    #[serde(default)]
+    call: bool,
 }
 
 /// Key of the file → what was expected there.
@@ -132,10 +136,11 @@ impl Rules {
         };
         let try_days = days("try_days", file.try_days.unwrap_or(3), TRY_DAYS);
         let remind_days = days("remind_days", file.remind_days.unwrap_or(5), REMIND_DAYS);
-        let routes = [(Way::Mail, file.mail), (Way::Sms, file.sms)].into_iter();
+        let calls = file.call.is_some();
+        let routes = [(Way::Mail, file.mail), (Way::Sms, file.sms), (Way::Call, file.call)].into_iter();
         let routes = routes.filter_map(|(way, given)| Some((way, route(way, given?, &mut faults)))).collect();
         let templates = file.on.into_iter().flat_map(|(name, texts)| templates(&name, texts, &mut faults));
-        let templates = templates.collect();
+        let templates = templates.filter(|template| calls || template.way != Way::Call).collect();
         if faults.is_empty() {
             Ok(Self { source: source.to_owned(), routes, templates, try_days, remind_days })
         } else {
@@ -147,6 +152,11 @@ impl Rules {
     pub fn of(&self, occasion: Occasion, way: Way) -> Option<(&Route, &Template)> {
         let template = self.templates.iter().find(|one| one.occasion == occasion && one.way == way);
         self.routes.get(&way).zip(template)
+    }
+
+    /// The feature level from which on they may be kept.
+    pub fn level(&self) -> u32 {
+        if self.routes.contains_key(&Way::Call) { crate::level::STATE } else { crate::level::PAPERS }
     }
 
     /// The ways by which anything is told.
@@ -202,5 +212,6 @@ fn templates(name: &str, texts: TextsV1, faults: &mut Faults) -> Vec<Template> {
     let mail = mail.map(|(subject, text)| Template { occasion, way: Way::Mail, subject, text });
     let sms = checked("sms", texts.sms, SMS_MAX);
     let sms = sms.map(|text| Template { occasion, way: Way::Sms, subject: String::new(), text });
-    mail.into_iter().chain(sms).collect()
+    let call = Template { occasion, way: Way::Call, subject: String::new(), text: String::new() };
+    mail.into_iter().chain(sms).chain(texts.call.then_some(call)).collect()
 }

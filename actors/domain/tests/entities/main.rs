@@ -15,6 +15,7 @@ mod entries;
 mod forms;
 mod kinds;
 mod laws;
+mod marks;
 mod notices;
 mod numbers;
 mod queue_changes;

@@ -12,9 +12,11 @@ mod handover;
 mod head;
 mod kiosk;
 pub mod lists;
+mod marks;
 mod names;
 mod notices;
 pub mod prints;
+mod public;
 mod reception;
 mod registers;
 mod requests;
@@ -50,6 +52,8 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(handover::routes())
         .merge(head::routes())
         .merge(kiosk::routes())
+        .merge(marks::routes())
+        .merge(public::routes())
         .merge(prints::routes())
         .merge(requests::routes())
         .merge(notices::routes())

@@ -31,12 +31,15 @@ use std::sync::Arc;
 pub const NOTICES_MAX: u32 = 64;
 pub(super) const TIMER: &str = "notices";
 
-/// Where the applicant wants word. Both empty: nowhere.
+/// Where the applicant wants word. All empty: nowhere.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Addresses {
     pub email: String,
     /// As `crate::notice::mobile` writes it, once it is kept.
     pub phone: String,
+    /// As `crate::notice::callable` writes it, once it is kept.
+    #[serde(with = "crate::since::Since::<7>")]
+    pub call: String,
 }
 
 impl Addresses {
@@ -44,6 +47,7 @@ impl Addresses {
         let address = match way {
             Way::Mail => &self.email,
             Way::Sms => &self.phone,
+            Way::Call => &self.call,
         };
         Some(address.as_str()).filter(|address| !address.is_empty())
     }
@@ -98,7 +102,7 @@ pub enum Fate {
     Sending,
     /// With the channel, which was asked to give it back.
     Recalled(Needless),
-    /// The mail server or the gateway has taken it.
+    /// The mail server or the gateway has taken it, or the call was answered.
     Sent,
     Failed(Outcome),
     Dropped(Needless),
@@ -215,12 +219,19 @@ impl Case {
         if phone == Some(None) {
             wrong = wrong.with("phone", "one number of a mobile telephone, e.g. +7 900 000-00-00");
         }
+        let call = to.of(Way::Call).map(notice::callable);
+        if call.is_some() {
+            crate::level::needs(crate::level::STATE, context)?;
+        }
+        if call == Some(None) {
+            wrong = wrong.with("call", "one Russian number with its area code, e.g. +7 384 200-00-00");
+        }
         if !wrong.details.is_empty() {
             return Err(wrong);
         }
         let choice = Choice {
             number: self.choice().map_or(1, |last| last.number.saturating_add(1)),
-            to: Addresses { email: to.email.clone(), phone: phone.flatten().unwrap_or_default() },
+            to: Addresses { email: to.email.clone(), phone: phone.flatten().unwrap_or_default(), call: call.flatten().unwrap_or_default() },
             at_ms: context.now_ms,
             by: context.origin.principal.clone(),
         };

@@ -61,7 +61,7 @@ impl Asked {
     }
 }
 
-fn frame(l: Language, title: &str, content: Markup) -> Markup {
+pub(super) fn frame(l: Language, title: &str, content: Markup) -> Markup {
     let lost = l.t(
         "Нет связи. Проверьте интернет: страница продолжит сама.",
         "No connection. Check the internet: the page goes on by itself.",
@@ -95,16 +95,16 @@ async fn begin(visit: Visit) -> Markup {
 }
 
 async fn show(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
-    complete(visit.l, &asked)?;
+    complete(visit.l, &asked.number, &asked.code)?;
     progress::show(&visit, &asked, "").await
 }
 
 /// A digit too few is said at once: each wrong receipt counts against the few tries there are.
-fn complete(l: Language, asked: &Asked) -> Shown<()> {
+pub(super) fn complete(l: Language, number: &str, code: &str) -> Shown<()> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).count();
     let mut trouble = Trouble::new(l, "");
     for (name, typed, expected) in
-        [("number", &asked.number, NUMBER_DIGITS), ("code", &asked.code, CODE_DIGITS)]
+        [("number", number, NUMBER_DIGITS), ("code", code, CODE_DIGITS)]
     {
         let found = digits(typed);
         if found != expected {
@@ -137,8 +137,7 @@ mod tests {
     #[test]
     fn a_receipt_is_taken_as_people_type_it() {
         let check = |number: &str, code: &str| {
-            let asked = Asked { number: number.to_owned(), code: code.to_owned(), ..Asked::default() };
-            complete(Language::Russian, &asked)
+            complete(Language::Russian, number, code)
                 .map_err(|trouble| trouble.fields.into_keys().collect::<Vec<_>>())
         };
         assert_eq!(check("100 0000-0018", "123 456"), Ok(()));

@@ -42,6 +42,9 @@ pub async fn show(visit: &Visit, asked: &Asked, done: &str) -> Shown<Markup> {
             dt { (l.t("Офис", "Office")) } dd { (progress.office_name) br; (progress.office_address) }
         }
         div.more {
+            @if progress.state() == CaseState::Issued {
+                form method="post" action="/mark" { (asked.fields()) button { (l.t("Оценить услугу", "Rate the service")) } }
+            }
             form method="post" action="/status" { (asked.fields()) button.second { (l.t("Обновить", "Refresh")) } }
             a.button.second href="/status" { (l.t("Другое дело", "Another case")) }
         }

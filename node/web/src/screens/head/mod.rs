@@ -5,6 +5,7 @@ mod consultations;
 mod csv;
 mod deadlines;
 mod figures;
+mod marks;
 mod now;
 mod period;
 
@@ -27,6 +28,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/head/now", get(now::part))
         .route("/head/period", get(figures::show))
         .route("/head/period.csv", get(figures::download))
+        .route(marks::PATH, get(marks::show))
         .route("/head/deadlines", get(deadlines::show))
         .route("/head/consultations", get(consultations::show))
 }
@@ -63,6 +65,7 @@ fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Markup) -> 
         ("/head/period", l.t("За период", "Of a period")),
         ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
         ("/head/consultations", l.t("Консультации", "Consultations")),
+        (marks::PATH, l.t("Оценки", "Marks")),
     ];
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let offices = signed.me.works_in.iter().map(|own| (own.code.as_str(), own.name.as_str()));

@@ -6,6 +6,7 @@
 mod choose;
 mod hours;
 mod keys;
+mod mark;
 mod sorry;
 mod ticket;
 
@@ -31,6 +32,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/kiosk/over", get(over))
         .route("/kiosk/setup", get(setup).post(set_up))
         .merge(choose::routes())
+        .merge(mark::routes())
         .merge(ticket::routes())
 }
 
@@ -144,6 +146,9 @@ async fn begin(device: Device) -> Shown<Markup> {
                 (purpose(VisitPurpose::Other, l.t("Если не знаете, что выбрать, нажмите сюда", "If you do not know what to choose, tap here")))
                 a.tile.booked href="/kiosk/booking" {
                     (tile(l.t("У меня запись", "I have an appointment"), l.t("Понадобится код из шести цифр", "You need its code of six digits")))
+                }
+                a.tile href=(mark::PATH) {
+                    (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
                 }
             }
         }))

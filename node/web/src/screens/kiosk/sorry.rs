@@ -98,6 +98,8 @@ pub fn closed(l: Language, place: &Place) -> Markup {
             }
             // Perhaps the day was closed after somebody had booked: they are let in.
             p { a.button.second href="/kiosk/booking" { (l.t("У меня запись на сегодня", "I have an appointment today")) } }
+            // The last visitors are served after the last ticket.
+            p { a.button.second href=(super::mark::PATH) { (l.t("Оценить услугу", "Rate a service")) } }
         }
     };
     frame(l, title, content)

@@ -49,8 +49,9 @@ fn or_nothing<T: Default>(answer: Shown<T>) -> Shown<T> {
 
 /// The applicant's number or address that suits, or else that of who came for them.
 fn contact(fields: &Fields, name: &str) -> String {
+    let (mobile, name) = (name == "phone", if name == "call" { "phone" } else { name });
     let both = [fields.get(name), fields.get(&format!("{REPRESENTATIVE}{name}"))];
-    let suits = |text: &&str| if name == "phone" { looks_mobile(text) } else { !text.is_empty() };
+    let suits = |text: &&str| if mobile { looks_mobile(text) } else { !text.is_empty() };
     both.into_iter().find(suits).unwrap_or_default().to_owned()
 }
 
@@ -72,6 +73,7 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
             l.t("СМС на номер", "Text messages to"),
             l.t("Для СМС нужен мобильный телефон заявителя", "Text messages need a mobile number"),
         ),
+        ("call", "call", l.t("Звонки на номер", "Calls to"), l.t("Для звонков нужен телефон заявителя", "Calls need a telephone number")),
         (
             "mail",
             "email",
@@ -96,7 +98,8 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
 /// Keeps what was ticked in [`offer`].
 pub async fn chosen(signed: &Signed, request: &str, case: &str, sent: &Fields) -> Shown<()> {
     let (email, phone) = (sent.get("notify_email").to_owned(), sent.get("notify_phone").to_owned());
-    if email.is_empty() && phone.is_empty() {
+    let call = sent.get("notify_call").to_owned();
+    if email.is_empty() && phone.is_empty() && call.is_empty() {
         return Ok(());
     }
     let request = v1::ChooseNoticesRequest {
@@ -104,12 +107,13 @@ pub async fn chosen(signed: &Signed, request: &str, case: &str, sent: &Fields) -
         case_id: case.to_owned(),
         email,
         phone,
+        call,
     };
     match signed.call(request).await {
         Err(trouble) if trouble.is("FIELD_INVALID") => Err(Trouble::new(
             signed.l,
             signed.l.t(
-                "На этот номер или адрес писать нельзя. Снимите отметку и примите документы; другой можно указать в деле.",
+                "На этот номер или адрес сообщать нельзя. Снимите отметку и примите документы; другой можно указать в деле.",
                 "This number or address takes no notices. Untick it and go on; another one can be given in the case.",
             ),
         )),
@@ -129,8 +133,9 @@ pub fn section(l: Language, case: &v1::Case, told: &v1::ListCaseNoticesResponse,
                 h2 { (l.t("Уведомления заявителю", "Notices to the applicant")) }
                 p.chosen {
                     @if told.choice.is_none() { (l.t("Заявитель не выбрал уведомления: ничего не отправляется.", "The applicant has not chosen: nothing is sent.")) }
-                    @else if choice.phone.is_empty() && choice.email.is_empty() { (l.t("Заявитель отказался от уведомлений.", "The applicant wants none.")) }
+                    @else if choice.phone.is_empty() && choice.email.is_empty() && choice.call.is_empty() { (l.t("Заявитель отказался от уведомлений.", "The applicant wants none.")) }
                     @if !choice.phone.is_empty() { span { (l.t("СМС: ", "Text messages: ")) strong { (choice.phone) } } }
+                    @if !choice.call.is_empty() { span { (l.t("Звонки: ", "Calls: ")) strong { (choice.call) } } }
                     @if !choice.email.is_empty() { span { (l.t("Письма: ", "Mail: ")) strong { (choice.email) } } }
                 }
                 @if told.full { (note(l, false, l.t("По этому делу уведомлений слишком много: новые не отправляются", "This case has had too many notices: no more are sent"))) }
@@ -159,7 +164,7 @@ fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
                     }
                 }
             }
-            td { (notice.to) }
+            td { @if notice.way == "call" { (l.t("звонок: ", "call: ")) } (notice.to) }
             td {
                 span class=(format!("tag {class}")) { (fate) } " "
                 small.date { (time::moment(notice.waits_until.as_ref().or(notice.state_since.as_ref()), offset)) }
@@ -180,6 +185,7 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, ways: &[String]
             l.t("Присылать СМС", "Send text messages"),
             l.t("Мобильный телефон", "Mobile number"),
         ),
+        ("call", "call", &choice.call, l.t("Звонить", "Call"), l.t("Телефон для звонков", "Number to call")),
         (
             "mail",
             "email",
@@ -198,8 +204,8 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, ways: &[String]
                     @if ways.iter().any(|one| one == way) || !chosen.is_empty() {
                         @let value = if chosen.is_empty() { contact(&known, name) } else { chosen.clone() };
                         div {
-                            label.one { input type="checkbox" name=(way) value="1" checked[!chosen.is_empty()]; (tick) }
-                            (field(Field { name, id: &format!("notify-{name}"), label, value: &value, kind: if way == "sms" { "tel" } else { "" }, ..Field::default() }))
+                            label.one { input type="checkbox" name=(if way == "call" { "calls" } else { way }) value="1" checked[!chosen.is_empty()]; (tick) }
+                            (field(Field { name, id: &format!("notify-{name}"), label, value: &value, kind: if way == "mail" { "" } else { "tel" }, ..Field::default() }))
                         }
                     }
                 } }
@@ -218,6 +224,8 @@ struct Chosen {
     phone: String,
     mail: String,
     email: String,
+    calls: String,
+    call: String,
 }
 
 async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>) -> Shown {
@@ -229,6 +237,7 @@ async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>
                 "Нужен мобильный номер, например +7 900 000-00-00",
                 "A mobile number, such as +7 900 000-00-00",
             ),
+            "call" => l.t("Нужен российский номер с кодом, например +7 384 200-00-00", "A Russian number with its code, such as +7 384 200-00-00"),
             _ => l.t("Нужен адрес, например anna@example.ru", "An address, such as anna@example.ru"),
         };
         Trouble::new(l, l.t("Проверьте отмеченные поля", "Check the marked fields")).at(name, expected)
@@ -243,9 +252,10 @@ async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>
         case_id: id.clone(),
         phone: ticked(&form.sms, "phone", &form.phone)?,
         email: ticked(&form.mail, "email", &form.email)?,
+        call: ticked(&form.calls, "call", &form.call)?,
     };
     signed.call(request).await.map_err(|trouble| {
-        ["phone", "email"].into_iter().find(|name| trouble.details.contains_key(*name)).map_or(trouble, wrong)
+        ["phone", "email", "call"].into_iter().find(|name| trouble.details.contains_key(*name)).map_or(trouble, wrong)
     })?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }

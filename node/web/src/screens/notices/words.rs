@@ -23,6 +23,9 @@ pub fn occasion(l: Language, occasion: &str) -> &str {
 /// The class of its tag, and its words; a time stands behind them.
 pub fn fate(l: Language, notice: &CaseNotice) -> (&'static str, &str) {
     match notice.state.as_str() {
+        "sending" if notice.way == "call" => ("soon", l.t("дозваниваемся", "being called")),
+        "sent" if notice.way == "call" => ("", l.t("дозвонились", "answered")),
+        "failed" if notice.way == "call" => ("late", l.t("не дозвонились", "not reached")),
         "waiting" => ("soon", l.t("ждёт до", "waits until")),
         "sending" => ("soon", l.t("отправляется", "being sent")),
         "sent" => ("", l.t("отправлено", "sent")),
@@ -37,6 +40,7 @@ pub fn why(l: Language, notice: &CaseNotice) -> Option<&'static str> {
         ("waiting" | "sending", _) if !notice.detail.is_empty() => {
             l.t("Пока не получилось, попытки продолжаются", "It has failed so far, and is tried again")
         }
+        (_, "rejected") if notice.way == "call" => l.t("Сообщите заявителю сами", "Tell the applicant yourself"),
         (_, "rejected") => {
             l.t("Не принято: проверьте номер или адрес", "Not taken: check the number or address")
         }

@@ -1,0 +1,217 @@
+//! The way of a mark to the monitoring system: its parcels, the timer that offers them to the channel, and what the channel says.
+
+use super::{CRITERIA, Event, Given, Mark, Passed, Reply, Rules};
+use crate::{
+    channel::by_holder,
+    entity::{Context, Decision, EntityRef, Kind, Refusal, Send, TimerChange},
+    exchange::{BodyRef, ChannelRequest, Content, LINE_MAX, Outcome, hex, sha256},
+    message::Message,
+    register::{quietly, unexpected},
+    time::{HOUR_MS, MINUTE_MS, local_date, year_over_ms},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+pub(super) const TIMER: &str = "pass";
+pub(super) const FORGET: &str = "forget";
+/// The pause before a parcel is offered again is as long as the mark is old, within these bounds: a channel that is missing
+/// for a month is asked four times a day for each mark.
+const PAUSE_MS: (i64, i64) = (MINUTE_MS / 12, 6 * HOUR_MS);
+/// Answers and failed attempts of one parcel that are remembered, to be forgotten after their year.
+const RECEIVED_MAX: usize = 64;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Sort {
+    /// The marks.
+    Rates,
+    /// The telephone number, to which the state sends its own survey.
+    Survey,
+}
+
+impl Sort {
+    /// The kind of the request that the channel gets.
+    pub const fn kind(self) -> &'static str {
+        match self {
+            Self::Rates => "mkgu.rates",
+            Self::Survey => "mkgu.events",
+        }
+    }
+
+    /// Of its body, and within its message id.
+    const fn number(self) -> u64 {
+        self as u64 + 1
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fate {
+    /// To be offered; why it has not left: a reason code of the channel, or what the rules lack.
+    Waiting(String),
+    /// With this channel.
+    Sending(String),
+    Passed,
+    /// Rejected by the other side, or given up by an administrator.
+    Failed(String),
+}
+
+impl Fate {
+    pub(super) const fn is_open(&self) -> bool {
+        matches!(self, Self::Waiting(_) | Self::Sending(_))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Parcel {
+    pub sort: Sort,
+    pub fate: Fate,
+    /// Written when it is first offered; kept by the mark.
+    pub body: Option<BodyRef>,
+    /// What came back; kept by the channel.
+    pub received: Vec<BodyRef>,
+}
+
+impl Parcel {
+    pub(super) fn all_of(given: &Given) -> Vec<Self> {
+        let sorts = [Some(Sort::Rates), (!given.phone.is_empty()).then_some(Sort::Survey)];
+        let new = |sort| Self { sort, fate: Fate::Waiting(String::new()), body: None, received: Vec::new() };
+        sorts.into_iter().flatten().map(new).collect()
+    }
+}
+
+pub(super) fn wake(due_ms: i64) -> TimerChange {
+    TimerChange::Set { name: TIMER.to_owned(), due_ms }
+}
+
+/// Minutes that an office's clock is ahead of UTC.
+pub(super) fn offset(office: &str, context: &Context<'_>) -> i32 {
+    context.directory.office(office).map_or(0, |office| office.utc_offset_minutes)
+}
+
+impl Mark {
+    /// By which the outside knows a parcel. The case's id does not follow from it: that would give away the receipt's code.
+    fn outside_id(&self, sort: Sort) -> String {
+        let digest = hex(&sha256(format!("okno/mark/1/{}", self.id).as_bytes()));
+        format!("m{}-{}", &digest[..24], sort.number())
+    }
+
+    /// `None`: the rules lack the office or the service.
+    fn body(&self, sort: Sort, given: &Given, rules: &Rules, offset: i32) -> Option<Content> {
+        let (office, service) = (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
+        let received_ms = given.about.issued_ms.unwrap_or(given.about.accepted_ms);
+        let mut body = json!({
+            "foreign_id": self.outside_id(sort),
+            "vendor": rules.vendor,
+            "authority": office.authority,
+            "okato": office.okato,
+            "service": service.service,
+            "received_date": local_date(received_ms, offset).to_string(),
+        });
+        if !service.procedure.is_empty() {
+            body["procedure"] = json!(service.procedure);
+        }
+        match sort {
+            Sort::Survey => body["mobile"] = json!(given.phone.trim_start_matches('+')),
+            Sort::Rates => {
+                let rate = |(criterion, mark): (&&str, u8)| {
+                    let indicator = rules.indicators.get(*criterion)?;
+                    let value = indicator.values.get(usize::from(mark).checked_sub(1)?)?;
+                    Some(json!({ "indicator_id": indicator.id.to_string(), "value_id": value.to_string() }))
+                };
+                body["rates"] = Value::Array(CRITERIA.iter().zip(given.marks).filter_map(rate).collect());
+                body["user"] = json!(self.outside_id(sort));
+                body["date"] = json!(jiff::Timestamp::from_second(given.at_ms / 1_000).ok()?.to_string());
+            }
+        }
+        Some(Content(body.to_string().into_bytes()))
+    }
+
+    /// Offers what waits to the channel that the rules name now.
+    pub(super) fn round(&self, given: &Given, context: &Context<'_>) -> Decision<Self> {
+        let mut passed = Passed { parcels: self.root.parcels.clone(), bodies: Vec::new() };
+        let mut sends = Vec::new();
+        let rules = context.catalogue.mark_rules().filter(|rules| !rules.channel.is_empty());
+        for parcel in passed.parcels.iter_mut().filter(|parcel| matches!(parcel.fate, Fate::Waiting(_))) {
+            let offset = offset(&given.about.office, context);
+            if parcel.body.is_none()
+                && let Some(content) = rules.and_then(|rules| self.body(parcel.sort, given, rules, offset))
+            {
+                parcel.body = Some(BodyRef::of(context.this, parcel.sort.number(), &content));
+                passed.bodies.push((parcel.sort.number(), content));
+            }
+            let (Some(rules), Some(body)) = (rules, parcel.body.clone()) else {
+                parcel.fate = Fate::Waiting("the rules lack its office, its service or a channel".to_owned());
+                continue;
+            };
+            let request = ChannelRequest {
+                id: self.outside_id(parcel.sort),
+                case: String::new(),
+                kind: parcel.sort.kind().to_owned(),
+                key: self.outside_id(parcel.sort),
+                subject: "Оценка качества".to_owned(),
+                body,
+                expires_ms: None,
+                depth: 0,
+            };
+            let target = EntityRef { kind: Kind::Channel, id: rules.channel.clone() };
+            sends.push(Send { target, message: Message::ChannelRequest(Box::new(request)) });
+            parcel.fate = Fate::Sending(rules.channel.clone());
+        }
+        Decision { sends, ..Self::settled(passed, given, context) }
+    }
+
+    /// The parcels as they are now, and the timer that follows from them.
+    fn settled(passed: Passed, given: &Given, context: &Context<'_>) -> Decision<Self> {
+        let now_ms = context.now_ms;
+        let timer = if passed.parcels.iter().any(|parcel| matches!(parcel.fate, Fate::Waiting(_))) {
+            Some(wake(now_ms + (now_ms - given.at_ms).clamp(PAUSE_MS.0, PAUSE_MS.1)))
+        } else if passed.parcels.iter().any(|parcel| parcel.fate.is_open()) {
+            None
+        } else {
+            let due_ms = year_over_ms(now_ms, offset(&given.about.office, context));
+            Some(TimerChange::Set { name: FORGET.to_owned(), due_ms })
+        };
+        Decision { timers: Vec::from_iter(timer), ..quietly(vec![Event::Passed(passed)], Reply::None) }
+    }
+
+    pub(super) fn take_word(
+        &self,
+        source: &EntityRef,
+        message: &Message,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let line = |text: &str| text.chars().take(LINE_MAX).collect::<String>();
+        let (id, fate, received) = match message {
+            Message::ChannelAnswer(answer) => {
+                let fate = match &answer.outcome {
+                    Outcome::Answered => Fate::Passed,
+                    Outcome::Rejected { reason } | Outcome::Discarded { reason } => Fate::Failed(line(reason)),
+                    outcome => Fate::Waiting(outcome.name().to_owned()),
+                };
+                (&answer.id, fate, answer.body.iter().chain(&answer.others).cloned().collect())
+            }
+            Message::Refused { reason, of } => match of.as_ref() {
+                Message::ChannelRequest(request) => (&request.id, Fate::Waiting(line(reason)), Vec::new()),
+                _ => return Ok(quietly(Vec::new(), Reply::None)),
+            },
+            Message::BodiesForgotten { .. } => return Ok(quietly(Vec::new(), Reply::None)),
+            _ => return Err(unexpected(source, message)),
+        };
+        let mut parcels = self.root.parcels.clone();
+        let sent = Fate::Sending(source.id.clone());
+        let parcel = parcels.iter_mut().find(|parcel| parcel.fate == sent && self.outside_id(parcel.sort) == *id);
+        let (Some(parcel), Some(given)) = (parcel, &self.root.given) else {
+            return Err(unexpected(source, message));
+        };
+        parcel.fate = fate;
+        parcel.received.extend(received);
+        parcel.received.truncate(RECEIVED_MAX);
+        Ok(Self::settled(Passed { parcels, bodies: Vec::new() }, given, context))
+    }
+
+    pub(super) fn forget(&self) -> Decision<Self> {
+        let elsewhere = by_holder(self.root.parcels.iter().flat_map(|parcel| &parcel.received));
+        let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
+        let sends = elsewhere.into_iter().map(forget).collect();
+        Decision { sends, ..quietly(vec![Event::Forgotten], Reply::None) }
+    }
+}

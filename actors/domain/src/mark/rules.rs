@@ -1,0 +1,210 @@
+//! A region's rules for quality marks: when a case may be rated, by which ids the monitoring system knows criteria, offices and
+//! services, and what the answers of the region's own system mean. One TOML file (`ops/marks/rules.toml` is the shipped one),
+//! kept by the catalogue as it was written.
+
+use super::{CRITERIA, Marks};
+use crate::{
+    channel::settings::is_code,
+    entity::Refusal,
+    refusal::{MARK_RULES_INVALID, refuse},
+    register::wrong,
+};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Bytes of the file. It stands in a commit twice: as written and as read.
+pub const FILE_BYTES_MAX: usize = 64 * 1024;
+/// Questions of a region's own system.
+pub const QUESTIONS_MAX: usize = 16;
+/// Digits of an id of the federal registry of services.
+const ID_DIGITS_MAX: usize = 20;
+/// Faults that one refusal names.
+const FAULTS_MAX: usize = 32;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rules {
+    /// The file as it was written, with its comments.
+    pub source: String,
+    /// A case is rated only once its result was handed over.
+    pub only_issued: bool,
+    /// Empty: marks stay in the region.
+    pub channel: String,
+    /// The region's id at the monitoring system.
+    pub vendor: String,
+    /// By criterion.
+    pub indicators: BTreeMap<String, Indicator>,
+    /// By code.
+    pub offices: BTreeMap<String, OfficeIds>,
+    pub services: BTreeMap<String, ServiceIds>,
+    /// Ids of the connectors that bring marks of the region's own system.
+    pub connectors: Vec<String>,
+    pub questions: BTreeMap<String, Question>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Indicator {
+    pub id: u32,
+    /// For the marks 1 to 5.
+    pub values: [u32; 5],
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OfficeIds {
+    pub authority: String,
+    pub okato: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ServiceIds {
+    pub service: String,
+    /// Empty: none.
+    #[serde(default)]
+    pub procedure: String,
+}
+
+/// A question of the region's own system.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Question {
+    /// Those that its answer counts for.
+    pub criteria: Vec<String>,
+    /// Answer → mark.
+    pub answers: BTreeMap<String, u8>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileV1 {
+    format: u32,
+    #[serde(default)]
+    only_issued: bool,
+    monitoring: Option<MonitoringV1>,
+    #[serde(default)]
+    indicators: BTreeMap<String, Indicator>,
+    #[serde(default)]
+    offices: BTreeMap<String, OfficeIds>,
+    #[serde(default)]
+    services: BTreeMap<String, ServiceIds>,
+    #[serde(default)]
+    regional: RegionalV1,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct MonitoringV1 {
+    channel: String,
+    vendor: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RegionalV1 {
+    connectors: Vec<String>,
+    questions: BTreeMap<String, Question>,
+}
+
+impl Rules {
+    /// Reads a file; the refusal's details name the keys that are wrong.
+    pub fn read(source: &str) -> Result<Self, Refusal> {
+        let invalid = |key: &str, expected: String| refuse(MARK_RULES_INVALID).with(key, expected);
+        if source.len() > FILE_BYTES_MAX {
+            return Err(invalid("file", format!("at most {FILE_BYTES_MAX} bytes")));
+        }
+        let file: FileV1 = toml::from_str(source).map_err(|error| {
+            let before = error.span().and_then(|span| source.get(..span.start)).unwrap_or("");
+            invalid(&format!("line {}", before.matches('\n').count() + 1), error.message().to_owned())
+        })?;
+        let faults = faults(&file);
+        if !faults.is_empty() {
+            return Err(Refusal { details: faults, ..refuse(MARK_RULES_INVALID) });
+        }
+        let MonitoringV1 { channel, vendor } = file.monitoring.unwrap_or_default();
+        Ok(Self {
+            source: source.to_owned(),
+            only_issued: file.only_issued,
+            channel,
+            vendor,
+            indicators: file.indicators,
+            offices: file.offices,
+            services: file.services,
+            connectors: file.regional.connectors,
+            questions: file.regional.questions,
+        })
+    }
+
+    /// Do marks of this service go to the monitoring system?
+    pub fn passes(&self, service: &str) -> bool {
+        !self.channel.is_empty() && self.services.contains_key(service)
+    }
+
+    /// What answers of the region's own system come to. A criterion that none of them counts for stays 0.
+    pub fn mapped(&self, answers: &BTreeMap<String, String>) -> Result<Marks, Refusal> {
+        let one_of = |field: &str, known: Vec<&str>| {
+            let known = known.join(", ");
+            wrong(field, &format!("В таблице сопоставления есть только: {known}"), &format!("one of {known}"))
+        };
+        let questions = || one_of("answers", self.questions.keys().map(String::as_str).collect());
+        let mut marks = Marks::default();
+        for (code, answer) in answers {
+            let question = self.questions.get(code).ok_or_else(questions)?;
+            let known = || question.answers.keys().map(String::as_str).collect();
+            let mark = question.answers.get(answer.trim());
+            let mark = *mark.ok_or_else(|| one_of(&format!("answers.{code}"), known()))?;
+            for (criterion, own) in CRITERIA.iter().zip(&mut marks) {
+                if question.criteria.iter().any(|one| one == criterion) {
+                    *own = mark;
+                }
+            }
+        }
+        if answers.is_empty() { Err(questions()) } else { Ok(marks) }
+    }
+}
+
+/// Key of the file → what was expected there.
+fn faults(file: &FileV1) -> BTreeMap<String, String> {
+    let mut faults = BTreeMap::new();
+    let mut expect = |holds: bool, key: String, expected: &str| {
+        if !holds && faults.len() < FAULTS_MAX {
+            faults.insert(key.chars().take(100).collect(), expected.to_owned());
+        }
+    };
+    let is_id = |id: &str| (1..=ID_DIGITS_MAX).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_digit());
+    let (digits, criteria) = ("1 to 20 digits", format!("one of {}", CRITERIA.join(", ")));
+    expect(file.format == 1, "format".into(), "1");
+    if let Some(MonitoringV1 { channel, vendor }) = &file.monitoring {
+        expect(is_code(channel), "monitoring.channel".into(), "the code of a channel");
+        expect(is_id(vendor), "monitoring.vendor".into(), digits);
+        for criterion in CRITERIA {
+            expect(file.indicators.contains_key(criterion), format!("indicators.{criterion}"), "its id and values");
+        }
+    }
+    let mut values = BTreeSet::new();
+    for (name, indicator) in &file.indicators {
+        expect(CRITERIA.contains(&name.as_str()), format!("indicators.{name}"), &criteria);
+        let own = indicator.values.iter().all(|value| values.insert((indicator.id, *value)));
+        expect(own, format!("indicators.{name}.values"), "five ids that stand nowhere else for this indicator");
+    }
+    for (code, office) in &file.offices {
+        expect(is_id(&office.authority), format!("offices.{code}.authority"), digits);
+        expect(is_id(&office.okato) && office.okato.len() == 11, format!("offices.{code}.okato"), "11 digits");
+    }
+    for (code, ids) in &file.services {
+        expect(is_id(&ids.service), format!("services.{code}.service"), digits);
+        expect(ids.procedure.is_empty() || is_id(&ids.procedure), format!("services.{code}.procedure"), digits);
+    }
+    let questions = &file.regional.questions;
+    expect(questions.len() <= QUESTIONS_MAX, "regional.questions".into(), "at most 16");
+    let mut taken = BTreeSet::new();
+    for (code, question) in questions {
+        let key = |name: &str| format!("regional.questions.{code}.{name}");
+        let own = question.criteria.iter().all(|one| CRITERIA.contains(&one.as_str()) && taken.insert(one));
+        let expected = format!("at least {criteria}, and none that another question has");
+        expect(own && !question.criteria.is_empty(), key("criteria"), &expected);
+        let marks = question.answers.values().all(|mark| (1..=5).contains(mark));
+        expect(marks && !question.answers.is_empty(), key("answers"), "for each answer a mark from 1 to 5");
+    }
+    faults
+}

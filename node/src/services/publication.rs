@@ -1,0 +1,86 @@
+//! `okno.v1.PublicationService`: what anybody may know (R-I15). Every field is chosen here by name, so that nothing which is
+//! added to offices, tickets or figures gets out by itself.
+
+use super::backend::Backend;
+use crate::{convert, failure::Failure, front::CallContext, sessions::now_ms};
+use okno_domain::{
+    queue::{Queue, Share, TicketState},
+    time::{HOUR_MS, MINUTE_MS, local_date},
+};
+use okno_proto::v1::{self, PublicationPart, publication_service_server::PublicationService};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+pub struct Publication(pub Arc<Backend>);
+
+fn minutes(ms: i64) -> u32 {
+    u32::try_from(ms / MINUTE_MS).unwrap_or(0)
+}
+
+fn put_waits(office: &mut v1::PublishedOffice, queue: &Queue, now_ms: i64) {
+    let (mut waits_ms, mut called) = (0, 0);
+    for ticket in queue.tickets() {
+        if ticket.state == TicketState::Waiting {
+            office.waiting += 1;
+            office.longest_wait_minutes = office.longest_wait_minutes.max(minutes(now_ms - ticket.wait_from_ms));
+        }
+        if ticket.called_first_ms.is_some_and(|called_ms| now_ms - called_ms <= HOUR_MS) {
+            waits_ms += ticket.wait_ms().unwrap_or(0);
+            called += 1;
+        }
+    }
+    office.recent_wait_minutes = waits_ms.checked_div(called).map(minutes);
+}
+
+fn offices(backend: &Backend) -> Result<Vec<v1::PublishedOffice>, Failure> {
+    let (world, now_ms) = (backend.query.world(), now_ms());
+    backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        let mut all = Vec::new();
+        for office in world.directory.offices() {
+            let timetable = world.directory.timetable(&office.code, &world.catalogue, backend.cluster.level());
+            let today = local_date(now_ms, office.utc_offset_minutes);
+            let has_hours = !world.directory.queue_settings(&office.code).hours.is_empty();
+            let mut shown = v1::PublishedOffice {
+                code: office.code.clone(),
+                name: office.name.clone(),
+                address: office.address.clone(),
+                utc_offset_minutes: office.utc_offset_minutes,
+                has_hours,
+                days: if has_hours { convert::queue_settings::open_days(&timetable, today) } else { Vec::new() },
+                ..Default::default()
+            };
+            let queue = snapshot.queue(&office.code, Share::Tickets)?;
+            if let Some(queue) = queue.filter(|queue| queue.value.day() == Some(today)) {
+                put_waits(&mut shown, &queue.value, now_ms);
+            }
+            all.push(shown);
+        }
+        Ok(all)
+    })
+}
+
+#[tonic::async_trait]
+impl PublicationService for Publication {
+    async fn get_publication(
+        &self,
+        request: Request<v1::GetPublicationRequest>,
+    ) -> Result<Response<v1::GetPublicationResponse>, Status> {
+        let handler = |backend: Arc<Backend>, _: CallContext, message: v1::GetPublicationRequest| async move {
+            let mut answer = v1::GetPublicationResponse { meta: backend.read_meta(), ..Default::default() };
+            match message.part() {
+                PublicationPart::Services => {
+                    let catalogue = backend.query.world().catalogue.clone();
+                    let active = catalogue.services().filter(|service| service.active);
+                    answer.services = active.map(|service| convert::catalogue::service(service, &catalogue)).collect();
+                }
+                PublicationPart::Offices => answer.offices = offices(&backend)?,
+                PublicationPart::Figures | PublicationPart::Unspecified => {
+                    return Err(Failure::field("part", "что опубликовать", "expected services, offices or figures"));
+                }
+            }
+            Ok(answer)
+        };
+        self.0.handle(request, handler).await
+    }
+}

@@ -1,0 +1,82 @@
+//! Rating a service (R-I11): the number, typed or scanned; five questions; a telephone number, if the visitor wants.
+
+use super::{frame, keys, screen};
+use crate::{
+    screens::marks::{Sent, consent, questions, thanks},
+    server::App,
+    trouble::Shown,
+    ui::parts::request,
+    visit::Device,
+};
+use axum::{
+    Form, Router,
+    routing::{get, post},
+};
+use maud::{Markup, html};
+use std::sync::Arc;
+
+pub const PATH: &str = "/kiosk/mark";
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route(PATH, get(number).post(ask))
+        .route("/kiosk/mark/phone", post(phone))
+        .route("/kiosk/mark/give", post(give))
+}
+
+/// A scanner types the digits and presses Enter.
+async fn number(device: Device) -> Markup {
+    let l = device.l;
+    let content = html! {
+        form.code.long method="post" action=(PATH) {
+            label for="number" { (l.t("Наберите номер с расписки или поднесите её штрихкод к сканеру", "Type the number on your receipt, or hold its barcode to the scanner")) }
+            input #number name="number" inputmode="none" autocomplete="off" autofocus;
+            (keys::digits(l))
+        }
+    };
+    screen(l, l.t("Какое дело вы оцениваете?", "Which case do you rate?"), "/kiosk", content)
+}
+
+async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
+    let l = device.l;
+    let checked = device.call(sent.check()).await?;
+    let content = html! {
+        form.ratings method="post" action=(if checked.survey { "/kiosk/mark/phone" } else { "/kiosk/mark/give" }) {
+            (request())
+            input type="hidden" name="number" value=(checked.number);
+            (questions(l))
+            button { (l.t("Готово", "Done")) }
+        }
+    };
+    Ok(screen(l, l.t("Оцените услугу", "Rate the service"), PATH, content))
+}
+
+async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
+    let l = device.l;
+    let content = html! {
+        form.code method="post" action="/kiosk/mark/give" {
+            (request()) (sent.carried())
+            button.without { (l.t("Отправить оценку без телефона", "Send my marks without a number")) }
+        }
+        form.code.long method="post" action="/kiosk/mark/give" {
+            (request()) (sent.carried())
+            label for="phone" { (l.t("Или наберите мобильный номер", "Or type your mobile number")) }
+            input #phone name="phone" inputmode="none" autocomplete="off" aria-describedby="consent";
+            small #consent { (consent(l)) }
+            (keys::digits(l))
+        }
+    };
+    screen(l, l.t("Хотите ответить и на опрос по СМС?", "Would you answer a survey by text message?"), PATH, content)
+}
+
+async fn give(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
+    let l = device.l;
+    device.call(sent.give()).await?;
+    let content = html! {
+        div.sorry { h1 { (thanks(l)) } }
+        nav.steps data-back="/kiosk/over" data-after="8" aria-label=(l.t("Шаги", "Steps")) {
+            a.button href="/kiosk/over" { (l.t("В начало", "Start again")) }
+        }
+    };
+    Ok(frame(l, thanks(l), content))
+}

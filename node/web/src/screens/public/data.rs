@@ -1,0 +1,77 @@
+//! What is published, as JSON. Programs of others read it: fields are only added.
+
+use super::{month_name, pages::clock, shelf::Part};
+use okno_client::v1;
+use serde_json::{Map, Value, json};
+
+pub fn of(part: Part, all: &v1::GetPublicationResponse) -> Value {
+    match part {
+        Part::Offices => json!({ "offices": all.offices.iter().map(office).collect::<Value>() }),
+        Part::Services => json!({ "services": all.services.iter().map(service).collect::<Value>() }),
+        Part::Figures(month) => {
+            let values = |row: &v1::PublishedFigures| -> Map<_, _> {
+                row.figures.iter().map(|figure| (figure.code.clone(), json!(figure.value))).collect()
+            };
+            let region = all.figures.first();
+            let names = region.iter().flat_map(|row| &row.figures);
+            let office = |row: &v1::PublishedFigures| json!({ "code": row.office, "name": row.name, "figures": values(row) });
+            json!({
+                "month": month_name(month),
+                "names": names.map(|figure| (figure.code.clone(), text(figure.name.as_ref()))).collect::<Map<_, _>>(),
+                "region": region.map(values),
+                "offices": all.figures.iter().skip(1).map(office).collect::<Value>(),
+            })
+        }
+    }
+}
+
+fn text(text: Option<&v1::Text>) -> Value {
+    json!(text.map(|text| json!({ "ru": text.ru, "en": text.en })))
+}
+
+/// `DAY_KIND_WORKING` is `working`.
+fn word(name: &str, prefix: &str) -> String {
+    name.trim_start_matches(prefix).to_lowercase()
+}
+
+fn term(term: Option<&v1::Term>) -> Value {
+    json!(term.map(|term| json!({ "days": term.days, "kind": word(term.kind().as_str_name(), "DAY_KIND_") })))
+}
+
+fn office(office: &v1::PublishedOffice) -> Value {
+    let day = |day: &v1::OpenDay| json!({ "day": day.day, "opens": clock(day.opens_minute), "closes": clock(day.closes_minute) });
+    json!({
+        "code": office.code,
+        "name": office.name,
+        "address": office.address,
+        "utc_offset_minutes": office.utc_offset_minutes,
+        "open_days": office.has_hours.then(|| office.days.iter().map(day).collect::<Value>()),
+        "waiting": office.waiting,
+        "longest_wait_minutes": office.longest_wait_minutes,
+        "recent_wait_minutes": office.recent_wait_minutes,
+    })
+}
+
+fn service(service: &v1::Service) -> Value {
+    let document = |document: &v1::DocumentKind| {
+        json!({
+            "code": document.code,
+            "name": text(document.name.as_ref()),
+            "need": word(document.need().as_str_name(), "DOCUMENT_NEED_"),
+            "form": word(document.presentation().as_str_name(), "DOCUMENT_PRESENTATION_"),
+        })
+    };
+    json!({
+        "code": service.code,
+        "name": text(service.name.as_ref()),
+        "authority": text(service.authority.as_ref().and_then(|authority| authority.name.as_ref())),
+        "execution": term(service.execution.as_ref()),
+        "delivery": term(service.delivery.as_ref()),
+        "term_verified": service.term_verified,
+        "act": service.source.as_ref().map(|source| &source.act),
+        "receivers": service.receivers().map(|kind| word(kind.as_str_name(), "RECEIVER_KIND_")).collect::<Value>(),
+        "representative": service.representative,
+        "documents": service.documents.iter().map(document).collect::<Value>(),
+        "storage": term(service.storage.as_ref().and_then(|storage| storage.term.as_ref())),
+    })
+}

@@ -1,0 +1,186 @@
+//! What is published for anybody (R-I15, `docs/publication.md`): offices, services and the numbers of a month, as pages and as JSON.
+//!
+//! - `shelf`: the cluster's answers, kept for a while · `limit`: how often one may ask · `pages` and `data`: the two forms
+//!
+//! An answer follows from its address alone: no cookie is read or set, and the language stands in the address. So any cache
+//! on the way may keep it.
+
+mod data;
+mod limit;
+mod pages;
+mod shelf;
+
+use crate::{
+    server::{App, Remote},
+    trouble::{Shown, Trouble},
+    ui::{Language, time},
+};
+use axum::{
+    Extension, Router,
+    extract::{ConnectInfo, FromRequestParts, Path, Query},
+    response::{IntoResponse, Response},
+    routing::get,
+};
+use http::{HeaderValue, StatusCode, header, request::Parts};
+use jiff::{ToSpan, civil::Date};
+use limit::Limit;
+use okno_client::v1::GetPublicationResponse;
+use serde::Deserialize;
+use shelf::{Part, Shelf};
+use std::{sync::Arc, time::Instant};
+
+/// Months of which numbers are published, the running one included.
+const MONTHS: i32 = 24;
+/// Kamchatka's offset to UTC in minutes: a month is there when it has begun anywhere in the country.
+const EARLIEST_CLOCK: i32 = 12 * 60;
+/// Kaliningrad's: without a month, the one that has begun everywhere is shown.
+const LATEST_CLOCK: i32 = 2 * 60;
+const HTML: &str = "text/html; charset=utf-8";
+const JSON: &str = "application/json; charset=utf-8";
+
+#[derive(Default)]
+struct Shared {
+    shelf: Shelf,
+    limit: Limit,
+}
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/public", get(offices))
+        .route("/public/services", get(services))
+        .route("/public/services/{code}", get(service))
+        .route("/public/figures", get(figures))
+        .route("/public/data/{name}", get(file))
+        .layer(Extension(Arc::<Shared>::default()))
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Ask {
+    lang: String,
+    month: String,
+}
+
+/// A request that is within the limit.
+struct Reader {
+    app: Arc<App>,
+    shared: Arc<Shared>,
+    l: Language,
+    month: String,
+    /// `If-None-Match`.
+    has: String,
+}
+
+impl FromRequestParts<Arc<App>> for Reader {
+    type Rejection = Response;
+
+    async fn from_request_parts(parts: &mut Parts, app: &Arc<App>) -> Result<Self, Response> {
+        let shared = parts.extensions.get::<Arc<Shared>>().cloned();
+        let shared = shared.ok_or_else(|| StatusCode::INTERNAL_SERVER_ERROR.into_response())?;
+        if let Some(ConnectInfo(Remote(address))) = parts.extensions.get()
+            && let Err(wait) = shared.limit.admit(address.ip(), Instant::now())
+        {
+            let seconds = (wait.as_secs() + 1).to_string();
+            let text = format!("Слишком много запросов, повторите через {seconds} с. / Too many requests: wait {seconds} s.");
+            return Err((StatusCode::TOO_MANY_REQUESTS, [(header::RETRY_AFTER, seconds)], text).into_response());
+        }
+        let Query(ask) = Query::<Ask>::try_from_uri(&parts.uri).map_err(IntoResponse::into_response)?;
+        let has = parts.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
+        Ok(Self {
+            app: app.clone(),
+            shared,
+            l: if ask.lang == "en" { Language::English } else { Language::Russian },
+            month: ask.month,
+            has: has.unwrap_or_default().to_owned(),
+        })
+    }
+}
+
+/// First days of the months that are published, the newest first.
+fn months() -> impl Iterator<Item = Date> {
+    let newest = time::today(EARLIEST_CLOCK).first_of_month();
+    (0..MONTHS).map(move |back| newest.saturating_sub(back.months()))
+}
+
+fn month_name(month: Date) -> String {
+    month.strftime("%Y-%m").to_string()
+}
+
+impl Reader {
+    fn month(&self) -> Shown<Date> {
+        if self.month.is_empty() {
+            return Ok(time::today(LATEST_CLOCK).first_of_month());
+        }
+        let words = self.l.t(
+            "Показатели публикуются за последние 24 месяца; месяц пишется как 2026-12",
+            "Numbers are published for the last 24 months; a month is written as 2026-12",
+        );
+        let unknown = || Trouble { status: StatusCode::NOT_FOUND, ..Trouble::new(self.l, words) };
+        months().find(|month| month_name(*month) == self.month).ok_or_else(unknown)
+    }
+
+    /// `name` tells this form of the part from its others. `write` gives `None` for what is not there, which is not kept.
+    async fn answer(
+        &self,
+        part: Part,
+        (name, kind): (&str, &'static str),
+        write: impl FnOnce(&GetPublicationResponse) -> Option<String>,
+    ) -> Shown {
+        let edition = self.shared.shelf.edition(&self.app.client, part).await;
+        let words = self.l.t("Сведения сейчас недоступны, попробуйте позже", "Not available now: try again later");
+        let away = || Trouble { status: StatusCode::SERVICE_UNAVAILABLE, ..Trouble::new(self.l, words) };
+        let edition = edition.ok_or_else(away)?;
+        let sheet = edition.sheet(format!("{name} {}", self.l.tag()), write);
+        let sheet = sheet.ok_or_else(|| Trouble::not_found(self.l))?;
+        // Weak, because the same content leaves compressed and not.
+        let headers = [
+            (header::ETAG, format!("W/{}", sheet.tag)),
+            (header::CACHE_CONTROL, format!("public, max-age={}", edition.fresh_for().as_secs())),
+        ];
+        let known = self.has.split(',').map(|tag| tag.trim().trim_start_matches("W/")).any(|tag| tag == sheet.tag || tag == "*");
+        let mut response = if known {
+            (StatusCode::NOT_MODIFIED, headers).into_response()
+        } else {
+            (headers, [(header::CONTENT_TYPE, kind)], sheet.bytes).into_response()
+        };
+        if kind == JSON {
+            // Scripts of other sites may read it: it is nobody's.
+            response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+        }
+        Ok(response)
+    }
+}
+
+async fn offices(reader: Reader) -> Shown {
+    let page = |all: &GetPublicationResponse| Some(pages::offices(reader.l, &all.offices).into_string());
+    reader.answer(Part::Offices, ("page", HTML), page).await
+}
+
+async fn services(reader: Reader) -> Shown {
+    let page = |all: &GetPublicationResponse| Some(pages::services(reader.l, &all.services).into_string());
+    reader.answer(Part::Services, ("page", HTML), page).await
+}
+
+async fn service(reader: Reader, Path(code): Path<String>) -> Shown {
+    let page = |all: &GetPublicationResponse| {
+        let service = all.services.iter().find(|service| service.code == code)?;
+        Some(pages::service(reader.l, service).into_string())
+    };
+    reader.answer(Part::Services, (&format!("page/{code}"), HTML), page).await
+}
+
+async fn figures(reader: Reader) -> Shown {
+    let month = reader.month()?;
+    let page = |all: &GetPublicationResponse| Some(pages::figures(reader.l, month, &all.figures).into_string());
+    reader.answer(Part::Figures(month), ("page", HTML), page).await
+}
+
+async fn file(reader: Reader, Path(name): Path<String>) -> Shown {
+    let part = match name.as_str() {
+        "offices.json" => Part::Offices,
+        "services.json" => Part::Services,
+        "figures.json" => Part::Figures(reader.month()?),
+        _ => return Err(Trouble::not_found(reader.l)),
+    };
+    reader.answer(part, ("data", JSON), |all| Some(data::of(part, all).to_string())).await
+}
