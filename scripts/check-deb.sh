@@ -59,6 +59,7 @@ inside okno --version
 inside oknoctl --version
 inside okno-https --version
 inside okno-notify --version
+inside okno-phone --version
 zcat "$root/usr/share/man/man1/okno-https.1.gz" | grep -q '^\.TH okno-https 1' || fail "okno-https(1) is no manual page"
 # The connector's example, as packaged, is good up to its certificates: the first of them is what is missing.
 example=/usr/share/doc/okno/examples/egrn.toml

@@ -8,7 +8,8 @@
 //! - [`message`] what a handler gets and says · [`runner`] the life of a connector · `session` one stream of it
 //! - [`book`] what is worked on and what is to be said, pure · [`https`] the connector to HTTPS services
 //! - [`notes`] for outside systems that answer later
-//! - [`notify`] the connectors for mail and text messages · [`program`] what their programs and files share
+//! - [`notify`] the connectors for mail and text messages · [`phone`] what runs beside a telephone exchange
+//! - [`program`] what their programs and files share
 //!
 //! Delivery is at least once: [`Message::id`] is the idempotency key to give to the outside system.
 
@@ -17,6 +18,7 @@ pub mod https;
 pub mod message;
 pub mod notes;
 pub mod notify;
+pub mod phone;
 pub mod program;
 pub mod runner;
 mod session;

@@ -43,6 +43,21 @@ pub struct ConnectorV1 {
     instance: String,
 }
 
+impl OknoV1 {
+    /// Paths are relative to `folder`.
+    pub(crate) fn settings(self, folder: &Path) -> Result<okno_client::Settings> {
+        let context = okno_client::Context {
+            endpoints: self.endpoints,
+            cluster: self.cluster,
+            ca: Some(folder.join(self.ca)),
+            cert: Some(folder.join(self.cert)),
+            key: Some(folder.join(self.key)),
+            ..okno_client::Context::default()
+        };
+        Ok(context.settings()?)
+    }
+}
+
 const fn workers() -> usize {
     8
 }
@@ -63,16 +78,8 @@ impl Attachment {
         if !(1..=WORKERS_MAX).contains(&connector.workers) {
             bail!("connector.workers: expected 1 to {WORKERS_MAX}");
         }
-        let context = okno_client::Context {
-            endpoints: okno.endpoints,
-            cluster: okno.cluster,
-            ca: Some(folder.join(okno.ca)),
-            cert: Some(folder.join(okno.cert)),
-            key: Some(folder.join(okno.key)),
-            ..okno_client::Context::default()
-        };
         Ok(Self {
-            client: context.settings()?,
+            client: okno.settings(folder)?,
             channel: connector.channel,
             workers: connector.workers,
             instance: Some(connector.instance).filter(|instance| !instance.is_empty()),

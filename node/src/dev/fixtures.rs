@@ -42,6 +42,7 @@ pub fn identities() -> Vec<(&'static str, String)> {
         ("portal", "region".into()),
         ("auditor", "revizor".into()),
         ("web", "pages".into()),
+        ("telephone", "centre".into()),
     ];
     all.extend((0..WRITERS).map(|n| ("operator", writer_officer(n))));
     all

@@ -1,0 +1,147 @@
+//! Calls to applicants, by Asterisk's call files (its `pbx/pbx_spool.c`): a file that is moved into `outgoing` is dialled once,
+//! and then moved to `outgoing_done` with a last line that says whether somebody answered.
+//!
+//! A file is named after its message and attempt, so that a connector that begins anew finds the call that is under way. One
+//! that Asterisk has not taken up is taken back: it would be dialled whenever Asterisk is there again, also at night.
+
+use super::prompts::Speech;
+use crate::message::{Handler, Message, Verdict, Work};
+use anyhow::{Result, bail};
+use serde::Deserialize;
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+use tokio::time::Instant;
+
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// Asterisk takes a file up at once, if it runs.
+const TAKEN_WITHIN: Duration = Duration::from_secs(20);
+/// Ringing and saying it twice take a minute and a half.
+const ENDED_WITHIN: Duration = Duration::from_secs(240);
+const RING_SECONDS: u32 = 40;
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CallsV1 {
+    spool: PathBuf,
+    #[serde(default = "tries")]
+    tries: u32,
+}
+
+const fn tries() -> u32 {
+    3
+}
+
+/// See the module.
+pub struct Dialler {
+    spool: PathBuf,
+    /// Attempts after which a call that nobody takes is given up.
+    tries: u32,
+}
+
+/// What a case orders.
+#[derive(Deserialize)]
+struct Order {
+    to: String,
+    occasion: String,
+    facts: BTreeMap<String, String>,
+}
+
+impl Order {
+    /// `None`: it is nothing that could be dialled and said.
+    fn call_file(&self) -> Option<String> {
+        let digits = self.to.strip_prefix("+7").filter(|rest| rest.len() == 10 && rest.bytes().all(|byte| byte.is_ascii_digit()))?;
+        let fact = |name: &str| self.facts.get(name).map_or("", String::as_str);
+        let say = Speech::news(&self.occasion, fact("number"), fact("until"))?.list();
+        Some(format!(
+            "Channel: Local/7{digits}@okno-dial/n\nWaitTime: {RING_SECONDS}\nMaxRetries: 0\nContext: okno-news\nExtension: s\n\
+             Priority: 1\nSetvar: OKNO_SAY={say}\nArchive: yes\n"
+        ))
+    }
+}
+
+/// A file in `outgoing`.
+struct Placed(PathBuf);
+
+impl Placed {
+    /// It lies there, and Asterisk has not begun to dial.
+    fn waits(&self) -> bool {
+        fs::read_to_string(&self.0).is_ok_and(|text| !text.contains("StartRetry:"))
+    }
+
+    fn take_back(&self) {
+        // If it is gone, Asterisk was quicker.
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+impl Drop for Placed {
+    fn drop(&mut self) {
+        if self.waits() {
+            self.take_back();
+        }
+    }
+}
+
+impl Dialler {
+    pub(super) fn new(CallsV1 { spool, tries }: CallsV1, folder: &Path) -> Result<Self> {
+        if !(1..=10).contains(&tries) {
+            bail!("calls.tries: expected 1 to 10");
+        }
+        let spool = folder.join(spool);
+        for name in ["outgoing", "tmp"] {
+            if !spool.join(name).is_dir() {
+                bail!("calls.spool: expected Asterisk's spool, and there is no folder {}", spool.join(name).display());
+            }
+        }
+        Ok(Self { spool, tries })
+    }
+
+    /// Asterisk's word for how the call ended; `None`: it has none in time. The files are small, and on this machine.
+    async fn dial(&self, name: &str, text: &str) -> io::Result<Option<String>> {
+        let [draft, placed, done] = ["tmp", "outgoing", "outgoing_done"].map(|folder| self.spool.join(folder).join(name));
+        if !placed.exists() && !done.exists() {
+            fs::write(&draft, text)?;
+            fs::rename(&draft, &placed)?;
+        }
+        let (placed, begun) = (Placed(placed), Instant::now());
+        while begun.elapsed() < ENDED_WITHIN && !(begun.elapsed() > TAKEN_WITHIN && placed.waits()) {
+            // The line is added after the file was moved.
+            let ended = fs::read_to_string(&done).unwrap_or_default();
+            if let Some(status) = ended.split_inclusive('\n').find_map(|line| line.strip_prefix("Status: ")?.strip_suffix('\n')) {
+                fs::remove_file(&done)?;
+                return Ok(Some(status.to_owned()));
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        placed.take_back();
+        Ok(None)
+    }
+}
+
+impl Handler for Dialler {
+    async fn handle(&self, message: Message, _work: Work) -> Verdict {
+        let order = serde_json::from_slice::<Order>(&message.body).ok().filter(|_| message.kind == "call");
+        let Some(text) = order.and_then(|order| order.call_file()) else {
+            return Verdict::reject("the message is no order of a call");
+        };
+        let attempt = message.failed_attempts.saturating_add(1);
+        // Not the whole id: the case's would give away the code of its receipt.
+        let id: String = message.id.chars().filter(char::is_ascii_alphanumeric).skip(8).take(64).collect();
+        // Officers read these words in the case.
+        match self.dial(&format!("okno-{id}-{attempt}.call"), &text).await.as_ref().map(Option::as_deref) {
+            Ok(Some("Completed")) => Verdict::complete("Трубку сняли", r#"{"answered":true}"#),
+            Ok(Some("Expired")) if attempt >= self.tries => Verdict::reject(format!("Не ответили или занято, попыток: {attempt}")),
+            Ok(Some("Expired")) => Verdict::fail(format!("Не ответили или занято, попытка {attempt}")),
+            Ok(Some(_)) => Verdict::fail("Телефонная станция не приняла задание"),
+            Ok(None) => Verdict::fail("Телефонная станция не отвечает"),
+            Err(error) => {
+                tracing::warn!(%error, spool = %self.spool.display(), "a call file cannot be placed or removed");
+                Verdict::fail("Телефонная станция недоступна")
+            }
+        }
+    }
+}
