@@ -100,7 +100,8 @@ const CLIENTS: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Porta
 /// The same, and a server of pages for somebody who has not signed in.
 const ANYBODY: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Web];
 /// Who reads what is told to anybody who asks: clients, and a call centre.
-const INFORMED: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
+const INFORMED: &[Kind] =
+    &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
 /// Those who work at or with a window.
 const WINDOW: &[Kind] = &[Operator, Workstation];
 

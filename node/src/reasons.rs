@@ -160,7 +160,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("TRANSFER_ELSEWHERE", "FAILED_PRECONDITION", "another member than the one asked for took over"),
     ("TRANSFER_NO_TARGET", "FAILED_PRECONDITION", "no other member is near enough to take over"),
     ("TRANSFER_TIMED_OUT", "UNAVAILABLE", "the target did not take over in time"),
-    ("TRIES_EXHAUSTED", "PERMISSION_DENIED", "too many wrong receipts for this number, from this address or of this caller"),
+    (
+        "TRIES_EXHAUSTED",
+        "PERMISSION_DENIED",
+        "too many wrong receipts for this number, from this address or of this caller",
+    ),
     (
         "UPLOAD_INCOMPLETE",
         "FAILED_PRECONDITION",

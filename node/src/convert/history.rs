@@ -61,7 +61,9 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
             "signatory changed".into(),
             [],
         ),
-        AnyEvent::Mark(_) => told("mark_changed", language, "Оценка качества".into(), "quality mark".into(), []),
+        AnyEvent::Mark(_) => {
+            told("mark_changed", language, "Оценка качества".into(), "quality mark".into(), [])
+        }
         AnyEvent::Guide(_) => {
             told("guide_changed", language, "Подсказки изменились".into(), "guide changed".into(), [])
         }

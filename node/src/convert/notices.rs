@@ -142,7 +142,10 @@ pub(super) fn tell_choice(choice: &Choice, language: Language) -> EventText {
     let (russian, english) = if chosen.is_empty() {
         ("Заявитель отказался от уведомлений".to_owned(), "no notices are wanted".to_owned())
     } else {
-        (format!("Заявитель выбрал уведомления: {}", russian.join(" и ")), format!("notices by {}", english.join(" and ")))
+        (
+            format!("Заявитель выбрал уведомления: {}", russian.join(" и ")),
+            format!("notices by {}", english.join(" and ")),
+        )
     };
     let ways = chosen.iter().map(|way| way.name()).collect::<Vec<_>>().join(" ");
     told("notices_chosen", language, russian, english, [("ways", ways)])

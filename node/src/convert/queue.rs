@@ -104,7 +104,13 @@ fn closing(state: &TicketState) -> v1::TicketClosing {
 pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
     let note = match reader {
         Kind::Operator | Kind::Workstation | Kind::Auditor | Kind::Admin => shown.note.clone(),
-        Kind::Peer | Kind::Kiosk | Kind::Board | Kind::Connector | Kind::Portal | Kind::Web | Kind::Telephone => String::new(),
+        Kind::Peer
+        | Kind::Kiosk
+        | Kind::Board
+        | Kind::Connector
+        | Kind::Portal
+        | Kind::Web
+        | Kind::Telephone => String::new(),
     };
     v1::Ticket { note, ..ticket(office, shown) }
 }

@@ -57,13 +57,18 @@ impl NoticeService for ApplicantNotices {
             let meta = message.meta.take();
             let request = WriteRequest::of(&context, meta, &message)?;
             let target = case_ref(&message.case_id)?;
-            for (field, text) in [("email", &message.email), ("phone", &message.phone), ("call", &message.call)] {
+            for (field, text) in
+                [("email", &message.email), ("phone", &message.phone), ("call", &message.call)]
+            {
                 if text.len() > TYPED_MAX {
                     return Err(Failure::field(field, "слишком длинно", "expected at most 1,024 bytes"));
                 }
             }
-            let to =
-                Addresses { email: typed::email(&message.email), phone: message.phone.trim().to_owned(), call: message.call.trim().to_owned() };
+            let to = Addresses {
+                email: typed::email(&message.email),
+                phone: message.phone.trim().to_owned(),
+                call: message.call.trim().to_owned(),
+            };
             let command = case::Command::ChooseNotices(Box::new(to));
             let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
             Ok(v1::ChooseNoticesResponse { meta })

@@ -20,7 +20,10 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, applicant_service_server::ApplicantService};
 use okno_runtime::CaseFilter;
-use std::{sync::Arc, time::{Duration, Instant}};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tonic::{Request, Response, Status};
 
 /// Wrong codes for one number in an hour and node: with a million codes, a year of guessing finds one in twelve times.

@@ -87,8 +87,11 @@ impl Backend {
             if self.channel_head(&rules.channel)?.is_none() {
                 warnings.push(format!("channel {} is not installed: marks wait until it is", rules.channel));
             }
-            let lacking = world.directory.offices().filter(|office| !rules.offices.contains_key(&office.code));
-            warnings.extend(lacking.map(|office| format!("office {} is not listed: its marks wait", office.code)));
+            let lacking =
+                world.directory.offices().filter(|office| !rules.offices.contains_key(&office.code));
+            warnings.extend(
+                lacking.map(|office| format!("office {} is not listed: its marks wait", office.code)),
+            );
         }
         let offices = rules.offices.keys().filter(|code| world.directory.office(code).is_none());
         warnings.extend(offices.map(|code| format!("the directory has no office {code}")));
@@ -108,7 +111,11 @@ fn target(case: &Case) -> EntityRef {
 }
 
 /// The offices of a summary: heads have their own, auditors all, officers none.
-fn offices_of<'a>(context: &CallContext, directory: &'a Directory, asked: &str) -> Result<Vec<&'a Office>, Failure> {
+fn offices_of<'a>(
+    context: &CallContext,
+    directory: &'a Directory,
+    asked: &str,
+) -> Result<Vec<&'a Office>, Failure> {
     let caller = context.caller();
     let own = match directory.person(&caller.id) {
         _ if caller.kind != identity::Kind::Operator => None,
@@ -149,7 +156,12 @@ impl Tally {
             counts: counts.to_vec(),
         };
         let criteria = CRITERIA.into_iter().zip(self.counts).filter(|_| self.cases >= SHOWN_FROM).map(one);
-        v1::MarkTally { code: code.into(), name: name.into(), cases: self.cases, criteria: criteria.collect() }
+        v1::MarkTally {
+            code: code.into(),
+            name: name.into(),
+            cases: self.cases,
+            criteria: criteria.collect(),
+        }
     }
 }
 
@@ -185,8 +197,10 @@ impl MarkService for Marks {
             short("phone", &message.phone)?;
             backend.read_point(&context, None).await?;
             let (case, _) = backend.rated_by(&context, &tries, message.receipt.as_ref())?;
-            let v1::QualityMarks { time, queue, staff, comfort, information } = message.marks.unwrap_or_default();
-            let marks = [time, queue, staff, comfort, information].map(|mark| u8::try_from(mark).unwrap_or(u8::MAX));
+            let v1::QualityMarks { time, queue, staff, comfort, information } =
+                message.marks.unwrap_or_default();
+            let marks =
+                [time, queue, staff, comfort, information].map(|mark| u8::try_from(mark).unwrap_or(u8::MAX));
             let command = Command::Give { about: about(&case)?, marks, phone: message.phone };
             let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
             Ok(v1::GiveMarkResponse { meta })
@@ -210,7 +224,8 @@ impl MarkService for Marks {
             }
             backend.read_point(&context, None).await?;
             let (case, _) = backend.case_to_rate(&message.number)?;
-            let command = Command::Bring { about: about(&case)?, answers: message.answers, phone: message.phone };
+            let command =
+                Command::Bring { about: about(&case)?, answers: message.answers, phone: message.phone };
             let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
             Ok(v1::BringMarkResponse { meta })
         };
@@ -238,7 +253,9 @@ impl MarkService for Marks {
                 for office in offices {
                     let mut own = Tally::default();
                     snapshot.each_mark(&office.code, days, |listed| {
-                        for tally in [&mut total, &mut own, services.entry(listed.service.into()).or_default()] {
+                        for tally in
+                            [&mut total, &mut own, services.entry(listed.service.into()).or_default()]
+                        {
                             tally.add(&listed);
                         }
                         match listed.standing {
@@ -253,7 +270,8 @@ impl MarkService for Marks {
                 Ok(())
             })?;
             let english = context.language == Language::English;
-            let name = |code: &str| world.catalogue.service(code).map_or("", |service| service.name.of(english));
+            let name =
+                |code: &str| world.catalogue.service(code).map_or("", |service| service.name.of(english));
             answer.services = services.iter().map(|(code, tally)| tally.shown(code, name(code))).collect();
             answer.total = Some(total.shown("", ""));
             Ok(answer)

@@ -165,9 +165,18 @@ pub fn services(
             applicant_service_server::ApplicantServiceServer,
             applicants::Applicants { backend: backend.clone(), tries: tries.clone() }
         ))
-        .add_service(server!(mark_service_server::MarkServiceServer, marks::Marks { backend: backend.clone(), tries }))
-        .add_service(server!(telephone_service_server::TelephoneServiceServer, telephone::Telephone::new(backend.clone())))
-        .add_service(server!(publication_service_server::PublicationServiceServer, publication::Publication(backend.clone())))
+        .add_service(server!(
+            mark_service_server::MarkServiceServer,
+            marks::Marks { backend: backend.clone(), tries }
+        ))
+        .add_service(server!(
+            telephone_service_server::TelephoneServiceServer,
+            telephone::Telephone::new(backend.clone())
+        ))
+        .add_service(server!(
+            publication_service_server::PublicationServiceServer,
+            publication::Publication(backend.clone())
+        ))
         .add_service(server!(
             workstation_service_server::WorkstationServiceServer,
             workstations::Workstations(backend.clone())

@@ -22,7 +22,8 @@ fn put_waits(office: &mut v1::PublishedOffice, queue: &Queue, now_ms: i64) {
     for ticket in queue.tickets() {
         if ticket.state == TicketState::Waiting {
             office.waiting += 1;
-            office.longest_wait_minutes = office.longest_wait_minutes.max(minutes(now_ms - ticket.wait_from_ms));
+            office.longest_wait_minutes =
+                office.longest_wait_minutes.max(minutes(now_ms - ticket.wait_from_ms));
         }
         if ticket.called_first_ms.is_some_and(|called_ms| now_ms - called_ms <= HOUR_MS) {
             waits_ms += ticket.wait_ms().unwrap_or(0);
@@ -38,7 +39,8 @@ fn offices(backend: &Backend) -> Result<Vec<v1::PublishedOffice>, Failure> {
         let snapshot = backend.query.snapshot()?;
         let mut all = Vec::new();
         for office in world.directory.offices() {
-            let timetable = world.directory.timetable(&office.code, &world.catalogue, backend.cluster.level());
+            let timetable =
+                world.directory.timetable(&office.code, &world.catalogue, backend.cluster.level());
             let today = local_date(now_ms, office.utc_offset_minutes);
             let has_hours = !world.directory.queue_settings(&office.code).hours.is_empty();
             let mut shown = v1::PublishedOffice {
@@ -47,7 +49,11 @@ fn offices(backend: &Backend) -> Result<Vec<v1::PublishedOffice>, Failure> {
                 address: office.address.clone(),
                 utc_offset_minutes: office.utc_offset_minutes,
                 has_hours,
-                days: if has_hours { convert::queue_settings::open_days(&timetable, today) } else { Vec::new() },
+                days: if has_hours {
+                    convert::queue_settings::open_days(&timetable, today)
+                } else {
+                    Vec::new()
+                },
                 ..Default::default()
             };
             let queue = snapshot.queue(&office.code, Share::Tickets)?;
@@ -72,11 +78,16 @@ impl PublicationService for Publication {
                 PublicationPart::Services => {
                     let catalogue = backend.query.world().catalogue.clone();
                     let active = catalogue.services().filter(|service| service.active);
-                    answer.services = active.map(|service| convert::catalogue::service(service, &catalogue)).collect();
+                    answer.services =
+                        active.map(|service| convert::catalogue::service(service, &catalogue)).collect();
                 }
                 PublicationPart::Offices => answer.offices = offices(&backend)?,
                 PublicationPart::Figures | PublicationPart::Unspecified => {
-                    return Err(Failure::field("part", "что опубликовать", "expected services, offices or figures"));
+                    return Err(Failure::field(
+                        "part",
+                        "что опубликовать",
+                        "expected services, offices or figures",
+                    ));
                 }
             }
             Ok(answer)

@@ -121,7 +121,9 @@ fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
             let filter = CaseFilter::Phone { office: office.code.clone(), phone: phone.to_owned() };
             let limit = LOOKED_AT_MAX.0.min(LOOKED_AT_MAX.1 - cases.len());
             if limit > 0 {
-                cases.extend(snapshot.list_cases(&filter, None, limit)?.cases.into_iter().map(|read| read.value));
+                cases.extend(
+                    snapshot.list_cases(&filter, None, limit)?.cases.into_iter().map(|read| read.value),
+                );
             }
         }
         Ok(())
@@ -138,7 +140,9 @@ impl TelephoneService for Telephone {
         request: Request<v1::GetCaseByTelephoneRequest>,
     ) -> Result<Response<v1::GetCaseByTelephoneResponse>, Status> {
         let guard = self.guard.clone();
-        let handler = |backend: Arc<Backend>, context: CallContext, message: v1::GetCaseByTelephoneRequest| async move {
+        let handler = |backend: Arc<Backend>,
+                       context: CallContext,
+                       message: v1::GetCaseByTelephoneRequest| async move {
             let caller = Caller::of(message.caller)?;
             guard.admit(&backend, &context, &caller)?;
             let receipt = message.receipt.unwrap_or_default();
@@ -154,7 +158,9 @@ impl TelephoneService for Telephone {
                 guard.numbers.check(&key, now).map_err(|wait| exhausted(&backend, &context, wait))?;
             }
             match case.filter(|case| receipt_code(case.id()) == typed::digits(&receipt.code)) {
-                Some(case) => Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(told(&backend, &context, &case)?) }),
+                Some(case) => {
+                    Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(told(&backend, &context, &case)?) })
+                }
                 None => {
                     // Also where there is no such case: the refusal does not tell which numbers are given out.
                     guard.numbers.failed(&key, now);
@@ -173,7 +179,11 @@ impl TelephoneService for Telephone {
         let handler = |backend: Arc<Backend>, context: CallContext, message: v1::ListCallerCasesRequest| async move {
             let caller = Caller::of(message.caller)?;
             let Some(phone) = &caller.phone else {
-                return Err(Failure::field("caller.phone", "номер звонящего скрыт", "expected the calling number"));
+                return Err(Failure::field(
+                    "caller.phone",
+                    "номер звонящего скрыт",
+                    "expected the calling number",
+                ));
             };
             guard.admit(&backend, &context, &caller)?;
             backend.read_point(&context, message.read.as_ref()).await?;

@@ -47,7 +47,8 @@ pub async fn run(session: &Session, command: MarkCommand) -> Result<(), Failure>
     match command {
         MarkCommand::Summary { office, from, to } => {
             let office = office.unwrap_or_default();
-            let response = session.call(GetMarkSummaryRequest { read: session.read(), office, from, to }).await?;
+            let response =
+                session.call(GetMarkSummaryRequest { read: session.read(), office, from, to }).await?;
             output::print(session.format, &response, summary);
         }
         MarkCommand::Load { file, dry_run } => {
@@ -95,7 +96,9 @@ fn summary(response: &GetMarkSummaryResponse) -> String {
     [
         table(head("OFFICE"), response.offices.iter().chain(&response.total).map(row)),
         table(head("SERVICE"), response.services.iter().map(row)),
-        format!("monitoring: {passed} taken, {waiting} on their way, {failed} rejected, {kept_only} not for it"),
+        format!(
+            "monitoring: {passed} taken, {waiting} on their way, {failed} rejected, {kept_only} not for it"
+        ),
     ]
     .join("\n\n")
 }

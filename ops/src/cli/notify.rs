@@ -60,8 +60,15 @@ pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failur
         NotifyCommand::Choose { case, email, phone, call, none } => {
             let case_id = cases::by_id(session, case).await?;
             let (email, phone) = (email.unwrap_or_default(), phone.unwrap_or_default());
-            let response =
-                session.call(ChooseNoticesRequest { meta: session.meta(), case_id, email, phone, call: call.unwrap_or_default() }).await?;
+            let response = session
+                .call(ChooseNoticesRequest {
+                    meta: session.meta(),
+                    case_id,
+                    email,
+                    phone,
+                    call: call.unwrap_or_default(),
+                })
+                .await?;
             let said = if none { "nothing more will be sent" } else { "the choice is kept" };
             output::print(session.format, &response, |_| said.to_owned());
         }

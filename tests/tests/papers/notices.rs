@@ -33,7 +33,13 @@ async fn fates(desk: &Desk, case: &str, expected: &[&str]) -> Vec<proto::CaseNot
 }
 
 fn choice(case: &str, email: &str, phone: &str) -> proto::ChooseNoticesRequest {
-    proto::ChooseNoticesRequest { meta: None, case_id: case.into(), email: email.into(), phone: phone.into(), call: String::new() }
+    proto::ChooseNoticesRequest {
+        meta: None,
+        case_id: case.into(),
+        email: email.into(),
+        phone: phone.into(),
+        call: String::new(),
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

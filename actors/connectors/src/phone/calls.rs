@@ -53,7 +53,10 @@ struct Order {
 impl Order {
     /// `None`: it is nothing that could be dialled and said.
     fn call_file(&self) -> Option<String> {
-        let digits = self.to.strip_prefix("+7").filter(|rest| rest.len() == 10 && rest.bytes().all(|byte| byte.is_ascii_digit()))?;
+        let digits = self
+            .to
+            .strip_prefix("+7")
+            .filter(|rest| rest.len() == 10 && rest.bytes().all(|byte| byte.is_ascii_digit()))?;
         let fact = |name: &str| self.facts.get(name).map_or("", String::as_str);
         let say = Speech::news(&self.occasion, fact("number"), fact("until"))?.list();
         Some(format!(
@@ -94,7 +97,10 @@ impl Dialler {
         let spool = folder.join(spool);
         for name in ["outgoing", "tmp"] {
             if !spool.join(name).is_dir() {
-                bail!("calls.spool: expected Asterisk's spool, and there is no folder {}", spool.join(name).display());
+                bail!(
+                    "calls.spool: expected Asterisk's spool, and there is no folder {}",
+                    spool.join(name).display()
+                );
             }
         }
         Ok(Self { spool, tries })
@@ -102,7 +108,8 @@ impl Dialler {
 
     /// Asterisk's word for how the call ended; `None`: it has none in time. The files are small, and on this machine.
     async fn dial(&self, name: &str, text: &str) -> io::Result<Option<String>> {
-        let [draft, placed, done] = ["tmp", "outgoing", "outgoing_done"].map(|folder| self.spool.join(folder).join(name));
+        let [draft, placed, done] =
+            ["tmp", "outgoing", "outgoing_done"].map(|folder| self.spool.join(folder).join(name));
         if !placed.exists() && !done.exists() {
             fs::write(&draft, text)?;
             fs::rename(&draft, &placed)?;
@@ -111,7 +118,9 @@ impl Dialler {
         while begun.elapsed() < ENDED_WITHIN && !(begun.elapsed() > TAKEN_WITHIN && placed.waits()) {
             // The line is added after the file was moved.
             let ended = fs::read_to_string(&done).unwrap_or_default();
-            if let Some(status) = ended.split_inclusive('\n').find_map(|line| line.strip_prefix("Status: ")?.strip_suffix('\n')) {
+            if let Some(status) =
+                ended.split_inclusive('\n').find_map(|line| line.strip_prefix("Status: ")?.strip_suffix('\n'))
+            {
                 fs::remove_file(&done)?;
                 return Ok(Some(status.to_owned()));
             }
@@ -134,7 +143,9 @@ impl Handler for Dialler {
         // Officers read these words in the case.
         match self.dial(&format!("okno-{id}-{attempt}.call"), &text).await.as_ref().map(Option::as_deref) {
             Ok(Some("Completed")) => Verdict::complete("Трубку сняли", r#"{"answered":true}"#),
-            Ok(Some("Expired")) if attempt >= self.tries => Verdict::reject(format!("Не ответили или занято, попыток: {attempt}")),
+            Ok(Some("Expired")) if attempt >= self.tries => {
+                Verdict::reject(format!("Не ответили или занято, попыток: {attempt}"))
+            }
             Ok(Some("Expired")) => Verdict::fail(format!("Не ответили или занято, попытка {attempt}")),
             Ok(Some(_)) => Verdict::fail("Телефонная станция не приняла задание"),
             Ok(None) => Verdict::fail("Телефонная станция не отвечает"),

@@ -59,11 +59,15 @@ impl Menu {
         let away = || ("away", Speech::of("away"));
         let _room = self.room.try_acquire().map_err(|_| away())?;
         let answer = tokio::time::timeout(ANSWER_WITHIN, self.client.call(request)).await;
-        let answer = answer.inspect_err(|_| tracing::warn!("the cluster did not answer in time")).map_err(|_| away())?;
+        let answer = answer
+            .inspect_err(|_| tracing::warn!("the cluster did not answer in time"))
+            .map_err(|_| away())?;
         answer.map(|answer| answer.response).map_err(|error| match error.reason() {
             "RECEIPT_UNKNOWN" => ("again", Speech::of("wrong")),
             "TRIES_EXHAUSTED" => ("stop", Speech::of("too-many")),
-            "FIELD_INVALID" if error.problem().details.contains_key("caller.phone") => ("again", Speech::of("hidden")),
+            "FIELD_INVALID" if error.problem().details.contains_key("caller.phone") => {
+                ("again", Speech::of("hidden"))
+            }
             _ => {
                 tracing::warn!(%error, "a caller got no answer");
                 away()
@@ -106,7 +110,8 @@ pub fn serve(client: okno_client::Settings, listen: SocketAddr, check: bool) -> 
         }
         let socket = TcpListener::bind(listen).await.with_context(|| format!("listening on {listen}"))?;
         tracing::info!("the dial plan is answered at http://{}", socket.local_addr()?);
-        let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        let (mut terminate, mut interrupt) =
+            (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
         let stop = async move {
             tokio::select! {
                 _ = terminate.recv() => {}

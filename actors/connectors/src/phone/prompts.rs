@@ -51,7 +51,9 @@ impl Speech {
     /// The words that lead to a day, and the day, written as 2026-03-16 or 16.03.2026; nothing if it is none.
     fn until(self, words: &'static str, day: &str) -> Self {
         let parts: Vec<u16> = day.split(['-', '.']).map_while(|part| part.parse().ok()).collect();
-        let ([2000.., month @ 1..=12, day @ 1..=31] | [day @ 1..=31, month @ 1..=12, 2000..]) = parts[..] else {
+        let ([2000..=9999, month @ 1..=12, day @ 1..=31] | [day @ 1..=31, month @ 1..=12, 2000..=9999]) =
+            parts[..]
+        else {
             return self;
         };
         let mut speech = self.then(words);
@@ -90,7 +92,9 @@ impl Speech {
     /// Which key chooses which case; at most nine.
     pub fn choice(cases: &[TelephoneCase], more: bool) -> Self {
         let first = if more { Self::of("more-cases") } else { Self::default() };
-        (1..=9).zip(cases).fold(first, |speech, (key, case)| speech.case(&case.number).then("press").digits(&key.to_string()))
+        (1..=9).zip(cases).fold(first, |speech, (key, case)| {
+            speech.case(&case.number).then("press").digits(&key.to_string())
+        })
     }
 
     /// What a call to the applicant says. `None`: no such occasion.
@@ -98,7 +102,10 @@ impl Speech {
         let occasion = OCCASIONS.into_iter().find(|known| *known == occasion)?;
         let mut speech = Self::default().case(number);
         speech.0.push(format!("okno/news-{occasion}"));
-        Some(speech.until(if matches!(occasion, "ready" | "storage-ending") { "kept-until" } else { "until" }, until))
+        Some(speech.until(
+            if matches!(occasion, "ready" | "storage-ending") { "kept-until" } else { "until" },
+            until,
+        ))
     }
 
     /// As `Playback` and `Read` take them.
@@ -124,22 +131,38 @@ mod tests {
                 let day = format!("2026-03-{day:02}");
                 let deadline = Some(Deadline { date: day.clone(), passed, ..Default::default() });
                 let number = "10000000018".to_owned();
-                let case = TelephoneCase { number, state, outcome: outcome.into(), deadline, keep_until: day, ..Default::default() };
+                let case = TelephoneCase {
+                    number,
+                    state,
+                    outcome: outcome.into(),
+                    deadline,
+                    keep_until: day,
+                    ..Default::default()
+                };
                 said.extend([Speech::state(&case).list(), Speech::choice(&[case], true).list()]);
             }
-            let news = |occasion| Speech::news(occasion, "", &format!("{day:02}.12.2026")).expect("known").list();
+            let news =
+                |occasion| Speech::news(occasion, "", &format!("{day:02}.12.2026")).expect("known").list();
             said.extend(OCCASIONS.map(news));
         }
-        let words = said.iter().flat_map(|text| text.split(|letter: char| !letter.is_alphanumeric() && !"/-".contains(letter)));
+        let words = said
+            .iter()
+            .flat_map(|text| text.split(|letter: char| !letter.is_alphanumeric() && !"/-".contains(letter)));
         let played: BTreeSet<_> = words.filter(|word| word.starts_with("okno/")).collect();
-        let listed = PROMPTS.lines().filter_map(|line| Some(line.split_once(": ")?.0)).filter(|name| name.starts_with("okno/"));
+        let listed = PROMPTS
+            .lines()
+            .filter_map(|line| Some(line.split_once(": ")?.0))
+            .filter(|name| name.starts_with("okno/"));
         assert_eq!(played, listed.collect());
     }
 
     #[test]
     fn nothing_but_digits_gets_into_a_name() {
         let said = Speech::news("ready", "1${X}\n18", "16.03.2026").expect("known").list();
-        assert_eq!(said, "okno/case-ending&digits/1&digits/8&okno/news-ready&okno/kept-until&okno/day-16&digits/mon-2");
+        assert_eq!(
+            said,
+            "okno/case-ending&digits/1&digits/8&okno/news-ready&okno/kept-until&okno/day-16&digits/mon-2"
+        );
         assert_eq!(Speech::news("issued", "", "32.13.2026").expect("known").list(), "okno/news-issued");
         assert!(Speech::news("../ready", "", "").is_none());
     }

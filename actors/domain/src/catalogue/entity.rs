@@ -265,6 +265,8 @@ impl Catalogue {
     /// The modules that have brought kinds of data, by code.
     pub fn kinds_modules(&self) -> impl Iterator<Item = &KindsModule> {
         self.kinds.values().map(Arc::as_ref)
+    }
+
     /// `None`: every accepted case may be rated, and marks stay in the region.
     pub fn mark_rules(&self) -> Option<&crate::mark::Rules> {
         self.marks.as_deref()
@@ -461,7 +463,6 @@ impl Entity for Catalogue {
         match event {
             Event::Put(Part::Counted(_)) => level::CALENDARS,
             Event::Put(Part::Register(_)) => level::PAPERS,
-            Event::Put(Part::Notices(_)) => level::PAPERS,
             Event::Put(Part::Kinds(_)) => level::STATE,
             Event::Put(Part::Notices(rules)) => rules.level(),
             Event::Put(Part::Marks(_)) => level::STATE,

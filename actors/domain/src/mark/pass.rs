@@ -96,7 +96,8 @@ impl Mark {
 
     /// `None`: the rules lack the office or the service.
     fn body(&self, sort: Sort, given: &Given, rules: &Rules, offset: i32) -> Option<Content> {
-        let (office, service) = (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
+        let (office, service) =
+            (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
         let received_ms = given.about.issued_ms.unwrap_or(given.about.accepted_ms);
         let mut body = json!({
             "foreign_id": self.outside_id(sort),
@@ -184,7 +185,9 @@ impl Mark {
             Message::ChannelAnswer(answer) => {
                 let fate = match &answer.outcome {
                     Outcome::Answered => Fate::Passed,
-                    Outcome::Rejected { reason } | Outcome::Discarded { reason } => Fate::Failed(line(reason)),
+                    Outcome::Rejected { reason } | Outcome::Discarded { reason } => {
+                        Fate::Failed(line(reason))
+                    }
                     outcome => Fate::Waiting(outcome.name().to_owned()),
                 };
                 (&answer.id, fate, answer.body.iter().chain(&answer.others).cloned().collect())
@@ -198,7 +201,8 @@ impl Mark {
         };
         let mut parcels = self.root.parcels.clone();
         let sent = Fate::Sending(source.id.clone());
-        let parcel = parcels.iter_mut().find(|parcel| parcel.fate == sent && self.outside_id(parcel.sort) == *id);
+        let parcel =
+            parcels.iter_mut().find(|parcel| parcel.fate == sent && self.outside_id(parcel.sort) == *id);
         let (Some(parcel), Some(given)) = (parcel, &self.root.given) else {
             return Err(unexpected(source, message));
         };

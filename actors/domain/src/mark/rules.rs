@@ -171,29 +171,46 @@ fn faults(file: &FileV1) -> BTreeMap<String, String> {
             faults.insert(key.chars().take(100).collect(), expected.to_owned());
         }
     };
-    let is_id = |id: &str| (1..=ID_DIGITS_MAX).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_digit());
+    let is_id =
+        |id: &str| (1..=ID_DIGITS_MAX).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_digit());
     let (digits, criteria) = ("1 to 20 digits", format!("one of {}", CRITERIA.join(", ")));
     expect(file.format == 1, "format".into(), "1");
     if let Some(MonitoringV1 { channel, vendor }) = &file.monitoring {
         expect(is_code(channel), "monitoring.channel".into(), "the code of a channel");
         expect(is_id(vendor), "monitoring.vendor".into(), digits);
         for criterion in CRITERIA {
-            expect(file.indicators.contains_key(criterion), format!("indicators.{criterion}"), "its id and values");
+            expect(
+                file.indicators.contains_key(criterion),
+                format!("indicators.{criterion}"),
+                "its id and values",
+            );
         }
     }
     let mut values = BTreeSet::new();
     for (name, indicator) in &file.indicators {
         expect(CRITERIA.contains(&name.as_str()), format!("indicators.{name}"), &criteria);
         let own = indicator.values.iter().all(|value| values.insert((indicator.id, *value)));
-        expect(own, format!("indicators.{name}.values"), "five ids that stand nowhere else for this indicator");
+        expect(
+            own,
+            format!("indicators.{name}.values"),
+            "five ids that stand nowhere else for this indicator",
+        );
     }
     for (code, office) in &file.offices {
         expect(is_id(&office.authority), format!("offices.{code}.authority"), digits);
-        expect(is_id(&office.okato) && office.okato.len() == 11, format!("offices.{code}.okato"), "11 digits");
+        expect(
+            is_id(&office.okato) && office.okato.len() == 11,
+            format!("offices.{code}.okato"),
+            "11 digits",
+        );
     }
     for (code, ids) in &file.services {
         expect(is_id(&ids.service), format!("services.{code}.service"), digits);
-        expect(ids.procedure.is_empty() || is_id(&ids.procedure), format!("services.{code}.procedure"), digits);
+        expect(
+            ids.procedure.is_empty() || is_id(&ids.procedure),
+            format!("services.{code}.procedure"),
+            digits,
+        );
     }
     let questions = &file.regional.questions;
     expect(questions.len() <= QUESTIONS_MAX, "regional.questions".into(), "at most 16");

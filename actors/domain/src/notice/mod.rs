@@ -158,5 +158,6 @@ pub fn callable(typed: &str) -> Option<String> {
         (false, 10, _) => &digits,
         _ => return None,
     };
-    (national.starts_with(['3', '4', '8', '9']) && !national.starts_with("80")).then(|| format!("+7{national}"))
+    (national.starts_with(['3', '4', '8', '9']) && !national.starts_with("80"))
+        .then(|| format!("+7{national}"))
 }

@@ -19,7 +19,9 @@ const CHANNEL: &str = "format = 1\n[channel]\ncode = 'smev'\ntitle = { ru = 'С�
 
 /// The shipped file with all that it shows in comments.
 fn rules() -> String {
-    let lines = SHIPPED.lines().map(|line| line.strip_prefix('#').filter(|rest| !rest.starts_with(' ')).unwrap_or(line));
+    let lines = SHIPPED
+        .lines()
+        .map(|line| line.strip_prefix('#').filter(|rest| !rest.starts_with(' ')).unwrap_or(line));
     lines.collect::<Vec<_>>().join("\n").replace("\"c1\"", "tikhaya").replace("\"sfr.snils\"", "paper")
 }
 
@@ -72,7 +74,9 @@ fn work(world: &mut World) -> Option<(String, Value)> {
     let MessageState::Out { token, .. } = message.state else { panic!("it is out") };
     let said = Said::Complete { summary: "принято".into(), body: Some(Content(b"{}".to_vec())) };
     let verdicts = vec![Verdict { id: message.id.clone(), token, said }];
-    world.channel("smev", &channel::Command::Exchange { verdicts, take: Take { messages: 0, bytes: 0 } }).unwrap();
+    world
+        .channel("smev", &channel::Command::Exchange { verdicts, take: Take { messages: 0, bytes: 0 } })
+        .unwrap();
     Some((message.kind.clone(), body))
 }
 
@@ -122,7 +126,10 @@ fn a_missing_office_and_a_missing_or_full_channel_lose_no_mark() {
     let (kind, rates) = work(&mut world).unwrap();
     assert_eq!((kind.as_str(), work(&mut world)), ("mkgu.rates", None));
     let pairs = [("9", "45"), ("10", "49"), ("11", "53"), ("12", "57"), ("13", "61")];
-    assert_eq!(rates["rates"], json!(pairs.map(|(id, value)| json!({ "indicator_id": id, "value_id": value }))));
+    assert_eq!(
+        rates["rates"],
+        json!(pairs.map(|(id, value)| json!({ "indicator_id": id, "value_id": value })))
+    );
     assert_eq!((&rates["received_date"], &rates["okato"]), (&json!("2026-03-01"), &json!("32401000000")));
     assert!(!rates.to_string().contains("9000000001"));
     world.advance_to(world.now_ms + DAY_MS);

@@ -140,7 +140,11 @@ impl Scene {
 }
 
 fn choice(email: &str, phone: &str) -> Command {
-    Command::ChooseNotices(Box::new(Addresses { email: email.into(), phone: phone.into(), call: String::new() }))
+    Command::ChooseNotices(Box::new(Addresses {
+        email: email.into(),
+        phone: phone.into(),
+        call: String::new(),
+    }))
 }
 
 fn sent() -> Said {

@@ -14,6 +14,7 @@ mod flows;
 mod fold;
 mod form_samples;
 mod forwarding;
+mod mark_samples;
 mod node;
 mod notice_samples;
 mod probe;

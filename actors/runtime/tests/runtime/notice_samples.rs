@@ -26,7 +26,11 @@ pub fn add(to: &mut impl Samples) {
 
     let choice = Arc::new(Choice {
         number: 2,
-        to: Addresses { email: "anna@example.test".into(), phone: "+79000000001".into(), call: String::new() },
+        to: Addresses {
+            email: "anna@example.test".into(),
+            phone: "+79000000001".into(),
+            call: String::new(),
+        },
         at_ms: START_MS,
         by: Principal { kind: "portal".into(), id: "region".into() },
     });
@@ -44,7 +48,10 @@ pub fn add(to: &mut impl Samples) {
     ];
     let holder = EntityRef { kind: Kind::Channel, id: "sms".into() };
     let body = |number| BodyRef::of(&holder, number, &Content(b"{}".to_vec()));
-    let each = (1..).zip(Occasion::ALL).zip(fates.into_iter().cycle()).zip([Way::Mail, Way::Sms].into_iter().cycle());
+    let each = (1..)
+        .zip(Occasion::ALL)
+        .zip(fates.into_iter().cycle())
+        .zip([Way::Mail, Way::Sms].into_iter().cycle());
     let notices = each.map(|(((number, occasion), fate), way)| Notice {
         number,
         occasion,

@@ -231,7 +231,11 @@ impl Case {
         }
         let choice = Choice {
             number: self.choice().map_or(1, |last| last.number.saturating_add(1)),
-            to: Addresses { email: to.email.clone(), phone: phone.flatten().unwrap_or_default(), call: call.flatten().unwrap_or_default() },
+            to: Addresses {
+                email: to.email.clone(),
+                phone: phone.flatten().unwrap_or_default(),
+                call: call.flatten().unwrap_or_default(),
+            },
             at_ms: context.now_ms,
             by: context.origin.principal.clone(),
         };

@@ -103,9 +103,7 @@ async fn show(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
 pub(super) fn complete(l: Language, number: &str, code: &str) -> Shown<()> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).count();
     let mut trouble = Trouble::new(l, "");
-    for (name, typed, expected) in
-        [("number", number, NUMBER_DIGITS), ("code", code, CODE_DIGITS)]
-    {
+    for (name, typed, expected) in [("number", number, NUMBER_DIGITS), ("code", code, CODE_DIGITS)] {
         let found = digits(typed);
         if found != expected {
             let words = match l {

@@ -37,11 +37,18 @@ pub async fn show(signed: Signed, Query(mut ask): Query<Ask>) -> Shown<Markup> {
         "month".clone_into(&mut ask.period);
     }
     let today = time::today(office.utc_offset_minutes);
-    let wrong = l.t("Нужны две даты, например 01.12.2026 и 31.12.2026", "Two dates, such as 01.12.2026 and 31.12.2026");
+    let wrong = l.t(
+        "Нужны две даты, например 01.12.2026 и 31.12.2026",
+        "Two dates, such as 01.12.2026 and 31.12.2026",
+    );
     let period = Period::of(&ask, today).ok_or_else(|| Trouble::new(l, wrong))?;
     let (from, to) = (period.from.to_string(), period.to.to_string());
-    let request =
-        v1::GetMarkSummaryRequest { read: None, office: office.code.clone(), from: from.clone(), to: to.clone() };
+    let request = v1::GetMarkSummaryRequest {
+        read: None,
+        office: office.code.clone(),
+        from: from.clone(),
+        to: to.clone(),
+    };
     let summary = signed.call(request).await?;
     let total = summary.total.clone().unwrap_or_default();
     let cards = [

@@ -66,7 +66,12 @@ async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
             (keys::digits(l))
         }
     };
-    screen(l, l.t("Хотите ответить и на опрос по СМС?", "Would you answer a survey by text message?"), PATH, content)
+    screen(
+        l,
+        l.t("Хотите ответить и на опрос по СМС?", "Would you answer a survey by text message?"),
+        PATH,
+        content,
+    )
 }
 
 async fn give(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {

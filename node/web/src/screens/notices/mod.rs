@@ -73,7 +73,12 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
             l.t("СМС на номер", "Text messages to"),
             l.t("Для СМС нужен мобильный телефон заявителя", "Text messages need a mobile number"),
         ),
-        ("call", "call", l.t("Звонки на номер", "Calls to"), l.t("Для звонков нужен телефон заявителя", "Calls need a telephone number")),
+        (
+            "call",
+            "call",
+            l.t("Звонки на номер", "Calls to"),
+            l.t("Для звонков нужен телефон заявителя", "Calls need a telephone number"),
+        ),
         (
             "mail",
             "email",
@@ -237,7 +242,10 @@ async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>
                 "Нужен мобильный номер, например +7 900 000-00-00",
                 "A mobile number, such as +7 900 000-00-00",
             ),
-            "call" => l.t("Нужен российский номер с кодом, например +7 384 200-00-00", "A Russian number with its code, such as +7 384 200-00-00"),
+            "call" => l.t(
+                "Нужен российский номер с кодом, например +7 384 200-00-00",
+                "A Russian number with its code, such as +7 384 200-00-00",
+            ),
             _ => l.t("Нужен адрес, например anna@example.ru", "An address, such as anna@example.ru"),
         };
         Trouble::new(l, l.t("Проверьте отмеченные поля", "Check the marked fields")).at(name, expected)
@@ -255,7 +263,10 @@ async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>
         call: ticked(&form.calls, "call", &form.call)?,
     };
     signed.call(request).await.map_err(|trouble| {
-        ["phone", "email", "call"].into_iter().find(|name| trouble.details.contains_key(*name)).map_or(trouble, wrong)
+        ["phone", "email", "call"]
+            .into_iter()
+            .find(|name| trouble.details.contains_key(*name))
+            .map_or(trouble, wrong)
     })?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }

@@ -40,7 +40,9 @@ pub fn why(l: Language, notice: &CaseNotice) -> Option<&'static str> {
         ("waiting" | "sending", _) if !notice.detail.is_empty() => {
             l.t("Пока не получилось, попытки продолжаются", "It has failed so far, and is tried again")
         }
-        (_, "rejected") if notice.way == "call" => l.t("Сообщите заявителю сами", "Tell the applicant yourself"),
+        (_, "rejected") if notice.way == "call" => {
+            l.t("Сообщите заявителю сами", "Tell the applicant yourself")
+        }
         (_, "rejected") => {
             l.t("Не принято: проверьте номер или адрес", "Not taken: check the number or address")
         }

@@ -81,8 +81,12 @@ impl FromRequestParts<Arc<App>> for Reader {
             && let Err(wait) = shared.limit.admit(address.ip(), Instant::now())
         {
             let seconds = (wait.as_secs() + 1).to_string();
-            let text = format!("Слишком много запросов, повторите через {seconds} с. / Too many requests: wait {seconds} s.");
-            return Err((StatusCode::TOO_MANY_REQUESTS, [(header::RETRY_AFTER, seconds)], text).into_response());
+            let text = format!(
+                "Слишком много запросов, повторите через {seconds} с. / Too many requests: wait {seconds} s."
+            );
+            return Err(
+                (StatusCode::TOO_MANY_REQUESTS, [(header::RETRY_AFTER, seconds)], text).into_response()
+            );
         }
         let Query(ask) = Query::<Ask>::try_from_uri(&parts.uri).map_err(IntoResponse::into_response)?;
         let has = parts.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
@@ -127,7 +131,8 @@ impl Reader {
         write: impl FnOnce(&GetPublicationResponse) -> Option<String>,
     ) -> Shown {
         let edition = self.shared.shelf.edition(&self.app.client, part).await;
-        let words = self.l.t("Сведения сейчас недоступны, попробуйте позже", "Not available now: try again later");
+        let words =
+            self.l.t("Сведения сейчас недоступны, попробуйте позже", "Not available now: try again later");
         let away = || Trouble { status: StatusCode::SERVICE_UNAVAILABLE, ..Trouble::new(self.l, words) };
         let edition = edition.ok_or_else(away)?;
         let sheet = edition.sheet(format!("{name} {}", self.l.tag()), write);
@@ -137,7 +142,11 @@ impl Reader {
             (header::ETAG, format!("W/{}", sheet.tag)),
             (header::CACHE_CONTROL, format!("public, max-age={}", edition.fresh_for().as_secs())),
         ];
-        let known = self.has.split(',').map(|tag| tag.trim().trim_start_matches("W/")).any(|tag| tag == sheet.tag || tag == "*");
+        let known = self
+            .has
+            .split(',')
+            .map(|tag| tag.trim().trim_start_matches("W/"))
+            .any(|tag| tag == sheet.tag || tag == "*");
         let mut response = if known {
             (StatusCode::NOT_MODIFIED, headers).into_response()
         } else {
@@ -171,7 +180,8 @@ async fn service(reader: Reader, Path(code): Path<String>) -> Shown {
 
 async fn figures(reader: Reader) -> Shown {
     let month = reader.month()?;
-    let page = |all: &GetPublicationResponse| Some(pages::figures(reader.l, month, &all.figures).into_string());
+    let page =
+        |all: &GetPublicationResponse| Some(pages::figures(reader.l, month, &all.figures).into_string());
     reader.answer(Part::Figures(month), ("page", HTML), page).await
 }
 

@@ -55,7 +55,13 @@ pub fn offices(l: Language, offices: &[v1::PublishedOffice]) -> Markup {
         @if offices.is_empty() { (nothing(l.t("Офисов пока нет", "There are no offices yet"))) }
         div.offices { @for one in offices { (office(l, one)) } }
     };
-    frame(l, ("/public", ""), l.t("Офисы МФЦ: часы работы и очереди", "Offices: hours and queues"), "offices.json", content)
+    frame(
+        l,
+        ("/public", ""),
+        l.t("Офисы МФЦ: часы работы и очереди", "Offices: hours and queues"),
+        "offices.json",
+        content,
+    )
 }
 
 fn office(l: Language, office: &v1::PublishedOffice) -> Markup {
@@ -91,10 +97,17 @@ fn office(l: Language, office: &v1::PublishedOffice) -> Markup {
 
 fn days(l: Language, term: &v1::Term) -> String {
     match (l, term.kind() == DayKind::Working) {
-        (Language::Russian, true) => counted(term.days.into(), ["рабочий день", "рабочих дня", "рабочих дней"]),
+        (Language::Russian, true) => {
+            counted(term.days.into(), ["рабочий день", "рабочих дня", "рабочих дней"])
+        }
         (Language::Russian, false) => counted(term.days.into(), ["день", "дня", "дней"]),
         (Language::English, working) => {
-            format!("{}{} day{}", term.days, if working { " working" } else { "" }, if term.days == 1 { "" } else { "s" })
+            format!(
+                "{}{} day{}",
+                term.days,
+                if working { " working" } else { "" },
+                if term.days == 1 { "" } else { "s" }
+            )
         }
     }
 }
@@ -134,13 +147,18 @@ pub fn service(l: Language, service: &v1::Service) -> Markup {
     let needs = [
         (DocumentNeed::Required, l.t("Возьмите с собой", "Bring")),
         (DocumentNeed::WhenApplies, l.t("Если относится к вам", "If it applies to you")),
-        (DocumentNeed::Interagency, l.t("Можно не приносить: мы запросим сами", "You need not bring: we ask for it")),
+        (
+            DocumentNeed::Interagency,
+            l.t("Можно не приносить: мы запросим сами", "You need not bring: we ask for it"),
+        ),
     ];
     let form = |document: &v1::DocumentKind| match document.presentation() {
         DocumentPresentation::Original => l.t("оригинал", "original"),
         DocumentPresentation::Copy => l.t("копия", "copy"),
         DocumentPresentation::OriginalAndCopy => l.t("оригинал и копия", "original and copy"),
-        DocumentPresentation::Any | DocumentPresentation::Unspecified => l.t("оригинал или копия", "original or copy"),
+        DocumentPresentation::Any | DocumentPresentation::Unspecified => {
+            l.t("оригинал или копия", "original or copy")
+        }
     };
     let content = html! {
         dl.panel.terms {

@@ -100,8 +100,9 @@ impl Shelf {
             let answer = client.call(v1::GetPublicationRequest { part: asked.into(), month }).await;
             let answer = answer.inspect_err(|error| tracing::warn!(%error, ?part, "nothing to publish")).ok();
             let until = Instant::now() + if answer.is_some() { lasts } else { AFTER_FAILURE };
-            let edition =
-                answer.map(|answer| Arc::new(Edition { content: answer.response, until, sheets: Mutex::default() }));
+            let edition = answer.map(|answer| {
+                Arc::new(Edition { content: answer.response, until, sheets: Mutex::default() })
+            });
             *place = Place { edition: edition.clone(), until: Some(until) };
             edition
         });
