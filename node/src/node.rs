@@ -311,6 +311,7 @@ impl Node {
         self.tasks.spawn(keepers::attendance::tell(backend.clone(), self.attendance.clone()));
         self.tasks.spawn(keepers::attendance::keep(backend.clone(), self.attendance.clone()));
         self.tasks.spawn(keepers::older_cases::keep(backend.clone()));
+        self.tasks.spawn(keepers::feeds::keep(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(quarantine::keep(
             self.cluster.clone(),
             self.settings.node.data_dir.clone(),

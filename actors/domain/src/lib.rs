@@ -24,6 +24,7 @@ pub mod draft;
 pub mod entity;
 pub mod entry;
 pub mod exchange;
+pub mod feed;
 pub mod file;
 pub mod form;
 pub mod guide;

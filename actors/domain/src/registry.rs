@@ -183,6 +183,7 @@ registry! { $
     12 "complaint" complaint::Complaint;
     13 "guide" guide::Guide;
     14 "entry" entry::Entry;
+    16 "feed" feed::Feed;
     18 "mark" mark::Mark;
     21 "signatory" signatory::Signatory;
 }

@@ -32,6 +32,7 @@ pub mod course;
 pub mod depth;
 pub mod end;
 pub mod entries;
+mod feeds;
 pub mod files;
 pub mod gateway;
 pub mod intake;

@@ -54,6 +54,9 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
         AnyEvent::Complaint(_) => {
             told("complaint_changed", language, "Жалоба изменилась".into(), "complaint changed".into(), [])
         }
+        AnyEvent::Feed(_) => {
+            told("feed_changed", language, "Выгрузка изменилась".into(), "feed changed".into(), [])
+        }
         AnyEvent::Signatory(_) => told(
             "signatory_changed",
             language,

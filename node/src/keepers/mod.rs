@@ -5,6 +5,7 @@ pub mod attendance;
 pub mod backups;
 pub mod connectors;
 pub mod disk;
+pub mod feeds;
 pub mod older_cases;
 pub mod power;
 pub mod power_notes;

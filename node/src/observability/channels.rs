@@ -15,7 +15,7 @@ const CHANNELS_MAX: usize = 500;
 
 pub fn look(query: &Query) -> Result<Vec<Sample>, StorageError> {
     let view = query.snapshot()?;
-    let mut samples = Vec::new();
+    let mut samples = crate::keepers::feeds::samples(&view)?;
     for code in view.channels(None, CHANNELS_MAX)? {
         if let Some(head) = view.channel_head(&code)? {
             samples.extend(of_channel(&head, view.time_ms));

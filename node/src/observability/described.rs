@@ -155,6 +155,10 @@ described! {
     Gauge "okno_disk_size_bytes" "Size of the file system of the data directory";
     Gauge "okno_disk_slow" "1 while the disk answers slowly";
     Gauge "okno_entities_quarantined" "Entities closed after repeated failures, at most 1000 counted";
+    Counter "okno_feed_delivered_total" "Messages of a feed that the other side has taken";
+    Counter "okno_feed_given_up_total" "Messages of a feed that the other side rejected or a person discarded";
+    Gauge "okno_feed_messages" "Messages that a feed holds; beyond 2,048 they wait in the journal";
+    Gauge "okno_feed_oldest_seconds" "How long ago the oldest thing happened that a feed holds; 0: it holds none";
     Counter "okno_files_damaged_total" "Copies of files that were found damaged on this node";
     Counter "okno_files_fetched_total" "Files that this node fetched from other members";
     Gauge "okno_files_known" "Files that the cluster keeps, as last counted";

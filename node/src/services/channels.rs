@@ -16,7 +16,7 @@ use okno_domain::{
     channel::{Channel, Command, LetterState, MessageState, Mode, Reply, files, settings},
     entity::{EntityRef, Kind},
     exchange::BodyRef,
-    level,
+    feed, level,
     refusal::{CHANNEL_UNKNOWN, LETTER_STATE, LETTER_UNKNOWN, MESSAGE_UNKNOWN, refuse},
     registry::{AnyCommand, AnyReply},
 };
@@ -147,7 +147,7 @@ impl Backend {
         }
     }
 
-    /// The channel first, if the file has one, then the kinds of data. What would refuse those is looked for before anything is
+    /// The channel first, if the file has one, then the kinds of data, then the feeds. What would refuse those is looked for before anything is
     /// changed; the leader looks again.
     async fn install_file(
         &self,
@@ -172,6 +172,7 @@ impl Backend {
             }
         }
         let last = following(&request, 3);
+        let feeds: Vec<_> = (4..).map(|n| following(&request, n)).zip(file.feeds).collect();
         match file.channel {
             Some(module) if dry_run => {
                 self.expect_processes(&module)?;
@@ -188,6 +189,10 @@ impl Backend {
                 done.meta =
                     self.processes_command(context, last, catalogue::Command::LoadKinds(kinds)).await?.2;
             }
+        }
+        for (request, (source, settings)) in feeds.into_iter().filter(|_| !dry_run) {
+            let configure = feed::Command::Configure { settings, from: self.query.applied().0 };
+            done.meta = self.command_to::<feed::Feed>(context, request, source.entity(), configure).await?.1;
         }
         Ok(done)
     }

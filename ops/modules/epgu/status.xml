@@ -32,7 +32,7 @@
         or fail("в targets нет услуги " ~ fields.service) }}</serviceTargetCode>
       <userSelectedRegion>{{ settings.region }}</userSelectedRegion>
       <orderNumber>{{ fields.number }}</orderNumber>
-      <requestDate>{{ fields.at }}</requestDate>
+      <requestDate>{{ fields.accepted_at }}</requestDate>
       <OfficeInfo>
         <OfficeName>{{ fields.office_name }}</OfficeName>
         <ApplicationAcceptance>{{ settings.acceptance }}</ApplicationAcceptance>

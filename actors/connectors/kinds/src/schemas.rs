@@ -148,7 +148,8 @@ impl Schema {
             .strip_prefix("<?xml ")
             .and_then(|rest| rest.split_once("?>"))
             .map_or(&*text, |(_, rest)| rest);
-        let document = tree::parse(text).map_err(|told| Error::at(path, told))?;
+        let text = with_patterns_joined(text).map_err(|told| Error::at(path, told))?;
+        let document = tree::parse(&text).map_err(|told| Error::at(path, told))?;
         let root = document.root_element();
         if !root.has_tag_name((XS, "schema")) {
             return Err(Error::at(path, "it is no XML schema"));
@@ -169,9 +170,31 @@ impl Schema {
             path: path.canonicalize().map_err(fault)?,
             namespace: root.attribute("targetNamespace").unwrap_or_default().to_owned(),
             links: links.collect(),
-            text: text.to_owned(),
+            text: text.clone(),
         })
     }
+}
+
+/// Patterns of one restriction are alternatives (XML Schema 2, 4.3.4.3), and the library wants a value to match all of them.
+/// So each becomes the choice of all.
+fn with_patterns_joined(text: &str) -> Result<String, String> {
+    let document = tree::parse(text)?;
+    let mut changes = Vec::new();
+    for restriction in document.descendants().filter(|node| node.has_tag_name((XS, "restriction"))) {
+        let patterns = restriction.children().filter(|node| node.has_tag_name((XS, "pattern")));
+        let values: Vec<_> = patterns.filter_map(|pattern| pattern.attribute_node("value")).collect();
+        if values.iter().any(|value| value.value() != values[0].value()) {
+            let all = values.iter().map(|value| format!("({})", value.value())).collect::<Vec<_>>().join("|");
+            let all = format!("value=\"{}\"", quick_xml::escape::escape(all));
+            changes.extend(values.iter().map(|value| (value.range(), all.clone())));
+        }
+    }
+    changes.sort_by_key(|(place, _)| std::cmp::Reverse(place.start));
+    let mut text = text.to_owned();
+    for (place, all) in changes {
+        text.replace_range(place, &all);
+    }
+    Ok(text)
 }
 
 fn is_schema(path: &Path) -> bool {

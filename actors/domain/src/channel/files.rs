@@ -7,6 +7,7 @@ use crate::{
         Ask, AskOrder, AskRequest, Catalogue, Problem, Process, SourceFile, Text, Wait,
         files::{TextV1, line_of, syntax},
     },
+    feed,
     kinds::{self, KindsModule},
 };
 use serde::{Deserialize, de::IgnoredAny};
@@ -33,6 +34,7 @@ pub struct Contents {
     pub channel: Option<Module>,
     /// Checked against the other modules when they are loaded.
     pub kinds: Option<Arc<KindsModule>>,
+    pub feeds: Vec<(feed::Source, feed::Settings)>,
 }
 
 /// The channel of a file that must have one.
@@ -70,11 +72,18 @@ pub fn read_all(file: &SourceFile) -> Result<Contents, Vec<Problem>> {
     for found in kinds.iter().flat_map(|kinds| kinds.problems(&Catalogue::default())) {
         problems.push(problem(&found.key, found.expected, found.found));
     }
+    let feeds = feed::files::read(parsed.feed, kinds.as_deref(), |key, expected, found| {
+        problems.push(problem(key, expected, found));
+    });
     let Some(channel) = parsed.channel else {
         if kinds.is_none() || !parsed.process.is_empty() {
             problems.push(missing(file, "channel"));
         }
-        return if problems.is_empty() { Ok(Contents { channel: None, kinds }) } else { Err(problems) };
+        return if problems.is_empty() {
+            Ok(Contents { channel: None, kinds, feeds })
+        } else {
+            Err(problems)
+        };
     };
     if !is_code(&code) {
         problems.push(problem(
@@ -94,7 +103,7 @@ pub fn read_all(file: &SourceFile) -> Result<Contents, Vec<Problem>> {
         let asks = process.ask.into_iter().map(Into::into).collect();
         Arc::new(Process { module: code.clone(), service: process.service, asks, claimed: Vec::new() })
     });
-    Ok(Contents { channel: Some(Module { processes: processes.collect(), code, settings }), kinds })
+    Ok(Contents { channel: Some(Module { processes: processes.collect(), code, settings }), kinds, feeds })
 }
 
 /// The channel's part of a file as it would have to be written to give these settings.
@@ -150,6 +159,8 @@ struct FileV1 {
     module: Option<kinds::files::ModuleV1>,
     #[serde(default)]
     kind: Vec<kinds::files::KindV1>,
+    #[serde(default)]
+    feed: Vec<feed::files::FeedV1>,
     /// The connector reads the same file.
     #[serde(rename = "connector")]
     _connector: Option<IgnoredAny>,

@@ -45,6 +45,8 @@ impl Channel {
             (Message::LetterTaken { number }, Kind::Case) => self.letter_taken(source, *number, context),
             (Message::ForgetBodies { numbers }, Kind::Case) => self.forget(source, numbers, context),
             (Message::FileNoted, Kind::File) => Ok(Turn::begin(self, context)?.finish(Reply::None)),
+            (Message::ChannelRequest(request), Kind::Feed) => self.accept(source, request, context),
+            (Message::ForgetBodies { numbers }, Kind::Feed) => self.forget(source, numbers, context),
             (Message::Refused { reason, of }, _) => match of.as_ref() {
                 Message::ChannelRequest(request) => {
                     let what = SubAnswer {

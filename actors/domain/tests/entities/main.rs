@@ -12,6 +12,7 @@ mod channel_texts;
 mod channels;
 mod days;
 mod entries;
+mod feeds;
 mod forms;
 mod kinds;
 mod laws;

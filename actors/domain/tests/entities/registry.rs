@@ -36,6 +36,7 @@ fn numbers_and_names_are_stable() {
             (12, "complaint"),
             (13, "guide"),
             (14, "entry"),
+            (16, "feed"),
             (18, "mark"),
             (21, "signatory"),
         ]

@@ -172,6 +172,8 @@ pub struct World {
     pub log: Vec<String>,
     /// Everything that happened in queues, with its time.
     pub queue_events: Vec<(i64, queue::Event)>,
+    /// Every commit with its time, where a test wants them. An index is a place here, from 1.
+    pub journal: Option<Vec<(i64, EntityRef, Vec<AnyEvent>)>>,
 }
 
 impl World {
@@ -205,6 +207,7 @@ impl World {
             opened: Vec::new(),
             log: Vec::new(),
             queue_events: Vec::new(),
+            journal: None,
         }
     }
 
@@ -554,6 +557,13 @@ impl World {
             if let AnyEvent::Queue(event) = E::event_into(event.clone()) {
                 self.queue_events.push((self.now_ms, event));
             }
+        }
+        if let Some(journal) = &mut self.journal {
+            journal.push((
+                self.now_ms,
+                entity.clone(),
+                decision.events.iter().cloned().map(E::event_into).collect(),
+            ));
         }
         let kept = self.held::<E>(&entity.id).state.kept(input, &decision.events);
         assert!(kept.is_empty() || !decision.events.is_empty(), "a row is written without an event");

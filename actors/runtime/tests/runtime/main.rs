@@ -10,6 +10,7 @@ mod codec_golden;
 mod courier_core;
 mod entries;
 mod failures;
+mod feed_samples;
 mod flows;
 mod fold;
 mod form_samples;

@@ -98,6 +98,7 @@ kinds! {
     TLS_CLIENTS_CALLERS: Warning, false, "certificates", "Сертификат киоска, рабочего места или сотрудника скоро истекает";
     // Integration channels (R-I1).
     CONNECTOR_FAILS: Warning, false, "connector-fails", "Программа обмена с внешней системой завершается снова и снова: запросы этой системе ждут";
+    FEED_BEHIND: Warning, false, "feed-behind", "Статусы для портала или факты для мониторинга давно не уходят";
     // The node's own records.
     SECURITY_LOG: Alarm, false, "security-log", "Журнал событий безопасности не записывается: чтение персональных данных не выполняется";
     SECURITY_LOG_FILES: Warning, false, "security-log", "Заполненные файлы журнала событий безопасности не уходят в архив";

@@ -43,12 +43,12 @@ fn schemas_are_found_by_namespace_with_their_imports_and_what_is_missing_is_said
     assert!(matches!(ask("1"), Err(Error::SchemaMissing { .. })));
 
     put(from.path(), "else/a.xsd", schema("urn:types", "<xs:include schemaLocation='more/b.xsd'/>"));
-    let ogrn = "<xs:simpleType name='Ogrn'><xs:restriction base='xs:string'><xs:pattern value='\\d{13}'/></xs:restriction></xs:simpleType>";
+    let ogrn = "<xs:simpleType name='Ogrn'><xs:restriction base='xs:string'><xs:pattern value='\\d{13}'/><xs:pattern value='[&lt;x]'/></xs:restriction></xs:simpleType>";
     put(from.path(), "else/more/b.xsd", schema("urn:types", ogrn));
     let (printed, ended) = install();
     assert!(ended.is_ok() && printed.contains(&format!("installed {EGRUL} (files: 3)")), "{printed}");
     // The running connector takes it without a restart.
-    assert!(ask("1020000000002").is_ok());
+    assert!(ask("1020000000002").is_ok() && ask("<").is_ok(), "patterns of one type are alternatives");
     assert!(matches!(ask("102"), Err(Error::Invalid(_))));
     let (listed, _) = typed(&setup, &["schemas", "list"]);
     assert!(

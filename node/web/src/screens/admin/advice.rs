@@ -18,7 +18,7 @@ const UNKNOWN: Advice = advice(
     "Call the engineer who looks after the servers, and read out what stands below.",
 );
 
-const ALL: [Advice; 17] = [
+const ALL: [Advice; 18] = [
     advice(
         "on-battery",
         "A server runs on its battery",
@@ -108,6 +108,12 @@ const ALL: [Advice; 17] = [
         "The exchange with an outside system fails",
         "Дела принимаются, запросы в ведомство ждут. Позвоните инженеру, если стоит дольше часа.",
         "Cases are taken, requests to the authority wait. Call the engineer if it stands for an hour.",
+    ),
+    advice(
+        "feed-behind",
+        "Statuses for the portal or facts for the monitoring do not leave",
+        "Приём идёт, ничего не теряется. Заявители видят на портале старые статусы: сообщите инженеру сегодня.",
+        "Work goes on, and nothing is lost. Applicants see old statuses on the portal: tell the engineer today.",
     ),
     advice(
         "files",

@@ -1,0 +1,279 @@
+//! Facts for the monitoring of centres (R-I12). Each is an event of the journal with that event's time, and names the fact before
+//! it in its visit or its case. What nobody recorded is left out, never supplied. No fact holds personal data.
+
+use super::{
+    Item, Visit,
+    gather::{Gathering, Journal, case_events, steps},
+};
+use crate::{
+    case::{self, ExchangeState, Opening, State, Step, StepKind, StepRecord, ways::Means},
+    exchange::{Content, sha256},
+    queue::{self, Move, Moved, TicketRef, TicketState},
+    registry::AnyEvent,
+    time::local_date,
+};
+use jiff::civil::Date;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+struct Fact {
+    what: &'static str,
+    at_ms: i64,
+    details: BTreeMap<&'static str, String>,
+}
+
+impl Fact {
+    fn new(what: &'static str, at_ms: i64) -> Self {
+        Self { what, at_ms, details: BTreeMap::new() }
+    }
+
+    /// An empty value is not known, and is left out.
+    fn with(mut self, name: &'static str, value: impl ToString) -> Self {
+        self.details.extend(Some((name, value.to_string())).filter(|(_, value)| !value.is_empty()));
+        self
+    }
+
+    /// The `place`-th of an entity's commit. With the time in it, a restored cluster gives no id again.
+    fn id(&self, entity: &str, index: u64, place: usize) -> Uuid {
+        named(&format!("{entity}/{index}/{place}/{}", self.at_ms))
+    }
+}
+
+/// A case's id opens its applicant's page, so it never leaves; this does instead.
+fn named(name: &str) -> Uuid {
+    let digest = sha256(format!("okno/fact/1/{name}").as_bytes());
+    uuid::Builder::from_custom_bytes(std::array::from_fn(|at| digest[at])).into_uuid()
+}
+
+fn visit_name(office: &str, ticket: &TicketRef) -> String {
+    format!("{office}/{}/{}", ticket.day, ticket.number)
+}
+
+impl<J: Journal> Gathering<'_, J> {
+    fn visit(&self, name: &str) -> Result<Option<Visit>, J::Error> {
+        self.batch.visits.get(name).map_or_else(|| self.journal.visit(name), |visit| Ok(*visit))
+    }
+
+    /// `line` orders it: a visit with the cases opened from it, or a case alone.
+    fn tell(&mut self, fact: Fact, (id, previous): (Uuid, Option<Uuid>), office: &str, line: &str) {
+        let mut body = serde_json::json!({
+            "id": id.to_string(),
+            "type": fact.what,
+            "at": self.moment(fact.at_ms, office),
+            "office": office,
+            "details": fact.details,
+        });
+        if let Some(previous) = previous {
+            body["previous"] = previous.to_string().into();
+        }
+        self.batch.items.push(Item {
+            key: format!("f:{}", named(line)),
+            case: String::new(),
+            subject: format!("{}, {office}", fact.what),
+            at_ms: fact.at_ms,
+            body: Content(body.to_string().into_bytes()),
+        });
+    }
+}
+
+pub(super) fn of_queue<J: Journal>(
+    gathering: &mut Gathering<'_, J>,
+    office: &str,
+    (index, time_ms): (u64, i64),
+    events: &[AnyEvent],
+) -> Result<(), J::Error> {
+    // Entered only when all could be read.
+    let mut visits = BTreeMap::<String, Option<Visit>>::new();
+    let mut place = 0;
+    for event in events {
+        let (ticket, moved, consultation) = match event {
+            AnyEvent::Queue(queue::Event::Moved(moved)) => (Some(&moved.ticket.ticket), Some(moved), None),
+            AnyEvent::Queue(queue::Event::Consulted { consultation, .. }) => {
+                (consultation.ticket.as_ref(), None, Some(consultation))
+            }
+            _ => continue,
+        };
+        let name = ticket.map_or_else(|| format!("{office}/{index}"), |ticket| visit_name(office, ticket));
+        let before = visits.get(&name).map_or_else(|| gathering.visit(&name), |visit| Ok(*visit))?;
+        let mut received = before.is_some_and(|visit| visit.received);
+        let mut facts = moved.map(|moved| of_move(moved, time_ms, &mut received)).unwrap_or_default();
+        facts.extend(consultation.map(|one| {
+            Fact::new("consultation", one.at_ms).with("service", &one.service).with("window", &one.window)
+        }));
+        let mut last = before.map(|visit| visit.last);
+        for mut fact in facts {
+            if let Some(ticket) = ticket {
+                fact = fact.with("visit", named(&name)).with("ticket", &ticket.number);
+            }
+            let id = fact.id(office, index, place);
+            place += 1;
+            gathering.tell(fact, (id, last.replace(id)), office, &name);
+        }
+        let goes_on = moved.map_or(before.is_some(), |moved| !moved.ticket.state.is_final());
+        let after = last.filter(|_| goes_on).map(|last| Visit { last, received });
+        if after != before {
+            visits.insert(name, after);
+        }
+    }
+    gathering.batch.visits.extend(visits);
+    Ok(())
+}
+
+fn of_move(moved: &Moved, time_ms: i64, received: &mut bool) -> Vec<Fact> {
+    let ticket = &moved.ticket;
+    // An outside queue system says when it happened there.
+    let at_ms = match (moved.what, &ticket.state) {
+        (Move::Taken, _) => ticket.taken_ms,
+        (Move::Called, TicketState::Called { called_ms, .. }) => *called_ms,
+        (Move::Begun, TicketState::InService { begun_ms, .. }) => *begun_ms,
+        (Move::Finished | Move::DidNotCome, TicketState::Finished { finished_ms, .. }) => *finished_ms,
+        _ => time_ms,
+    };
+    let at_window = |what| Fact::new(what, at_ms).with("window", &moved.window);
+    let was_received = std::mem::replace(received, matches!(ticket.state, TicketState::InService { .. }));
+    match moved.what {
+        Move::Taken => vec![
+            Fact::new("ticket-taken", at_ms)
+                .with("purpose", ticket.purpose.name())
+                .with("service", &ticket.service)
+                .with("booked", ticket.booking.is_some()),
+            Fact::new("ticket-issued", at_ms),
+        ],
+        Move::Called | Move::CalledAgain => vec![at_window("called")],
+        Move::Begun => vec![at_window("attendance").with("came", true), at_window("reception-started")],
+        Move::DidNotCome => vec![at_window("attendance").with("came", false)],
+        Move::Finished => vec![at_window("reception-ended").with("how", moved.what.name())],
+        // Nobody said when that reception ended.
+        Move::DayOver => Vec::new(),
+        _ if was_received && !*received => vec![at_window("reception-ended").with("how", moved.what.name())],
+        _ => Vec::new(),
+    }
+}
+
+/// What a case's events have said so far.
+#[derive(Default)]
+struct Course<'a> {
+    opening: Option<&'a Opening>,
+    /// The last day on which the result should lie in the office, and the day on which it did.
+    due: Option<Date>,
+    ready: Option<Date>,
+    /// Numbers of the requests that have gone to channels.
+    sent: BTreeSet<u32>,
+    /// Its set went through a channel: that request was the fact.
+    set_sent: bool,
+}
+
+/// Tells the facts of a case's commit at `index`. Its whole history is gone through, for the fact before them.
+pub(super) fn of_case<J: Journal>(
+    gathering: &mut Gathering<'_, J>,
+    case: &str,
+    index: u64,
+) -> Result<(), J::Error> {
+    let history = gathering.journal.history(case, index)?;
+    let except =
+        gathering.root.settings.as_ref().map(|settings| settings.except.as_slice()).unwrap_or_default();
+    let (mut course, mut last) = (Course::default(), None);
+    for (at, events) in &history {
+        let facts: Vec<_> =
+            case_events(events).flat_map(|event| course.follow(event, except, gathering)).collect();
+        let Some(opening) = course.opening.filter(|_| *at > gathering.root.from) else { continue };
+        let visit = opening.ticket.as_ref().map(|ticket| visit_name(&opening.office, ticket));
+        for (place, fact) in facts.into_iter().enumerate() {
+            let id = fact.id(case, *at, place);
+            let mut previous = last.replace(id);
+            if *at != index {
+                continue;
+            }
+            let mut fact = fact.with("case", named(case)).with("service", &opening.service);
+            if let (Some(visit), "application") = (&visit, fact.what) {
+                previous = gathering.visit(visit)?.map(|visit| visit.last);
+                fact = fact.with("visit", named(visit));
+            }
+            gathering.tell(fact, (id, previous), &opening.office, visit.as_deref().unwrap_or(case));
+        }
+    }
+    Ok(())
+}
+
+impl<'a> Course<'a> {
+    fn follow<J: Journal>(
+        &mut self,
+        event: &'a case::Event,
+        except: &[String],
+        gathering: &Gathering<'_, J>,
+    ) -> Vec<Fact> {
+        let mut facts = Vec::new();
+        match event {
+            case::Event::Opened(opened) => self.opening = Some(&opened.opening),
+            case::Event::Stepped(stepped) => {
+                self.due = stepped.due.as_ref().map(|due| due.deadlines.ready.date);
+                if let Step::RequestInteragency { .. } = stepped.record.step {
+                    let way = stepped.request.as_ref().and_then(|request| request.ways.sent.as_ref());
+                    let way = way.map_or("", |way| match way.means {
+                        Means::Letter => "letter",
+                        Means::Telephone => "telephone",
+                        Means::Courier => "courier",
+                        Means::Email => "email",
+                        Means::Fax => "fax",
+                    });
+                    facts.push(Fact::new("request-sent", stepped.record.stamp.at_ms).with("way", way));
+                }
+            }
+            // A request that waits for its turn has its step already, and may never leave.
+            case::Event::Asked(dealt) | case::Event::Exchanged(dealt) => {
+                for exchange in dealt.exchanges.iter().filter(|exchange| !except.contains(&exchange.kind)) {
+                    if let ExchangeState::Sent { at_ms } = exchange.state
+                        && self.sent.insert(exchange.number)
+                    {
+                        self.set_sent |= exchange.kind == case::handover::SET_KIND;
+                        facts.push(
+                            Fact::new("request-sent", at_ms)
+                                .with("way", "electronic")
+                                .with("kind", &exchange.kind),
+                        );
+                    }
+                }
+            }
+            _ => {}
+        }
+        let offset = self.opening.map_or(0, |opening| gathering.offset_minutes(&opening.office));
+        facts.extend(steps(event).iter().flat_map(|step| self.of_step(step, offset)));
+        facts
+    }
+
+    fn of_step(&mut self, step: &StepRecord, offset_minutes: i32) -> Vec<Fact> {
+        let fact = |what| Fact::new(what, step.stamp.at_ms);
+        let today = local_date(step.stamp.at_ms, offset_minutes);
+        let form = if step.stamp.by.kind == "connector" { "electronic" } else { "" };
+        match (&step.step, step.step.kind()) {
+            (_, StepKind::Accept) => vec![fact("application"), fact("service-started")],
+            (Step::Suspend { reason, .. }, _) => vec![fact("on-hold").with("reason", reason)],
+            (_, StepKind::SendToAuthority) if !std::mem::take(&mut self.set_sent) => {
+                vec![fact("request-sent").with("way", "courier")]
+            }
+            (_, StepKind::ReceiveResult) => {
+                vec![fact("result-received").with("outcome", "result").with("form", form)]
+            }
+            (_, StepKind::ReceiveRefusal) => {
+                vec![fact("result-received").with("outcome", "refusal").with("form", form)]
+            }
+            (_, StepKind::MakeReady) => {
+                self.ready = Some(today);
+                Vec::new()
+            }
+            // A draft never began, and what was unclaimed has ended before.
+            (_, StepKind::Issue | StepKind::Withdraw | StepKind::MarkUnclaimed)
+                if !matches!(step.from, State::Draft | State::Unclaimed) =>
+            {
+                let due = self.due.filter(|_| step.from != State::Suspended);
+                let late = due.map(|due| (self.ready.unwrap_or(today) > due).to_string());
+                vec![
+                    fact("service-ended")
+                        .with("cause", step.to.name())
+                        .with("late", late.unwrap_or_default()),
+                ]
+            }
+            _ => Vec::new(),
+        }
+    }
+}

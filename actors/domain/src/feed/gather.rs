@@ -1,0 +1,133 @@
+//! From entries of the journal to a batch. The same entries give the same messages on whichever node leads.
+
+use super::{BATCH_MAX, Batch, Root, Source, Visit, facts, statuses};
+use crate::{
+    case::{self, Case, StepRecord},
+    directory::Directory,
+    entity::{EntityRef, Kind},
+    registry::AnyEvent,
+    time::MINUTE_MS,
+};
+
+/// Visits that one batch changes before gathering stops; the end of a day closes some hundreds in one entry.
+const VISITS_ENOUGH: usize = 256;
+/// Bytes of bodies after which gathering stops: a commit has 256 KiB.
+const BYTES_ENOUGH: usize = 48 * 1024;
+
+/// What a feed reads besides the entry in hand, all from one snapshot.
+pub trait Journal {
+    type Error;
+    /// A case's events up to this index and with it, each commit's under its index.
+    fn history(&self, case: &str, through: u64) -> Result<Vec<(u64, Vec<AnyEvent>)>, Self::Error>;
+    /// A case as it is now.
+    fn case(&self, id: &str) -> Result<Option<Case>, Self::Error>;
+    /// A visit as the feed of facts has it at its cursor.
+    fn visit(&self, name: &str) -> Result<Option<Visit>, Self::Error>;
+}
+
+/// Why an entry cannot be taken now. Nothing of it is in the batch.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Stall<E> {
+    #[error("the journal cannot be read: {0}")]
+    Unreadable(#[from] E),
+    /// It comes by message from the office's queue, as a rule long before the acceptance.
+    #[error("case {0} has no number yet")]
+    NoNumber(String),
+}
+
+/// A batch in the making.
+pub struct Gathering<'a, J> {
+    source: Source,
+    pub(super) root: &'a Root,
+    pub(super) journal: &'a J,
+    pub(super) directory: &'a Directory,
+    pub(super) batch: Batch,
+}
+
+impl<'a, J: Journal> Gathering<'a, J> {
+    /// Begins at the feed's cursor.
+    pub fn new(source: Source, root: &'a Root, journal: &'a J, directory: &'a Directory) -> Self {
+        let batch = Batch { after: root.cursor, through: root.cursor, ..Batch::default() };
+        Self { source, root, journal, directory, batch }
+    }
+
+    /// No further entry may be added.
+    pub fn is_full(&self) -> bool {
+        let Batch { items, visits, .. } = &self.batch;
+        items.len() >= BATCH_MAX / 2
+            || visits.len() >= VISITS_ENOUGH
+            || items.iter().map(|item| item.body.0.len()).sum::<usize>() >= BYTES_ENOUGH
+    }
+
+    /// Adds the next entry that concerns the feed.
+    pub fn add(
+        &mut self,
+        index: u64,
+        time_ms: i64,
+        entity: &EntityRef,
+        events: &[AnyEvent],
+    ) -> Result<(), Stall<J::Error>> {
+        let before = self.batch.items.len();
+        let told = case_events(events).any(|event| {
+            matches!(event, case::Event::Stepped(_) | case::Event::Asked(_) | case::Event::Exchanged(_))
+        });
+        let added = match (self.source, entity.kind) {
+            (Source::Statuses, Kind::Case) if told => statuses::add(self, &entity.id, index, events),
+            (Source::Facts, Kind::Case) if told => {
+                facts::of_case(self, &entity.id, index).map_err(Stall::from)
+            }
+            (Source::Facts, Kind::Queue) => {
+                facts::of_queue(self, &entity.id, (index, time_ms), events).map_err(Stall::from)
+            }
+            _ => Ok(()),
+        };
+        match added {
+            Ok(()) => self.batch.through = index,
+            Err(_) => self.batch.items.truncate(before),
+        }
+        added
+    }
+
+    /// Nothing else up to this index concerns the feed.
+    pub fn pass(&mut self, through: u64) {
+        self.batch.through = self.batch.through.max(through);
+    }
+
+    pub fn finish(self) -> Batch {
+        self.batch
+    }
+
+    pub(super) fn offset_minutes(&self, office: &str) -> i32 {
+        self.directory.office(office).map_or(0, |office| office.utc_offset_minutes)
+    }
+
+    /// As on the office's clock: `2026-12-01T10:00:00.000+03:00`.
+    pub(super) fn moment(&self, at_ms: i64, office: &str) -> String {
+        let minutes = self.offset_minutes(office);
+        let local =
+            jiff::Timestamp::from_millisecond(at_ms + i64::from(minutes) * MINUTE_MS).unwrap_or_default();
+        let (sign, minutes) = (if minutes < 0 { '-' } else { '+' }, minutes.abs());
+        format!(
+            "{:.3}{sign}{:02}:{:02}",
+            jiff::tz::Offset::UTC.to_datetime(local),
+            minutes / 60,
+            minutes % 60
+        )
+    }
+}
+
+pub(super) fn case_events(events: &[AnyEvent]) -> impl Iterator<Item = &case::Event> {
+    events.iter().filter_map(|event| match event {
+        AnyEvent::Case(event) => Some(event),
+        _ => None,
+    })
+}
+
+/// The steps that an event records.
+pub(super) fn steps(event: &case::Event) -> &[std::sync::Arc<StepRecord>] {
+    match event {
+        case::Event::Stepped(stepped) => std::slice::from_ref(&stepped.record),
+        case::Event::Asked(dealt) | case::Event::Exchanged(dealt) => &dealt.records,
+        _ => &[],
+    }
+}

@@ -1,0 +1,398 @@
+//! A feed tells an outside system what happens, through a channel (R-I9, R-I12; `docs/feeds.md`): `feed/statuses`, `feed/facts`.
+//!
+//! Cases and queues know nothing of it. The leader reads the journal behind the feed's cursor, makes messages of what it finds,
+//! and gives them here; one commit takes them and moves the cursor. What the feed has no room for stays in the journal.
+//!
+//! Invariants:
+//! - every journal entry up to the cursor has made its messages exactly once, and no later one has made any;
+//! - of the messages with one key only the oldest is at the channel, so they keep their order whatever the channel refuses;
+//! - a message leaves the feed only when it was answered, rejected, or given up by a person.
+//!
+//! `types`: what is stored · `gather`: from the journal to a batch · `facts`, `statuses`: what each feed says · `files`: `[[feed]]`
+
+mod facts;
+pub(crate) mod files;
+mod gather;
+mod statuses;
+mod types;
+
+pub use gather::{Gathering, Journal, Stall};
+pub use types::{Batch, Command, Event, Held, Item, Part, Reply, Root, Settings, Source, Visit};
+
+use crate::{
+    access,
+    entity::{
+        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row, Send,
+        TimerChange,
+    },
+    exchange::{BodyRef, ChannelAnswer, ChannelRequest, LINE_MAX, Outcome},
+    level,
+    message::Message,
+    refusal::{CALL_TOO_LARGE, MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// Messages that a feed holds, at the channel or waiting for their turn.
+pub const HELD_MAX: usize = 2_048;
+/// Messages of one batch. Gathering stops at half of it, and no journal entry makes as many again.
+pub const BATCH_MAX: usize = 128;
+/// Messages of one feed at the channel. Two feeds leave room for the cases in what may wait for one entity.
+pub const OUT_MAX: usize = 384;
+/// Messages that one commit sends, and bodies that one asks a channel to forget.
+const AT_ONCE: usize = 64;
+/// After the channel has refused a message or let it expire, none is sent for so long.
+pub const REST_MS: i64 = 5_000;
+/// Answers of a quiet feed are forgotten so much later.
+const SWEEP_MS: i64 = 60_000;
+const REST: &str = "rest";
+const SWEEP: &str = "sweep";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Feed {
+    id: String,
+    root: Root,
+    held: BTreeMap<u64, Arc<Held>>,
+    visits: BTreeMap<String, Visit>,
+}
+
+/// The name of the part that says what was last told of a visit.
+pub fn visit_part(visit: &str) -> PartName {
+    format!("visit:{visit}")
+}
+
+fn held_part(number: u64) -> PartName {
+    format!("held:{number:020}")
+}
+
+fn channel(code: &str) -> EntityRef {
+    EntityRef { kind: Kind::Channel, id: code.to_owned() }
+}
+
+fn decided(events: Vec<Event>, reply: Reply) -> Decision<Feed> {
+    Decision { events, reply, sends: Vec::new(), timers: Vec::new() }
+}
+
+impl Root {
+    /// Is it on, and has it room for another batch?
+    pub fn takes(&self) -> bool {
+        self.settings.as_ref().is_some_and(|settings| settings.on)
+            && self.held as usize + BATCH_MAX <= HELD_MAX
+    }
+}
+
+impl Feed {
+    pub fn head(&self) -> &Root {
+        &self.root
+    }
+
+    fn take(&self, batch: &Batch, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        if batch.items.len() > BATCH_MAX {
+            return Err(refuse(CALL_TOO_LARGE).with("messages", format!("at most {BATCH_MAX}")));
+        }
+        // A former leader's batch, or one that was taken and whose answer was lost.
+        if !self.root.takes() || batch.after != self.root.cursor || batch.through <= batch.after {
+            return Ok(decided(Vec::new(), Reply::Taken(false)));
+        }
+        let new = (self.root.last + 1..).zip(&batch.items).map(|(number, item)| {
+            Arc::new(Held {
+                number,
+                key: item.key.clone(),
+                case: item.case.clone(),
+                subject: item.subject.clone(),
+                at_ms: item.at_ms,
+                body: BodyRef::of(context.this, number, &item.body),
+                out: false,
+            })
+        });
+        let new: Vec<_> = new.collect();
+        let taken = Event::Taken { through: batch.through, held: new.clone(), visits: batch.visits.clone() };
+        let mut decision = decided(vec![taken], Reply::Taken(true));
+        if !self.root.resting {
+            self.send(self.held.values().chain(&new), &mut decision);
+        }
+        Ok(decision)
+    }
+
+    /// Sends those of `held` whose turn it is. The answers to them bring the turn of the rest.
+    fn send<'a>(&self, held: impl Iterator<Item = &'a Arc<Held>> + Clone, decision: &mut Decision<Self>) {
+        let Some(settings) = &self.root.settings else { return };
+        let room = OUT_MAX.saturating_sub(held.clone().filter(|one| one.out).count()).min(AT_ONCE);
+        let mut keys = BTreeSet::new();
+        let heads = held.filter(|one| keys.insert(one.key.as_str()) && !one.out);
+        let mut numbers = Vec::new();
+        for one in heads.take(room) {
+            numbers.push(one.number);
+            let request = ChannelRequest {
+                id: format!("{}-{}", self.id, one.number),
+                case: one.case.clone(),
+                kind: settings.kind.clone(),
+                key: one.key.clone(),
+                subject: one.subject.clone(),
+                body: one.body.clone(),
+                expires_ms: None,
+                depth: 0,
+            };
+            let message = Message::ChannelRequest(Box::new(request));
+            decision.sends.push(Send { target: channel(&settings.channel), message });
+        }
+        if !numbers.is_empty() {
+            decision.events.push(Event::Sent { numbers });
+        }
+    }
+
+    /// The number of a message that is at the channel.
+    fn out(&self, id: &str) -> Option<u64> {
+        let number = id.strip_prefix(&self.id)?.strip_prefix('-')?.parse().ok()?;
+        self.held.get(&number).filter(|held| held.out).map(|held| held.number)
+    }
+
+    /// The channel has not done it, and may later.
+    fn again(&self, number: u64, reason: &str, context: &Context<'_>) -> Decision<Self> {
+        let mut decision = decided(vec![Event::Returned { number, reason: line(reason) }], Reply::None);
+        if !self.root.resting {
+            decision
+                .timers
+                .push(TimerChange::Set { name: REST.to_owned(), due_ms: context.now_ms + REST_MS });
+        }
+        decision
+    }
+
+    fn answered(&self, number: u64, answer: &ChannelAnswer, context: &Context<'_>) -> Decision<Self> {
+        let given_up = match &answer.outcome {
+            Outcome::Answered => None,
+            Outcome::Rejected { reason } | Outcome::Discarded { reason } => Some(line(reason)),
+            Outcome::Expired | Outcome::Withdrawn | Outcome::Refused { .. } => {
+                let mut decision = self.again(number, answer.outcome.name(), context);
+                self.spend(answer, context, &mut decision);
+                return decision;
+            }
+        };
+        let mut decision = decided(vec![Event::Ended { number, given_up }], Reply::None);
+        self.spend(answer, context, &mut decision);
+        if !self.root.resting {
+            self.send(self.held.values().filter(|held| held.number != number), &mut decision);
+        }
+        decision
+    }
+
+    /// Nobody reads the bodies that came with an answer: their channel is told to forget them, many at a time.
+    fn spend(&self, answer: &ChannelAnswer, context: &Context<'_>, decision: &mut Decision<Self>) {
+        let bodies =
+            answer.body.iter().chain(&answer.others).filter(|body| body.holder.kind == Kind::Channel);
+        let bodies: Vec<_> = bodies.map(|body| (body.holder.id.clone(), body.number)).collect();
+        if self.root.spent.len() + bodies.len() >= AT_ONCE {
+            sweep(self.root.spent.iter().chain(&bodies), decision);
+        } else if !bodies.is_empty() {
+            if self.root.spent.is_empty() {
+                decision
+                    .timers
+                    .push(TimerChange::Set { name: SWEEP.to_owned(), due_ms: context.now_ms + SWEEP_MS });
+            }
+            decision.events.push(Event::Spent { bodies });
+        }
+    }
+
+    fn count(&mut self) {
+        self.root.held = u32::try_from(self.held.len()).unwrap_or(u32::MAX);
+        self.root.oldest_ms = self.held.values().next().map(|held| held.at_ms);
+    }
+
+    fn set_out(&mut self, number: u64, out: bool) {
+        if let Some(held) = self.held.get_mut(&number) {
+            Arc::make_mut(held).out = out;
+        }
+    }
+}
+
+fn line(text: &str) -> String {
+    text.chars().take(LINE_MAX).collect()
+}
+
+fn sweep<'a>(bodies: impl Iterator<Item = &'a (String, u64)>, decision: &mut Decision<Feed>) {
+    let mut holders = BTreeMap::<&str, Vec<u64>>::new();
+    for (holder, number) in bodies {
+        holders.entry(holder).or_default().push(*number);
+    }
+    let forget =
+        |(holder, numbers)| Send { target: channel(holder), message: Message::ForgetBodies { numbers } };
+    decision.sends.extend(holders.into_iter().map(forget));
+    decision.events.push(Event::Swept);
+    decision.timers.push(TimerChange::Clear { name: SWEEP.to_owned() });
+}
+
+impl Entity for Feed {
+    const KIND: Kind = Kind::Feed;
+    type Command = Command;
+    type Event = Event;
+    type Reply = Reply;
+    type Root = Root;
+    type Part = Part;
+
+    fn empty(id: &str) -> Self {
+        Self { id: id.to_owned(), root: Root::default(), held: BTreeMap::new(), visits: BTreeMap::new() }
+    }
+
+    fn exists(&self) -> bool {
+        self.root.settings.is_some()
+    }
+
+    fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        match command {
+            Command::Take(batch) => self.take(batch, context),
+            Command::Configure { settings, from } => {
+                let changes = self.root.settings.as_ref().map_or(settings.on, |old| old != settings);
+                let configured =
+                    changes.then(|| Event::Configured { settings: settings.clone(), from: *from });
+                Ok(decided(configured.into_iter().collect(), Reply::None))
+            }
+        }
+    }
+
+    fn receive(
+        &self,
+        source: &EntityRef,
+        message: &Message,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let nothing = || decided(Vec::new(), Reply::None);
+        let decision = match message {
+            _ if source.kind != Kind::Channel => None,
+            Message::ChannelAnswer(answer) => {
+                self.out(&answer.id).map(|number| self.answered(number, answer, context))
+            }
+            Message::Refused { reason, of } => match of.as_ref() {
+                Message::ChannelRequest(request) => {
+                    self.out(&request.id).map(|number| self.again(number, reason, context))
+                }
+                _ => Some(nothing()),
+            },
+            Message::ChannelProgress { .. } | Message::BodiesForgotten { .. } => Some(nothing()),
+            _ => None,
+        };
+        decision.ok_or_else(|| {
+            refuse(MESSAGE_UNEXPECTED).with("message", message.name()).with("source", source.to_string())
+        })
+    }
+
+    fn fire(&self, timer: &str, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let mut decision = decided(Vec::new(), Reply::None);
+        match timer {
+            REST => {
+                decision.events.push(Event::Rested);
+                self.send(self.held.values(), &mut decision);
+            }
+            SWEEP => {
+                sweep(self.root.spent.iter(), &mut decision);
+                // It is gone with this commit.
+                decision.timers.clear();
+            }
+            _ => return Err(refuse(TIMER_UNKNOWN).with("timer", timer)),
+        }
+        Ok(decision)
+    }
+
+    fn evolve(&mut self, event: &Event, _meta: &EventMeta) {
+        match event {
+            Event::Configured { settings, from } => {
+                if self.root.settings.replace(settings.clone()).is_none() {
+                    (self.root.from, self.root.cursor) = (*from, *from);
+                }
+            }
+            Event::Taken { through, held, visits } => {
+                self.root.cursor = *through;
+                self.root.last += held.len() as u64;
+                self.held.extend(held.iter().map(|one| (one.number, Arc::clone(one))));
+                for (name, visit) in visits {
+                    match visit {
+                        Some(visit) => self.visits.insert(name.clone(), *visit),
+                        None => self.visits.remove(name),
+                    };
+                }
+            }
+            Event::Sent { numbers } => numbers.iter().for_each(|number| self.set_out(*number, true)),
+            Event::Returned { number, .. } => {
+                self.set_out(*number, false);
+                self.root.resting = true;
+            }
+            Event::Rested => self.root.resting = false,
+            Event::Ended { number, given_up } => {
+                self.held.remove(number);
+                *if given_up.is_some() { &mut self.root.given_up } else { &mut self.root.delivered } += 1;
+            }
+            Event::Spent { bodies } => self.root.spent.extend_from_slice(bodies),
+            Event::Swept => self.root.spent.clear(),
+        }
+        self.count();
+    }
+
+    fn touched(event: &Event) -> Vec<PartName> {
+        match event {
+            Event::Taken { held, visits, .. } => {
+                let held = held.iter().map(|one| held_part(one.number));
+                held.chain(visits.keys().map(|name| visit_part(name))).collect()
+            }
+            Event::Sent { numbers } => numbers.iter().copied().map(held_part).collect(),
+            Event::Returned { number, .. } | Event::Ended { number, .. } => vec![held_part(*number)],
+            Event::Configured { .. } | Event::Rested | Event::Spent { .. } | Event::Swept => Vec::new(),
+        }
+    }
+
+    fn level(_event: &Event) -> u32 {
+        level::STATE
+    }
+
+    fn root(&self) -> Root {
+        self.root.clone()
+    }
+
+    fn part(&self, name: &str) -> Option<Part> {
+        match name.split_once(':')? {
+            ("held", number) => self.held.get(&number.parse().ok()?).cloned().map(Part::Held),
+            ("visit", name) => self.visits.get(name).copied().map(Part::Visit),
+            _ => None,
+        }
+    }
+
+    fn load(id: &str, root: Root, parts: Vec<(PartName, Part)>) -> Self {
+        let mut feed = Self { root, ..Self::empty(id) };
+        for (name, part) in parts {
+            match part {
+                Part::Held(held) => drop(feed.held.insert(held.number, held)),
+                Part::Visit(visit) => {
+                    feed.visits.extend(name.split_once(':').map(|(_, name)| (name.to_owned(), visit)))
+                }
+            }
+        }
+        feed
+    }
+
+    fn rows(&self, _part: Option<&str>) -> Vec<Row> {
+        Vec::new()
+    }
+
+    fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
+        match (input, events.first()) {
+            (Input::Command(Command::Take(batch)), Some(Event::Taken { held, .. })) => {
+                let bodies = held.iter().zip(&batch.items);
+                bodies.map(|(held, item)| Kept { number: held.number, body: Some(&item.body.0) }).collect()
+            }
+            (_, Some(Event::Ended { number, .. })) => vec![Kept { number: *number, body: None }],
+            _ => Vec::new(),
+        }
+    }
+
+    fn no_reply() -> Reply {
+        Reply::None
+    }
+
+    fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
+        command.row().check(context)?;
+        match command {
+            Command::Configure { .. } => access::administrator(context),
+            Command::Take(_) => Ok(()),
+        }
+    }
+}

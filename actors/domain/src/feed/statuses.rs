@@ -1,0 +1,100 @@
+//! Statuses for the portal (R-I9): one whenever an application that was accepted comes into another state.
+
+use super::{
+    Item,
+    gather::{Gathering, Journal, Stall, case_events, steps},
+};
+use crate::{
+    case::{State, StepRecord},
+    exchange::Content,
+    people::{Applicant, IdentityDocument, PersonName},
+    registry::AnyEvent,
+};
+use serde_json::{Value, json};
+
+fn statuses(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
+    let is_news = |step: &&StepRecord| match (step.from, step.to) {
+        (from, to) if from == to => false,
+        // The portal never heard of a draft, and an archive is the centre's own business.
+        (State::Draft, State::Withdrawn) | (_, State::Archived) => false,
+        _ => true,
+    };
+    case_events(events).flat_map(steps).map(AsRef::as_ref).filter(is_news)
+}
+
+pub(super) fn add<J: Journal>(
+    gathering: &mut Gathering<'_, J>,
+    id: &str,
+    index: u64,
+    events: &[AnyEvent],
+) -> Result<(), Stall<J::Error>> {
+    if statuses(events).next().is_none() {
+        return Ok(());
+    }
+    let Some(case) = gathering.journal.case(id)? else { return Ok(()) };
+    let Some(applicant) = case.applicants().next().and_then(known_as) else { return Ok(()) };
+    let root = case.head();
+    let number = root.number.ok_or_else(|| Stall::NoNumber(id.to_owned()))?.to_string();
+    let history = gathering.journal.history(id, index - 1)?;
+    let mut first =
+        !history.iter().any(|(at, events)| *at > gathering.root.from && statuses(events).next().is_some());
+    for step in statuses(events) {
+        let at_ms = step.stamp.at_ms;
+        let mut body = json!({
+            "first": first,
+            "number": number,
+            "state": step.to.name(),
+            "at": gathering.moment(at_ms, &root.office),
+            "service": root.service,
+            "office": root.office,
+        });
+        if std::mem::take(&mut first) {
+            let office = gathering.directory.office(&root.office);
+            body["office_name"] = office.map_or(&root.office, |office| &office.name).as_str().into();
+            body["accepted_at"] =
+                gathering.moment(root.due.as_ref().map_or(at_ms, |due| due.accepted_ms), &root.office).into();
+            body["applicant"] = applicant.clone();
+        }
+        gathering.batch.items.push(Item {
+            key: format!("s:{id}"),
+            case: id.to_owned(),
+            subject: format!("{number}: {}", step.to.text_ru()),
+            at_ms,
+            body: Content(body.to_string().into_bytes()),
+        });
+    }
+    Ok(())
+}
+
+/// What the portal finds its user by, and no more. `None`: the case has nothing of the kind.
+fn known_as(applicant: &Applicant) -> Option<Value> {
+    let person = |name: &PersonName, snils: &str, passport: Option<&IdentityDocument>, citizenship: &str| {
+        let mut known = match passport.filter(|document| document.kind == "passport") {
+            _ if !snils.is_empty() => json!({ "snils": digits(snils) }),
+            Some(passport) => {
+                json!({ "series": digits(&passport.series), "number": digits(&passport.number) })
+            }
+            None => return None,
+        };
+        known["last_name"] = name.last_name.as_str().into();
+        known["first_name"] = name.first_name.as_str().into();
+        known["middle_name"] = name.middle_name.as_str().into();
+        known["citizenship"] = citizenship.into();
+        Some(known)
+    };
+    let business = |ogrn: &str, inn: &str| {
+        (!ogrn.is_empty()).then(|| json!({ "ogrn": digits(ogrn), "inn": digits(inn) }))
+    };
+    match applicant {
+        Applicant::Person(one) => person(&one.name, &one.snils, one.identity.as_ref(), "RUS"),
+        Applicant::ForeignPerson(one) => person(&one.name, &one.snils, None, &one.citizenship),
+        Applicant::SoleTrader(one) => business(&one.ogrnip, &one.inn),
+        Applicant::LegalEntity(one) => business(&one.ogrn, &one.inn),
+        Applicant::AuthorisedRepresentative(one) => known_as(&one.principal),
+        Applicant::ForeignEntityRepresentative(_) => None,
+    }
+}
+
+fn digits(text: &str) -> String {
+    text.chars().filter(char::is_ascii_digit).collect()
+}

@@ -1,0 +1,472 @@
+//! Feeds, by the shipped modules: what is told of halls and cases, in which order, and whatever the channel does (R-I9, R-I12).
+
+use crate::{
+    laws::person,
+    world::{World, origin},
+};
+use okno_domain::{
+    case::{self, AskBody, Case, Opening, Step},
+    catalogue::{Ask, AskOrder, AskRequest, Process, SourceFile, Text, Wait},
+    channel::{self, MessageState, Mode, Said, Take, Verdict},
+    entity::{Entity, Kind},
+    exchange::Content,
+    feed::{
+        self, Batch, Feed, Gathering, HELD_MAX, Item, Journal, OUT_MAX, Part, REST_MS, Root, Source, Visit,
+    },
+    level,
+    people::Applicant,
+    queue::{self, Destination, Purpose, TicketRef, VisitOutcome},
+    registry::AnyEvent,
+    time::{DAY_MS, MINUTE_MS},
+};
+use serde_json::Value;
+use std::{convert::Infallible, sync::Arc};
+
+const CHANNEL: &str = include_str!("../../../../ops/modules/smev.toml");
+const FACTS: &str = include_str!("../../../../ops/modules/mdm/module.toml");
+const STATUSES: &str = include_str!("../../../../ops/modules/epgu/module.toml");
+const OFFICE: &str = "tikhaya";
+
+struct Scene {
+    world: World,
+}
+
+struct Seen<'a>(&'a World, Feed);
+
+impl Journal for Seen<'_> {
+    type Error = Infallible;
+
+    fn history(&self, case: &str, through: u64) -> Result<Vec<(u64, Vec<AnyEvent>)>, Infallible> {
+        let entries = (1..=through).zip(self.0.journal.iter().flatten());
+        let own = entries.filter(|(_, (_, entity, _))| entity.kind == Kind::Case && entity.id == case);
+        Ok(own.map(|(index, (_, _, events))| (index, events.clone())).collect())
+    }
+
+    fn case(&self, id: &str) -> Result<Option<Case>, Infallible> {
+        Ok(self.0.cases.get(id).map(|stored| stored.state.clone()))
+    }
+
+    fn visit(&self, name: &str) -> Result<Option<Visit>, Infallible> {
+        Ok(self.1.part(&feed::visit_part(name)).map(|part| match part {
+            Part::Visit(visit) => visit,
+            Part::Held(_) => panic!("a visit"),
+        }))
+    }
+}
+
+impl Scene {
+    fn new() -> Self {
+        let mut world = World::with_office();
+        (world.level, world.journal) = (level::STATE, Some(Vec::new()));
+        let mut scene = Self { world };
+        scene.channel(CHANNEL);
+        scene
+    }
+
+    fn channel(&mut self, file: &str) {
+        let module = channel::files::read(&SourceFile::new("file", file)).unwrap();
+        self.steer(&channel::Command::Configure { settings: Box::new(module.settings) });
+    }
+
+    fn steer(&mut self, command: &channel::Command) {
+        self.world.origin = origin("admin", "root", "");
+        self.world.channel("smev", command).unwrap();
+    }
+
+    fn install(&mut self, file: &str, on: bool) {
+        let file = SourceFile::new("file", file.replace("on = false", &format!("on = {on}")));
+        let (source, settings) = channel::files::read_all(&file).unwrap().feeds.remove(0);
+        let from = self.world.journal.iter().flatten().count() as u64;
+        self.world.origin = origin("admin", "root", "");
+        self.world.give::<Feed>(source.name(), &feed::Command::Configure { settings, from }).unwrap();
+    }
+
+    fn root(&mut self, source: Source) -> Root {
+        self.world.held::<Feed>(source.name()).state.root()
+    }
+
+    fn batch(&mut self, source: Source) -> Batch {
+        let (root, facts) = (self.root(source), self.world.held::<Feed>("facts").state.clone());
+        let seen = Seen(&self.world, facts);
+        let mut gathering = Gathering::new(source, &root, &seen, &self.world.directory.state);
+        for (index, (time_ms, entity, events)) in
+            (1..).zip(self.world.journal.iter().flatten()).skip(root.cursor as usize)
+        {
+            if !gathering.is_full() {
+                gathering.add(index, *time_ms, entity, events).unwrap();
+            }
+        }
+        gathering.finish()
+    }
+
+    fn give(&mut self, source: Source, batch: Batch) -> bool {
+        self.world.origin = origin("node", "1", "");
+        let reply = self.world.give::<Feed>(source.name(), &feed::Command::Take(Box::new(batch)));
+        reply.unwrap() == feed::Reply::Taken(true)
+    }
+
+    fn follow(&mut self, source: Source) -> bool {
+        let batch = self.batch(source);
+        self.give(source, batch)
+    }
+
+    /// A connector says this to all that it can get, the newest first. Gives the bodies.
+    fn work(&mut self, said: &Said) -> Vec<Value> {
+        let mut bodies = Vec::new();
+        loop {
+            self.world.origin = origin("connector", "smev-1", "one");
+            let take = channel::Command::Exchange {
+                verdicts: Vec::new(),
+                take: Take { messages: 32, bytes: 65_536 },
+            };
+            let Ok(channel::Reply::Exchanged(exchanged)) = self.world.channel("smev", &take) else {
+                panic!("refused")
+            };
+            let verdicts = exchanged.handed.iter().rev().map(|message| {
+                let MessageState::Out { token, .. } = message.state else { panic!("it is out") };
+                bodies.push(serde_json::from_slice(self.world.body(&message.body).unwrap()).unwrap());
+                Verdict { id: message.id.clone(), token, said: said.clone() }
+            });
+            let verdicts: Vec<_> = verdicts.collect();
+            if verdicts.is_empty() {
+                return bodies;
+            }
+            let take = Take { messages: 0, bytes: 0 };
+            self.world.channel("smev", &channel::Command::Exchange { verdicts, take }).unwrap();
+        }
+    }
+
+    fn told(&mut self, source: Source) -> Vec<Value> {
+        self.follow(source);
+        self.work(&done())
+    }
+
+    fn officer(&mut self) -> &mut World {
+        self.world.advance_to(self.world.now_ms + MINUTE_MS);
+        self.world.origin = origin("operator", "anna", "ws-1");
+        &mut self.world
+    }
+
+    fn hall(&mut self, command: queue::Command) -> queue::Reply {
+        self.officer().queue(OFFICE, &command).unwrap()
+    }
+
+    fn ticket(&mut self) -> TicketRef {
+        let take = queue::Command::TakeTicket {
+            purpose: Purpose::Apply,
+            service: "paper".into(),
+            category: String::new(),
+        };
+        self.hall(take).ticket().unwrap().ticket.clone()
+    }
+
+    fn call(&mut self, ticket: &TicketRef) {
+        self.hall(queue::Command::CallNumber { ticket: ticket.clone(), window: "1".into() });
+    }
+
+    fn receive(&mut self, ticket: &TicketRef) {
+        self.call(ticket);
+        self.hall(queue::Command::Begin { ticket: ticket.clone(), window: "1".into() });
+    }
+
+    fn finish(&mut self, ticket: &TicketRef, outcome: VisitOutcome) {
+        self.hall(queue::Command::Finish { ticket: ticket.clone(), window: "1".into(), outcome });
+    }
+
+    fn open(&mut self, applicant: Applicant, ticket: Option<&TicketRef>) -> String {
+        let opening = Opening { ticket: ticket.cloned(), ..Opening::new(OFFICE, "paper", [applicant]) };
+        let (case, opened) = self.officer().open(&opening.into());
+        opened.unwrap();
+        case
+    }
+
+    fn steps(&mut self, case: &str, steps: impl IntoIterator<Item = Step>) {
+        for step in steps {
+            self.officer().case(case, &case::Command::Advance { step }).expect("no feed hinders a step");
+        }
+    }
+}
+
+fn done() -> Said {
+    Said::Complete { summary: "принято".into(), body: Some(Content(b"{}".to_vec())) }
+}
+
+fn to_the_end() -> [Step; 4] {
+    [
+        Step::SendToAuthority { register_number: "1".into() },
+        Step::ReceiveResult { reference: String::new(), note: String::new() },
+        Step::MakeReady { note: String::new() },
+        Step::Issue { received_by: "заявитель".into(), paper_copy: false },
+    ]
+}
+
+/// Each fact as its type, the details that say how, and the type of the one before it, which must have come earlier.
+fn story(facts: &[Value]) -> Vec<String> {
+    let line = |(place, fact): (usize, &Value)| {
+        let how = ["came", "how", "way", "outcome", "cause", "late"]
+            .iter()
+            .filter_map(|name| fact["details"][name].as_str());
+        let before = fact["previous"].as_str().map(|id| {
+            facts[..place].iter().find(|other| other["id"] == id).expect("it came before")["type"]
+                .as_str()
+                .unwrap()
+        });
+        let words = fact["type"]
+            .as_str()
+            .into_iter()
+            .chain(how)
+            .chain(before.into_iter().flat_map(|before| ["<", before]));
+        words.collect::<Vec<_>>().join(" ")
+    };
+    facts.iter().enumerate().map(line).collect()
+}
+
+#[test]
+fn a_visit_and_its_case_are_told_in_order_each_fact_linked_to_the_one_before() {
+    let mut scene = Scene::new();
+    scene.install(FACTS, true);
+    let ticket = scene.ticket();
+    scene.receive(&ticket);
+    let (window, service) = ("1".to_owned(), "paper".to_owned());
+    scene.hall(queue::Command::Consult {
+        window,
+        ticket: Some(ticket.clone()),
+        service,
+        note: "Образцов".into(),
+    });
+    // The rest comes in another batch, as after a change of leader.
+    assert!(scene.follow(Source::Facts));
+    let case = scene.open(person(), Some(&ticket));
+    scene.steps(&case, [Step::Accept]);
+    scene.finish(&ticket, VisitOutcome::Served);
+    let reason = scene.world.catalogue.service("paper").unwrap().suspensions[0].code.clone();
+    scene.steps(&case, [Step::Suspend { reason, term: None }, Step::Resume { note: String::new() }]);
+    scene.steps(&case, to_the_end());
+    let facts = scene.told(Source::Facts);
+    assert_eq!(
+        story(&facts),
+        [
+            "ticket-taken",
+            "ticket-issued < ticket-taken",
+            "called < ticket-issued",
+            "attendance true < called",
+            "reception-started < attendance",
+            "consultation < reception-started",
+            "application < consultation",
+            "service-started < application",
+            "reception-ended finished < consultation",
+            "on-hold < service-started",
+            "request-sent courier < on-hold",
+            "result-received result < request-sent",
+            "service-ended issued false < result-received",
+        ]
+    );
+    assert_eq!(
+        [&facts[0]["at"], &facts[2]["at"]],
+        ["2026-03-02T10:01:00.000+07:00", "2026-03-02T10:02:00.000+07:00"]
+    );
+    let all = Value::from(facts).to_string();
+    assert!(!all.contains("Образцов") && !all.contains(&case) && !all.contains("anna"), "{all}");
+
+    // Nothing stays of them.
+    scene.world.advance_to(scene.world.now_ms + 2 * MINUTE_MS);
+    assert_eq!(scene.world.bodies.keys().collect::<Vec<_>>(), Vec::<&_>::new());
+    assert_eq!(
+        scene
+            .world
+            .held::<Feed>("facts")
+            .state
+            .part(&feed::visit_part(&format!("{OFFICE}/{}/{}", ticket.day, ticket.number))),
+        None
+    );
+    let root = scene.root(Source::Facts);
+    assert_eq!((root.held, root.delivered, root.oldest_ms), (0, 13, None));
+}
+
+#[test]
+fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
+    let mut scene = Scene::new();
+    let (early, old) = (scene.ticket(), scene.open(person(), None));
+    scene.steps(&old, [Step::Accept]);
+    scene.install(FACTS, false);
+    assert!(!scene.follow(Source::Facts));
+    scene.install(FACTS, true);
+
+    scene.call(&early);
+    scene.finish(&early, VisitOutcome::NoShow);
+    assert_eq!(story(&scene.told(Source::Facts)), ["called", "attendance false < called"]);
+
+    // Sent on, received again, and forgotten at the window when the day ends.
+    let ticket = scene.ticket();
+    scene.receive(&ticket);
+    scene.hall(queue::Command::Redirect {
+        ticket: ticket.clone(),
+        window: "1".into(),
+        to: Destination::Service("paper".into()),
+    });
+    scene.receive(&ticket);
+    scene.hall(queue::Command::CloseDay);
+    scene.world.advance_to(scene.world.now_ms + DAY_MS);
+    let told = story(&scene.told(Source::Facts));
+    assert_eq!(
+        told[5..],
+        [
+            "reception-ended redirected < reception-started",
+            "called < reception-ended",
+            "attendance true < called",
+            "reception-started < attendance"
+        ]
+    );
+
+    // A draft that is withdrawn never began; a case without a ticket gets none.
+    let (draft, withdraw) =
+        (scene.open(person(), None), || Step::Withdraw { reason: "передумал".into() });
+    scene.steps(&draft, [withdraw()]);
+    scene.world.advance_to(scene.world.now_ms + 100 * DAY_MS);
+    scene.steps(&old, [withdraw()]);
+    assert_eq!(story(&scene.told(Source::Facts)), ["service-ended withdrawn true"]);
+}
+
+#[test]
+fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
+    let mut scene = Scene::new();
+    let requests = ["gar.address", "fns.egrul", "fns.egrip"]
+        .map(|kind| AskRequest { channel: "smev".into(), kind: kind.into() });
+    let ask = Ask {
+        code: "all".into(),
+        title: Text { ru: "Все".into(), en: "All".into() },
+        requests: requests.into(),
+        wait: Wait::All,
+        order: AskOrder::Sequential,
+        blocking: true,
+        mandatory: false,
+        expires_ms: None,
+    };
+    let process =
+        Process { module: "smev".into(), service: "paper".into(), asks: vec![ask], claimed: Vec::new() };
+    scene.world.processes(&[Arc::new(process)]).unwrap();
+    let case = scene.open(person(), None);
+    scene.steps(&case, [Step::Accept]);
+    scene.install(FACTS, true);
+    let body = AskBody { subject: "Запрос".into(), key: "k".into(), body: Content(b"{}".to_vec()) };
+    scene.officer().case(&case, &case::Command::Ask { code: "all".into(), bodies: vec![body; 3] }).unwrap();
+    assert_eq!(scene.batch(Source::Facts).items, []);
+    assert_eq!(scene.work(&done()).len(), 3);
+    let facts = scene.told(Source::Facts);
+    assert_eq!(story(&facts), ["request-sent electronic", "request-sent electronic < request-sent"]);
+    assert_eq!([&facts[0]["details"]["kind"], &facts[1]["details"]["kind"]], ["fns.egrul", "fns.egrip"]);
+}
+
+#[test]
+fn the_portal_is_told_each_state_once_and_the_applicant_only_with_the_first() {
+    let mut scene = Scene::new();
+    let old = scene.open(person(), None);
+    scene.steps(&old, [Step::Accept]);
+    scene.install(STATUSES, true);
+    let Applicant::Person(mut unknown) = person() else { panic!("a person") };
+    unknown.snils.clear();
+    let (new, unknown) = (scene.open(person(), None), scene.open(Applicant::Person(unknown), None));
+    scene.steps(&unknown, [Step::Accept]);
+    scene.steps(&new, [Step::Accept]);
+    // While it is off nothing leaves, and nothing is lost.
+    scene.install(STATUSES, false);
+    scene.steps(&new, to_the_end().into_iter().chain([Step::Archive]));
+    assert_eq!(scene.told(Source::Statuses), Vec::<Value>::new());
+    scene.install(STATUSES, true);
+    let told = scene.told(Source::Statuses);
+    let states: Vec<_> = told
+        .iter()
+        .map(|one| (one["state"].as_str().unwrap(), one["first"] == true, one["applicant"].is_object()))
+        .collect();
+    let later =
+        ["at-authority", "result-received", "ready-for-issue", "issued"].map(|state| (state, false, false));
+    assert_eq!((states[0], &states[1..]), (("accepted", true, true), &later[..]));
+    assert_eq!(told[0]["applicant"]["snils"], "11223344595");
+    assert_eq!(told[4]["number"], scene.world.cases[&new].state.head().number.unwrap().to_string());
+
+    scene.steps(&old, to_the_end().into_iter().take(1));
+    let [first] = &scene.told(Source::Statuses)[..] else { panic!("one status") };
+    assert_eq!(
+        (&first["first"], &first["accepted_at"]),
+        (&true.into(), &"2026-03-02T10:02:00.000+07:00".into())
+    );
+}
+
+#[test]
+fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
+    let mut scene = Scene::new();
+    scene.channel(
+        &CHANNEL
+            .replace("depth = 100000", "depth = 2\nexpires_ms = 60000")
+            .replace("parallel = 256", "parallel = 2")
+            .replace("\"key\"", "\"free\""),
+    );
+    scene.install(FACTS, true);
+    for _ in 0..5 {
+        let ticket = scene.ticket();
+        scene.receive(&ticket);
+        scene.finish(&ticket, VisitOutcome::Served);
+    }
+    // A batch counts once, whoever gives it again.
+    let batch = scene.batch(Source::Facts);
+    assert!(scene.give(Source::Facts, batch.clone()) && !scene.give(Source::Facts, batch));
+    scene.steer(&channel::Command::Steer { mode: Mode::Draining, reason: "замена".into() });
+    scene.world.advance_to(scene.world.now_ms + 2 * MINUTE_MS);
+    assert_eq!((scene.work(&done()).len(), scene.root(Source::Facts).held), (0, 30));
+    scene.steer(&channel::Command::Steer { mode: Mode::Open, reason: String::new() });
+    let mut facts = Vec::new();
+    for _ in 0..30 {
+        scene.world.advance_to(scene.world.now_ms + REST_MS);
+        facts.extend(scene.work(&done()));
+    }
+    assert_eq!(story(&facts).iter().filter(|line| line.contains('<')).count(), 25);
+    assert_eq!((facts.len(), scene.root(Source::Facts).delivered), (30, 30));
+
+    // What the other side will never take is counted, and holds nothing up.
+    scene.ticket();
+    scene.follow(Source::Facts);
+    assert_eq!(scene.work(&Said::Reject { reason: "нет".into(), body: None }).len(), 2);
+    assert_eq!((scene.root(Source::Facts).given_up, scene.root(Source::Facts).held), (2, 0));
+}
+
+#[test]
+fn a_feed_holds_a_bounded_number_and_only_nodes_and_administrators_speak_to_it() {
+    let mut scene = Scene::new();
+    scene.install(FACTS, true);
+    scene.steer(&channel::Command::Steer { mode: Mode::Paused, reason: "работы".into() });
+    let batch = |after: u64, count: usize| {
+        let item = |n| Item {
+            key: format!("{after}/{n}"),
+            case: String::new(),
+            subject: String::new(),
+            at_ms: 0,
+            body: Content(vec![1]),
+        };
+        Batch { after, through: after + 1, items: (0..count).map(item).collect(), ..Batch::default() }
+    };
+    let from = scene.root(Source::Facts).cursor;
+    let taken = (from..from + 20)
+        .take_while(|after| scene.give(Source::Facts, batch(*after, feed::BATCH_MAX)))
+        .count();
+    assert_eq!(
+        (taken * feed::BATCH_MAX, scene.world.channels["smev"].state.messages().count()),
+        (HELD_MAX, OUT_MAX)
+    );
+    let take = |count| feed::Command::Take(Box::new(batch(from, count)));
+    assert_eq!(
+        scene.world.give::<Feed>("facts", &take(feed::BATCH_MAX + 1)).unwrap_err().reason,
+        "CALL_TOO_LARGE"
+    );
+    let configure = feed::Command::Configure { settings: scene.root(Source::Facts).settings.unwrap(), from };
+    for command in [take(1), configure] {
+        assert_eq!(
+            scene.officer().give::<Feed>("facts", &command).unwrap_err().class,
+            okno_domain::entity::RefusalClass::PermissionDenied
+        );
+    }
+    let problems = channel::files::read_all(&SourceFile::new(
+        "file",
+        FACTS.replacen("kind = \"mdm.fact\"", "kind = \"other\"", 1),
+    ));
+    assert_eq!(problems.unwrap_err()[0].key, "feed.kind");
+}

@@ -1,0 +1,94 @@
+//! Reads for feeds: their roots, and what the journal has for them (`okno_domain::feed`).
+
+use crate::{
+    codec::{self, What},
+    load::unreadable,
+    query::{Snapshot, events},
+    work::{entity_key, entity_ref},
+};
+use okno_domain::{
+    case::Case,
+    directory::Directory,
+    entity::{EntityRef, Kind},
+    feed::{Batch, Gathering, Journal, Part, Root, Source, Stall, Visit, visit_part},
+    registry::AnyEvent,
+};
+use okno_storage::error::StorageError;
+
+/// Commits of a case's history that are read in one go.
+const HISTORY_PAGE: usize = 256;
+
+impl Snapshot {
+    /// `None`: the feed was never on.
+    pub fn feed_head(&self, source: Source) -> Result<Option<Root>, StorageError> {
+        let Ok(key) = entity_key(&source.entity()) else { return Ok(None) };
+        let Some((_, record)) = self.view.root(&key)? else { return Ok(None) };
+        codec::decode(What::Root(Kind::Feed), &record).map(Some).map_err(|error| unreadable(&key, &error))
+    }
+
+    /// The feed's next batch, from at most `limit` entries after `passed`; between the cursor and `passed` nothing may concern
+    /// it. With the batch comes why it ends early, if it does. Events of other entities are not decoded.
+    pub fn feed_batch(
+        &self,
+        (source, root): (Source, &Root),
+        directory: &Directory,
+        passed: u64,
+        limit: usize,
+    ) -> Result<(Batch, Option<Stall<StorageError>>), StorageError> {
+        let mut gathering = Gathering::new(source, root, self, directory);
+        gathering.pass(passed);
+        let rows = self.view.journal(passed.max(root.cursor), limit)?;
+        for row in &rows {
+            let followed = row.entity.as_ref().and_then(|key| Some((key, entity_ref(key)?)));
+            match followed.filter(|(_, entity)| source.follows(entity.kind)) {
+                None => gathering.pass(row.index),
+                Some((key, entity)) => {
+                    let added =
+                        gathering.add(row.index, row.time_ms, &entity, &events(entity.kind, key, row)?);
+                    if added.is_err() || gathering.is_full() {
+                        return Ok((gathering.finish(), added.err()));
+                    }
+                }
+            }
+        }
+        if rows.len() < limit {
+            gathering.pass(self.applied_index);
+        }
+        Ok((gathering.finish(), None))
+    }
+}
+
+impl Journal for Snapshot {
+    type Error = StorageError;
+
+    fn history(&self, case: &str, through: u64) -> Result<Vec<(u64, Vec<AnyEvent>)>, StorageError> {
+        let case = EntityRef { kind: Kind::Case, id: case.to_owned() };
+        let mut history: Vec<(u64, Vec<AnyEvent>)> = Vec::new();
+        loop {
+            let had = history.len();
+            let page =
+                Snapshot::history(self, &case, history.last().map_or(0, |(index, _)| *index), HISTORY_PAGE)?;
+            history.extend(
+                page.into_iter()
+                    .map(|entry| (entry.index, entry.events))
+                    .filter(|(index, _)| *index <= through),
+            );
+            if history.len() - had < HISTORY_PAGE {
+                return Ok(history);
+            }
+        }
+    }
+
+    fn case(&self, id: &str) -> Result<Option<Case>, StorageError> {
+        Ok(self.entity::<Case>(id)?.map(|read| read.value))
+    }
+
+    fn visit(&self, name: &str) -> Result<Option<Visit>, StorageError> {
+        let Ok(key) = entity_key(&Source::Facts.entity()) else { return Ok(None) };
+        let Some(record) = self.view.part(&key, visit_part(name).as_bytes())? else { return Ok(None) };
+        match codec::decode(What::Part(Kind::Feed), &record).map_err(|error| unreadable(&key, &error))? {
+            Part::Visit(visit) => Ok(Some(visit)),
+            Part::Held(_) => Ok(None),
+        }
+    }
+}
