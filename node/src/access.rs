@@ -200,6 +200,7 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.GuideService/GetGuide", INFORMED),
     rule("/okno.v1.GuideService/ListGuides", INFORMED),
     rule("/okno.v1.AccountService/GetSession", &[Operator, Workstation, Kiosk, Board]),
+    rule("/okno.v1.EsiaService/BeginEsia", &[Web]),
     rule("/okno.v1.AccountService/ListAccounts", &[Operator, Auditor, Admin]),
     rule("/okno.v1.FormService/ListForms", &[Operator, Auditor, Admin]),
     rule("/okno.v1.FormService/GetForm", &[Operator, Auditor, Admin]),

@@ -20,6 +20,7 @@ pub mod convert;
 pub mod credentials;
 pub mod data;
 pub mod dev;
+mod esia;
 pub mod failure;
 pub mod files;
 pub mod forms;

@@ -509,7 +509,7 @@ impl Node {
         let (reflection_v1, reflection_v1alpha) = (reflection().build_v1()?, reflection().build_v1alpha()?);
         let backups = self.backups.clone();
         let sessions = front.sessions.as_ref().expect("clients have sessions");
-        let sessions = (sessions, self.settings.web.session_idle);
+        let sessions = (sessions, &self.settings.web);
         let services = services::services(
             backend,
             ops,

@@ -65,6 +65,11 @@ impl Pages {
 
 /// What can be said of the files before the node starts.
 pub fn check_files(web: &WebSection) -> Vec<Finding> {
+    let esia = crate::esia::certificates(&web.esia).err().map(Finding::fault);
+    esia.into_iter().chain(check_certificate(web)).collect()
+}
+
+fn check_certificate(web: &WebSection) -> Vec<Finding> {
     let Some(files) = of_web(web).tls else { return Vec::new() };
     let chain = match files.chain() {
         Ok(chain) => chain,
@@ -103,6 +108,7 @@ fn of_web(web: &WebSection) -> okno_web::Settings {
     okno_web::Settings {
         addresses: web.addresses.clone(),
         domain: web.domain.clone(),
+        esia: web.esia.is_on(),
         tls: (!web.certificate.as_os_str().is_empty()).then(files),
     }
 }

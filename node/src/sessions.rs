@@ -11,7 +11,7 @@ use crate::{
 use http::HeaderMap;
 use okno_cluster::ClusterHandle;
 use okno_domain::{
-    account::{Account, Holder, account_id},
+    account::{Account, Holder, Way, account_id},
     directory::{Directory, Role},
     entity::RefusalClass,
     refusal::SESSION_OVER,
@@ -155,18 +155,20 @@ impl Sessions {
         })?;
         let world = self.query.world();
         let open = account.filter(|account| account.session(&token.session, now_ms()).is_some());
-        Ok(open.and_then(|account| self.due_of(&account, &world.directory)))
+        Ok(open.and_then(|account| self.due_of(&account, &token.session, &world.directory)))
     }
 
-    /// What the holder of an account has still to do before work; `None`: the directory no longer knows the person.
-    pub fn due_of(&self, account: &Account, directory: &Directory) -> Option<Due> {
+    /// What the holder of an account has still to do before work in this session; `None`: the directory no longer knows the person.
+    pub fn due_of(&self, account: &Account, session: &str, directory: &Directory) -> Option<Due> {
         let (holder, id) = account.holder()?;
         if holder.is_device() {
             return Some(Due::default());
         }
         let role = directory.person(id)?.role;
-        let second_factor = !account.head().second_factor && self.second_factor.contains(&role);
-        Some(Due { password: account.head().first, second_factor })
+        let way = account.session(session, now_ms()).map_or(Way::Password, |session| session.way);
+        let has_factor = account.head().second_factor || way == Way::EsiaWithSecondFactor;
+        let second_factor = !has_factor && self.second_factor.contains(&role);
+        Some(Due { password: account.head().first && way == Way::Password, second_factor })
     }
 
     pub fn account(&self, holder: Holder, id: &str) -> Result<Option<Account>, StorageError> {

@@ -17,6 +17,8 @@ const OWN: &[&str] = &[
     "/okno.v1.AccountService/SignIn",
     "/okno.v1.ApplicantService/GetProgress",
     "/okno.v1.ApplicantService/ListVisitSlots",
+    "/okno.v1.EsiaService/BeginEsia",
+    "/okno.v1.EsiaService/SignInByEsia",
     "/okno.v1.ApplicantService/BookVisit",
     "/okno.v1.ApplicantService/CancelVisit",
     "/okno.v1.MarkService/CheckMark",

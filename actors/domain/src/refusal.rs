@@ -449,6 +449,12 @@ reasons! {
     SIGN_IN_LOCKED PermissionDenied
         "Слишком много неверных попыток, подождите"
         "Too many wrong tries; details name the seconds to wait";
+    ESIA_NOT_ENOUGH PermissionDenied
+        "Вам нужен вход с кодом из приложения: войдите по паролю"
+        "This account needs its second factor, and ESIA does not count as one: sign in with the password";
+    ESIA_UNLINKED PermissionDenied
+        "Эта запись Госуслуг не привязана ни к одному сотруднику"
+        "No account is linked to this person of ESIA; details name the oid";
     SESSION_OVER PermissionDenied
         "Сеанс закончился, войдите снова"
         "The session has ended: sign in again";

@@ -58,6 +58,8 @@ pub enum Table {
     Guide = 64,
     /// Office ‖ day ‖ the five marks ‖ standing ‖ service; see [`crate::mark::Listed`].
     MarkByDay = 80,
+    /// ESIA's id of the person that an account is linked to.
+    AccountByEsia = 96,
 }
 
 impl Table {
@@ -84,6 +86,7 @@ impl Table {
         Self::ComplaintOpen,
         Self::Guide,
         Self::MarkByDay,
+        Self::AccountByEsia,
     ];
 
     pub const fn number(self) -> u16 {
@@ -270,6 +273,10 @@ pub fn complaint_prefix(office: &str, on: Date) -> Vec<u8> {
 
 pub fn guide(id: &str) -> Row {
     row(Table::Guide, id.len() + 1, |key| put_text(key, id))
+}
+
+pub fn account_by_esia(oid: u64) -> Row {
+    row(Table::AccountByEsia, 8, |key| key.extend_from_slice(&oid.to_be_bytes()))
 }
 
 /// The key of a body among those of its holder.

@@ -1,7 +1,7 @@
-//! Lists of accounts: they have no index, because a region has some thousand and only administrators list them.
+//! Lists of accounts: those for administrators need no index, because a region has some thousand.
 
-use crate::query::Query;
-use okno_domain::{account::Account, registry::Kind};
+use crate::query::{Query, after_prefix};
+use okno_domain::{account::Account, registry::Kind, rows};
 use okno_storage::{commit::EntityKey, error::StorageError};
 
 /// One page, by kind of holder and id.
@@ -13,6 +13,16 @@ pub struct AccountPage {
 }
 
 impl Query {
+    /// The accounts that are linked to a person of ESIA; two at most, which is one too many.
+    pub fn accounts_of_esia(&self, oid: u64) -> Result<Vec<Account>, StorageError> {
+        let (snapshot, row) = (self.snapshot()?, rows::account_by_esia(oid));
+        let mut accounts = Vec::new();
+        for (_, entity) in snapshot.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, 2)? {
+            accounts.extend(snapshot.entity::<Account>(entity.id())?.map(|read| read.value));
+        }
+        Ok(accounts)
+    }
+
     /// Accounts whose id begins with `prefix`, behind the id `after`, at most `limit`.
     pub fn accounts(
         &self,

@@ -1,6 +1,8 @@
 //! `okno.v1.AccountService`: signing in, and the accounts of people and devices. The cluster decides what a wrong or right
 //! password means (`okno_domain::account`); here it is checked, on threads that serve nothing else.
 
+pub mod esia;
+
 use super::{
     backend::{Backend, WriteRequest},
     tries::Tries,
@@ -96,6 +98,10 @@ fn target(holder: Holder, id: &str) -> EntityRef {
 
 fn wrong() -> Failure {
     Failure::Refused(refuse(SIGN_IN_WRONG))
+}
+
+fn no_secret() -> Failure {
+    Failure::field("secret", "ожидаются 64 шестнадцатеричные цифры", "expected 64 hexadecimal digits")
 }
 
 fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>) -> Result<(), Failure> {
@@ -252,13 +258,7 @@ impl AccountService for Accounts {
             let holder = holder_of(message.kind)?;
             let id = message.id.trim().to_owned();
             expect_code("id", &id, 64).map_err(|_| wrong())?;
-            let session = session_id(&message.secret).ok_or_else(|| {
-                Failure::field(
-                    "secret",
-                    "ожидаются 64 шестнадцатеричные цифры",
-                    "expected 64 hexadecimal digits",
-                )
-            })?;
+            let session = session_id(&message.secret).ok_or_else(no_secret)?;
             // Secrets stay out of the digest by which the request is remembered.
             let (password, code) = (std::mem::take(&mut message.password), std::mem::take(&mut message.code));
             let secret = std::mem::replace(&mut message.secret, session.clone());
@@ -342,12 +342,13 @@ impl AccountService for Accounts {
             let mut answer = about(&world.directory, holder, &id);
             answer.meta = backend.read_meta();
             let Some(account) = account else { return Ok(answer) };
-            let due = shared.sessions.due_of(&account, &world.directory).unwrap_or_default();
+            let session = own_session(&context);
+            let due = shared.sessions.due_of(&account, &session, &world.directory).unwrap_or_default();
+            answer.esia_oid = account.head().esia;
             answer.password_due = due.password;
             answer.second_factor_due = due.second_factor;
             answer.second_factor = account.head().second_factor;
             let now = now_ms();
-            let session = own_session(&context);
             if let Some(open) = account.session(&session, now) {
                 answer.until = (open.until_ms != 0).then(|| timestamp(open.until_ms)).flatten();
                 if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / MARKS_OF_IDLE {
@@ -576,6 +577,7 @@ fn shown(account: &Account, now: i64) -> Option<v1::Account> {
         id: id.to_owned(),
         second_factor: head.second_factor,
         password_due: head.first,
+        esia_oid: head.esia,
         sessions: u32::try_from(open().count()).unwrap_or(u32::MAX),
         used_at: open().map(|session| session.used_ms).max().and_then(timestamp),
         locked_until: (head.locked_until_ms > now).then(|| timestamp(head.locked_until_ms)).flatten(),

@@ -58,7 +58,6 @@ use std::{
     convert::Infallible,
     sync::Arc,
     task::{Context, Poll},
-    time::Duration,
 };
 use tonic::{body::Body, service::Routes};
 
@@ -93,13 +92,13 @@ impl tower::Service<http::Request<Body>> for ClientServices {
     }
 }
 
-/// All services of the clients' listener, with the sessions of accounts and how long one lasts without use, and the bound on messages; `more` adds what is not of `okno.v1`.
+/// All services of the clients' listener, with the sessions of accounts and the settings for them, and the bound on messages; `more` adds what is not of `okno.v1`.
 pub fn services(
     backend: &Arc<Backend>,
     ops: &Arc<Ops>,
     home: Option<&Arc<RocksHome>>,
     backups: Option<Arc<crate::keepers::backups::Backups>>,
-    sessions: (&Arc<Sessions>, Duration),
+    sessions: (&Arc<Sessions>, &crate::settings::WebSection),
     message_bytes_max: usize,
     more: impl FnOnce(Routes) -> Routes,
 ) -> ClientServices {
@@ -111,6 +110,7 @@ pub fn services(
         };
     }
     let tries = applicants::receipt_tries();
+    let accounts = accounts::Accounts::new(backend.clone(), sessions.0.clone(), sessions.1.session_idle);
     let others = Routes::default()
         .add_service(server!(
             catalogue_service_server::CatalogueServiceServer,
@@ -134,9 +134,10 @@ pub fn services(
             operations::Operations::new(backend.clone(), ops.clone(), home.cloned())
         ))
         .add_service(server!(
-            account_service_server::AccountServiceServer,
-            accounts::Accounts::new(backend.clone(), sessions.0.clone(), sessions.1)
+            esia_service_server::EsiaServiceServer,
+            accounts::esia::EsiaCalls::beside(&accounts, sessions.1)
         ))
+        .add_service(server!(account_service_server::AccountServiceServer, accounts))
         .add_service(server!(
             picture_service_server::PictureServiceServer,
             pictures::Pictures(backend.clone())

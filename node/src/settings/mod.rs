@@ -8,6 +8,7 @@
 //! they are put together, with those of the process and its listeners. `docs/settings.md` is made from them.
 
 mod doubts;
+mod esia;
 mod load;
 #[cfg(test)]
 mod page;
@@ -25,6 +26,7 @@ pub use crate::{
     signer::SignerSection,
 };
 pub use doubts::doubts;
+pub use esia::EsiaSection;
 pub use load::{ENV_PREFIX, Override, SettingsError, Source, load};
 pub use web::WebSection;
 

@@ -24,6 +24,7 @@ section! {
         session_idle: Duration = Duration::from_secs(3_600), between(Duration::from_secs(60), Duration::from_secs(86_400));
         /// Roles that must sign in with a second factor: officer, head, administrator, auditor.
         second_factor: Vec<String> = vec!["administrator".to_owned()];
+        esia: super::EsiaSection = super::EsiaSection::default();
     }
     check = sound;
 }

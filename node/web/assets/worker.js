@@ -6,7 +6,7 @@
 
 const nodes = [/* addresses */];
 const SILENT = 1200;
-/** Files take their time on a slow line, and a second copy on its way would only halve it. */
+/** Files take their time on a slow line, and a second copy on its way would only halve it. ESIA's codes are good once. */
 const SILENT_FOR_FILES = 30000;
 /** How long a node that failed is asked last. */
 const AVOID = 10000;
@@ -38,7 +38,7 @@ async function answer(request, path) {
       if (place >= order.length) return;
       let gone = false;
       const on = () => { if (!gone) { gone = true; next(place + 1); } };
-      const timer = setTimeout(on, path.startsWith('/files/') ? SILENT_FOR_FILES : SILENT);
+      const timer = setTimeout(on, /^\/(files|esia)\//.test(path) ? SILENT_FOR_FILES : SILENT);
       at(order[place], request, path, body).then(
         (response) => {
           clearTimeout(timer);
@@ -74,7 +74,7 @@ async function at(node, request, path, body) {
   const response = await fetch(node + path, { method: request.method, headers, body, credentials: 'include', mode: 'cors' });
   const on = response.headers.get('okno-location');
   // The browser follows a redirection of a page itself; the script reads the header.
-  if (on && request.mode === 'navigate') return Response.redirect(home + on, 303);
+  if (on && request.mode === 'navigate') return Response.redirect(new URL(on, home), 303);
   // An answer without content may have no body at all, not even an empty one.
   return new Response(response.status === 204 ? null : response.body, { status: response.status, headers: response.headers });
 }

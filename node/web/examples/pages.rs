@@ -35,7 +35,7 @@ async fn main() -> Result<()> {
     let address = format!("http://n9.okno.localhost:{}", arguments.port);
     println!("{address}");
     let settings =
-        okno_web::Settings { addresses: vec![address], domain: "okno.localhost".to_owned(), tls: None };
+        okno_web::Settings { addresses: vec![address], domain: "okno.localhost".to_owned(), ..Default::default() };
     let socket = tokio::net::TcpListener::bind(("127.0.0.1", arguments.port)).await?;
     okno_web::serve(settings, client, socket, async { drop(tokio::signal::ctrl_c().await) }).await?;
     Ok(())

@@ -58,6 +58,8 @@ pub struct Settings {
     pub domain: String,
     /// `None`: plain HTTP, for loopback addresses.
     pub tls: Option<TlsFiles>,
+    /// Offer signing in through ESIA.
+    pub esia: bool,
 }
 
 /// What all requests share.

@@ -21,6 +21,9 @@ const DEVICE: &str = "okno-device";
 const LANGUAGE: &str = "okno-language";
 /// How a device was set up: what a board shows, whether a kiosk prints.
 const SETUP: &str = "okno-setup";
+/// A visit to ESIA that this browser has begun, and how long it may take.
+const ESIA: &str = "okno-esia";
+const ESIA_FOR: Duration = Duration::from_secs(15 * 60);
 /// Browsers keep a cookie for 400 days at most; a device renews its own.
 const DEVICE_FOR: Duration = Duration::from_secs(400 * 24 * 3_600);
 
@@ -34,6 +37,8 @@ pub struct Visit {
     pub device: String,
     /// How this device was set up, as its own screen wrote it in the form of a query; empty: not yet.
     pub setup: String,
+    /// The visit to ESIA that this browser has begun, in the form of a query; empty: none.
+    pub esia: String,
     /// The browser's address.
     pub address: String,
     /// What was asked for, to come back to.
@@ -50,7 +55,7 @@ impl Visit {
         let address = remote_of(parts.extensions.get::<ConnectInfo<Remote>>().cloned());
         let path = parts.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
         let (session, device, setup) = (cookie(SESSION), cookie(DEVICE), cookie(SETUP));
-        Self { app, l, session, device, setup, address, path }
+        Self { app, l, session, device, setup, esia: cookie(ESIA), address, path }
     }
 
     fn client_of(&self, session: &str, workstation: &str) -> Client {
@@ -87,6 +92,11 @@ impl Visit {
     /// `setup` is in the form of a query, which has no character that a cookie may not have.
     pub fn keep_setup(&self, response: &mut Response, setup: &str) {
         self.keep(response, SETUP, setup, Some(DEVICE_FOR));
+    }
+
+    /// `visit` is in the form of a query; empty: it is over.
+    pub fn keep_esia(&self, response: &mut Response, visit: &str) {
+        self.keep(response, ESIA, visit, Some(ESIA_FOR));
     }
 
     pub fn keep_language(&self, response: &mut Response, language: Language) {

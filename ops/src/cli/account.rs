@@ -7,7 +7,7 @@ use super::{
     output::{self, table},
 };
 use clap::{Subcommand, ValueEnum};
-use okno_client::v1::{AccountKind, CloseAccountRequest, ListAccountsRequest, PutAccountRequest};
+use okno_client::v1::{AccountKind, CloseAccountRequest, ListAccountsRequest, PutAccountRequest, SetEsiaLinkRequest};
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
@@ -20,6 +20,16 @@ pub enum AccountCommand {
         id: String,
         #[arg(long, value_enum, default_value_t)]
         kind: Device,
+    },
+    /// Let a person sign in through ESIA, or no longer
+    Esia {
+        id: String,
+        /// ESIA's id of the person; the page shows it to whoever is not linked yet
+        #[arg(required_unless_present = "unlink", value_parser = clap::value_parser!(u64).range(1..))]
+        oid: Option<u64>,
+        /// Take the link away, and end the sessions that came through it
+        #[arg(long, conflicts_with = "oid")]
+        unlink: bool,
     },
     /// List accounts
     List,
@@ -84,6 +94,12 @@ pub async fn run(session: &Session, command: AccountCommand) -> Result<(), Failu
             let kind = AccountKind::from(kind).into();
             let response = session.call(CloseAccountRequest { meta: session.meta(), kind, id }).await?;
             output::print(session.format, &response, |_| "closed".to_owned());
+            Ok(())
+        }
+        AccountCommand::Esia { id, oid, unlink } => {
+            let request = SetEsiaLinkRequest { meta: session.meta(), id, oid: oid.unwrap_or_default() };
+            let response = session.call(request).await?;
+            output::print(session.format, &response, |_| if unlink { "unlinked" } else { "linked" }.to_owned());
             Ok(())
         }
         AccountCommand::List => {

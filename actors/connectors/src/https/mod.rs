@@ -12,7 +12,7 @@
 //! | any other status | reject; the body is the reason's proof |
 //! | no connection, a wrong certificate, silence, a broken or too large response | fail |
 
-pub(crate) mod exchange;
+pub mod exchange;
 pub mod settings;
 
 use crate::message::{Handler, Message, Verdict, Work};

@@ -8,11 +8,13 @@
 //! - the record that passwords are checked against stands in no event, and there is one at most;
 //! - a code of the second factor, a recovery code and a device's one-time code count once;
 //! - a closed account has no session and no record; a person's new first password ends all sessions;
-//! - a device has one session at most.
+//! - a device has one session at most;
+//! - a session that came through ESIA ends with its link, and the link with a new first password.
 
+mod esia;
 mod types;
 
-pub use types::{Command, Event, Holder, Part, Reply, Root, Session, SignIn};
+pub use types::{Command, EsiaSignIn, Event, Holder, Part, Reply, Root, Session, SignIn, Way};
 
 use crate::{
     access,
@@ -120,7 +122,12 @@ impl Account {
         {
             return wrong();
         }
-        let device = self.is_device();
+        Ok(vec![self.signed_in(sign_in, Way::Password, context)])
+    }
+
+    /// Opens a session, and makes room for it.
+    fn signed_in(&self, sign_in: &SignIn, way: Way, context: &Context<'_>) -> Event {
+        let (device, now_ms) = (self.is_device(), context.now_ms);
         let session = Session {
             id: sign_in.session.clone(),
             opened_ms: now_ms,
@@ -128,18 +135,19 @@ impl Account {
             idle_ms: if device { 0 } else { sign_in.idle_ms },
             until_ms: if device { 0 } else { self.day_ends_ms(context) },
             address: sign_in.address.clone(),
+            way,
         };
         let mut staying: Vec<&Session> =
             self.sessions().filter(|session| !device && session.is_open(now_ms)).collect();
         staying.sort_by_key(|session| std::cmp::Reverse(session.used_ms));
         staying.truncate(SESSIONS_MAX - 1);
         let ended = self.sessions.keys().filter(|id| !staying.iter().any(|session| session.id == **id));
-        Ok(vec![Event::SignedIn {
+        Event::SignedIn {
             ended: ended.cloned().collect(),
             session: Arc::new(session),
             code_period: sign_in.code_period,
             recovery: sign_in.recovery,
-        }])
+        }
     }
 
     /// The ids of all sessions, without this one.
@@ -208,7 +216,8 @@ impl Entity for Account {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         if !self.is_open() && !matches!(command, Command::Put { .. } | Command::Close) {
             // Somebody who guesses does not learn which names there are.
-            let unknown = if matches!(command, Command::SignIn(_)) { SIGN_IN_WRONG } else { ACCOUNT_UNKNOWN };
+            let signs_in = matches!(command, Command::SignIn(_) | Command::SignInByEsia(_));
+            let unknown = if signs_in { SIGN_IN_WRONG } else { ACCOUNT_UNKNOWN };
             return Err(refuse(unknown));
         }
         let mut reply = Reply::None;
@@ -252,6 +261,16 @@ impl Entity for Account {
                     ended: self.all_but(session),
                 }]
             }
+            Command::SignInByEsia(sign_in) => {
+                reply = Reply::SignedIn;
+                self.sign_in_by_esia(sign_in, context)?
+            }
+            Command::LinkEsia { record, .. }
+                if self.root.record.as_ref().is_none_or(|own| own.number != *record) =>
+            {
+                return Err(refuse(SIGN_IN_WRONG));
+            }
+            Command::LinkEsia { oid, .. } | Command::SetEsiaLink { oid } => self.link(*oid)?,
         };
         Ok(Decision { events, reply, sends: Vec::new(), timers: Vec::new() })
     }
@@ -300,7 +319,10 @@ impl Entity for Account {
                 ended.iter().for_each(|id| drop(self.sessions.remove(id)));
             }
             Event::SignedIn { session, code_period, recovery, ended } => {
-                (root.failures, root.locked_until_ms) = (0, 0);
+                // Whoever guesses the password gains nothing by the holder's coming in another way.
+                if session.way == Way::Password {
+                    (root.failures, root.locked_until_ms) = (0, 0);
+                }
                 root.code_period = root.code_period.max(code_period.unwrap_or(0));
                 root.recovery_used |= recovery.and_then(recovery_bit).unwrap_or(0);
                 if device {
@@ -328,13 +350,17 @@ impl Entity for Account {
                 root.recovery_used = 0;
                 ended.iter().for_each(|id| drop(self.sessions.remove(id)));
             }
+            Event::EsiaLinked { oid, ended } => {
+                root.esia = *oid;
+                ended.iter().for_each(|id| drop(self.sessions.remove(id)));
+            }
         }
     }
 
     fn touched(event: &Event) -> Vec<PartName> {
         match event {
             Event::Failed { .. } => Vec::new(),
-            Event::Put { ended, .. } | Event::Closed { ended } | Event::Changed { ended, .. } => {
+            Event::Put { ended, .. } | Event::Closed { ended } | Event::Changed { ended, .. } | Event::EsiaLinked { ended, .. } => {
                 ended.iter().map(|id| part_name(id)).collect()
             }
             Event::SignedIn { session, ended, .. } => {
@@ -344,8 +370,8 @@ impl Entity for Account {
         }
     }
 
-    fn level(_event: &Event) -> u32 {
-        level::NUMBERS
+    fn level(event: &Event) -> u32 {
+        if matches!(event, Event::EsiaLinked { .. }) { level::STATE } else { level::NUMBERS }
     }
 
     fn root(&self) -> Root {
@@ -362,8 +388,9 @@ impl Entity for Account {
         Self { id: id.into(), root, sessions }
     }
 
-    fn rows(&self, _part: Option<&str>) -> Vec<Row> {
-        Vec::new()
+    fn rows(&self, part: Option<&str>) -> Vec<Row> {
+        let linked = part.is_none() && self.root.esia != 0;
+        linked.then(|| crate::rows::account_by_esia(self.root.esia)).into_iter().collect()
     }
 
     fn kept<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<Kept<'a>> {
@@ -371,7 +398,7 @@ impl Entity for Account {
         let ends = events.iter().any(|event| match event {
             Event::Put { .. } | Event::Changed { .. } | Event::Closed { .. } => true,
             Event::SignedIn { .. } => self.is_device(),
-            Event::Failed { .. } | Event::SignedOut { .. } | Event::Used { .. } => false,
+            Event::Failed { .. } | Event::SignedOut { .. } | Event::Used { .. } | Event::EsiaLinked { .. } => false,
         });
         let new = match input {
             Input::Command(Command::Put { record } | Command::Change { record, .. }) if ends => {
@@ -389,9 +416,10 @@ impl Entity for Account {
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         command.row().check(context)?;
         match command {
-            Command::Put { .. } | Command::Close => access::administrator(context),
-            Command::SignOut { .. } | Command::Change { .. } => self.own(context),
-            Command::SignIn(_) | Command::Fail { .. } | Command::Use { .. } => Ok(()),
+            Command::SetEsiaLink { oid: 0 } if self.own(context).is_ok() => Ok(()),
+            Command::Put { .. } | Command::Close | Command::SetEsiaLink { .. } => access::administrator(context),
+            Command::SignOut { .. } | Command::Change { .. } | Command::LinkEsia { .. } => self.own(context),
+            Command::SignIn(_) | Command::SignInByEsia(_) | Command::Fail { .. } | Command::Use { .. } => Ok(()),
         }
     }
 }

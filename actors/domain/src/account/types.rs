@@ -4,6 +4,7 @@ use crate::{
     command::{KEEPERS, NODE, completes, rows},
     exchange::{BodyRef, Content},
     level,
+    since::Since,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -61,6 +62,30 @@ pub struct SignIn {
     pub recovery: Option<u8>,
 }
 
+/// A sign-in through ESIA, whose token a node has checked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EsiaSignIn {
+    /// ESIA's id of the person.
+    pub oid: u64,
+    /// These three as in [`SignIn`].
+    pub session: String,
+    pub address: String,
+    pub idle_ms: i64,
+    /// The region takes ESIA's word for the second factor.
+    pub with_second_factor: bool,
+}
+
+/// How a session was opened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub enum Way {
+    /// Or a device's one-time code.
+    #[default]
+    Password,
+    Esia,
+    /// Through ESIA, which counted as second factor.
+    EsiaWithSecondFactor,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Opens the account, or gives it a new first password or one-time code.
@@ -91,6 +116,16 @@ pub enum Command {
         /// The one that stays; empty: none.
         session: String,
     },
+    SignInByEsia(Box<EsiaSignIn>),
+    /// The holder has proved the password of this record, and to be this person of ESIA.
+    LinkEsia {
+        record: u64,
+        oid: u64,
+    },
+    /// An administrator's word; 0: no link, which the holder may say, too.
+    SetEsiaLink {
+        oid: u64,
+    },
 }
 
 // Somebody who left is locked out now, and whoever must finish work signs in, whatever the disks and the power do.
@@ -105,6 +140,9 @@ rows! { Command {
         &["/okno.v1.AccountService/SetPassword", "/okno.v1.AccountService/SetSecondFactor"],
         &["operator"],
     ).since(level::NUMBERS),
+    Self::SignInByEsia(_) => completes(&["/okno.v1.EsiaService/SignInByEsia"], WEB).since(level::STATE),
+    Self::LinkEsia { .. } => completes(&["/okno.v1.EsiaService/LinkEsia"], &["operator"]).since(level::STATE),
+    Self::SetEsiaLink { .. } => completes(&["/okno.v1.EsiaService/SetEsiaLink"], KEEPERS).since(level::STATE),
 } }
 
 /// An open session.
@@ -119,6 +157,8 @@ pub struct Session {
     /// Ends then at the latest; 0: never.
     pub until_ms: i64,
     pub address: String,
+    #[serde(with = "Since::<7>")]
+    pub way: Way,
 }
 
 impl Session {
@@ -164,6 +204,12 @@ pub enum Event {
         code_period: Option<u64>,
         ended: Vec<String>,
     },
+    /// Linked to this person of ESIA; 0: to nobody.
+    EsiaLinked {
+        oid: u64,
+        /// The sessions that came through the link before.
+        ended: Vec<String>,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -192,6 +238,9 @@ pub struct Root {
     /// Wrong passwords in a row.
     pub failures: u32,
     pub locked_until_ms: i64,
+    /// ESIA's id of the person who may sign in here; 0: nobody.
+    #[serde(with = "Since::<7>")]
+    pub esia: u64,
 }
 
 /// Parts are named `session:<id>`.

@@ -3,7 +3,7 @@
 
 use crate::world::{World, moment, origin};
 use okno_domain::{
-    account::{Account, Command, Holder, Reply, SESSIONS_MAX, SignIn, account_id},
+    account::{Account, Command, EsiaSignIn, Holder, Reply, SESSIONS_MAX, SignIn, account_id},
     directory,
     draft::{self, Draft, KEPT_DAYS, draft_id},
     entity::{EntityRef, Kind, Refusal},
@@ -35,8 +35,9 @@ fn sign_in(record: u64, session: &str) -> SignIn {
 fn give(world: &mut World, id: &str, command: &Command) -> Result<Reply, Refusal> {
     let (kind, name) = id.split_once(':').expect("an account's id");
     world.origin = match command {
-        Command::Put { .. } | Command::Close => origin("admin", "root", ""),
-        Command::SignIn(_) => origin("web", "n1", ""),
+        Command::Put { .. } | Command::Close | Command::SetEsiaLink { .. } => origin("admin", "root", ""),
+        Command::LinkEsia { .. } => origin(kind, name, ""),
+        Command::SignIn(_) | Command::SignInByEsia(_) => origin("web", "n1", ""),
         Command::Fail { .. } | Command::Use { .. } => origin("node", "1", ""),
         Command::SignOut { .. } | Command::Change { .. } => origin(kind, name, ""),
     };
@@ -73,6 +74,43 @@ fn bodies(world: &World, kind: Kind, id: &str) -> Vec<(u64, Vec<u8>)> {
     let holder = EntityRef { kind, id: id.into() };
     let own = world.bodies.iter().filter(|((of, _), _)| *of == holder);
     own.map(|((_, number), body)| (*number, body.clone())).collect()
+}
+
+#[test]
+fn a_link_to_esia_lets_its_person_in_and_takes_the_sessions_with_it() {
+    let by_esia = |world: &mut World, oid, session: &str, with_second_factor| {
+        let (session, address) = (session.into(), "192.0.2.1".into());
+        let sign_in = EsiaSignIn { oid, session, address, idle_ms: HOUR_MS, with_second_factor };
+        give(world, ANNA, &Command::SignInByEsia(Box::new(sign_in))).map(drop).map_err(|refusal| refusal.reason)
+    };
+    let mut world = with_account(ANNA);
+    let link = Command::LinkEsia { record: 1, oid: 7 };
+    assert_eq!(give(&mut world, ANNA, &link).expect_err("too early").reason, "FEATURE_LEVEL_LOW");
+    world.level = 7;
+    assert_eq!(by_esia(&mut world, 0, "a", false), wrong());
+    world.origin = origin("operator", "anna", "");
+    let own_word = world.give::<Account>(ANNA, &Command::SetEsiaLink { oid: 7 });
+    assert_eq!(own_word.expect_err("proved nothing").reason, "ACCESS_DENIED");
+    give(&mut world, ANNA, &link).expect("linked");
+    assert_eq!(by_esia(&mut world, 8, "a", false), wrong());
+    enter(&mut world, ANNA, sign_in(1, "password")).expect("beside the password");
+
+    // Guessing neither keeps the holder out, nor is it forgiven when she comes.
+    for _ in 0..4 {
+        give(&mut world, ANNA, &Command::Fail { record: 1 }).expect("counted");
+    }
+    assert_eq!(by_esia(&mut world, 7, "esia", false), Ok(()));
+    assert_eq!(enter(&mut world, ANNA, sign_in(1, "b")), Err("SIGN_IN_LOCKED".into()));
+
+    give(&mut world, ANNA, &Command::SetEsiaLink { oid: 8 }).expect("another link");
+    assert_eq!(sessions(&world, ANNA), ["password"]);
+    let (record_2, session) = (record("second"), String::new());
+    let factor = Command::Change { old: 1, record: record_2, second_factor: true, code_period: None, session };
+    give(&mut world, ANNA, &factor).expect("a second factor");
+    assert_eq!(by_esia(&mut world, 8, "c", false), Err("ESIA_NOT_ENOUGH".into()));
+    assert_eq!(by_esia(&mut world, 8, "c", true), Ok(()));
+    give(&mut world, ANNA, &Command::Put { record: record("anew") }).expect("a first password");
+    assert_eq!(by_esia(&mut world, 8, "d", true), wrong());
 }
 
 #[test]

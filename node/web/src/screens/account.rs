@@ -62,6 +62,7 @@ async fn show(signed: Signed) -> Markup {
                 }
                 a.button href="/account/second-factor" { @if signed.me.second_factor { (l.t("Подключить другой телефон", "Use another telephone")) } @else { (l.t("Подключить", "Set up")) } }
             }
+            (super::esia::section(&signed))
         }
     };
     page::full(&signed, l.t("Учётная запись", "Account"), content)
@@ -94,7 +95,7 @@ async fn password(signed: Signed, Form(form): Form<Password>) -> Shown {
     Ok(Redirect::to(if signed.me.second_factor_due { "/account/second-factor" } else { "/" }).into_response())
 }
 
-fn wrong_password(signed: &Signed, mut trouble: Trouble, field: &str) -> Trouble {
+pub fn wrong_password(signed: &Signed, mut trouble: Trouble, field: &str) -> Trouble {
     if trouble.is("SIGN_IN_WRONG") {
         let words = signed.l.t("Нынешний пароль не подходит", "The current password is wrong");
         trouble.text = words.to_owned();

@@ -7,6 +7,7 @@ mod board;
 mod cases;
 pub mod desk;
 mod device;
+mod esia;
 pub mod files;
 mod handover;
 mod head;
@@ -41,6 +42,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/", get(home))
         .merge(sign_in::routes())
         .merge(account::routes())
+        .merge(esia::routes())
         .merge(admin::routes())
         .merge(applicant::routes())
         .merge(board::routes())

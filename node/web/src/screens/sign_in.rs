@@ -57,6 +57,7 @@ async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
             }))
             button { (l.t("Войти", "Sign in")) }
         }
+        (super::esia::offer(&visit, &ask.to))
         form.plain method="post" action="/language" {
             input type="hidden" name="to" value=(own(&ask.to));
             button.plain name="language" value=(l.other().tag()) { (l.t("English", "По-русски")) }
@@ -66,7 +67,7 @@ async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
 }
 
 /// A path of ours: nobody is sent elsewhere by a link to the sign-in.
-fn own(to: &str) -> &str {
+pub fn own(to: &str) -> &str {
     let bytes = to.as_bytes();
     // Browsers leave control characters out of addresses: what stands behind them would come first.
     let plain = !bytes.iter().any(u8::is_ascii_control);
@@ -98,14 +99,19 @@ async fn sign_in(visit: Visit, Form(form): Form<SignIn>) -> Shown {
         secret,
     };
     let answer = visit.call(call).await.map_err(|trouble| explained(&visit, trouble))?;
-    let mut response = Redirect::to(own(&form.to)).into_response();
-    visit.keep_session(&mut response, &answer.session);
+    tracing::debug!(language = l.tag(), "somebody has signed in");
+    Ok(entered(&visit, &answer.session, &form.to))
+}
+
+/// Keeps a new session in the browser, and sends it on.
+pub fn entered(visit: &Visit, session: &str, to: &str) -> Response {
+    let mut response = Redirect::to(own(to)).into_response();
+    visit.keep_session(&mut response, session);
     // A workstation's key lasts as long as somebody works there.
     if !visit.device.is_empty() {
         visit.keep_device(&mut response, &visit.device);
     }
-    tracing::debug!(language = l.tag(), "somebody has signed in");
-    Ok(response)
+    response
 }
 
 /// A refused sign-in with what to do next.

@@ -42,6 +42,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/admin/people/one", get(one).post(save))
         .route("/admin/people/password", post(password))
         .route("/admin/people/signatory", post(super::signatory::save))
+        .route("/admin/people/esia", post(esia))
         .route("/admin/people/close", post(close))
         .route("/admin/people/remove", post(remove))
 }
@@ -134,6 +135,7 @@ fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
         @else if account.used_at.is_some() { (l.t("последний раз ", "last seen ")) (time::moment(account.used_at.as_ref(), offset)) }
         @else { (l.t("сейчас не в системе", "not signed in")) }
         @if account.second_factor { " " span.tag { (l.t("вход с кодом", "second factor")) } }
+        @if account.esia_oid != 0 { " " span.tag { (l.t("Госуслуги", "ESIA")) } }
     }
 }
 
@@ -275,10 +277,18 @@ async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> 
                 p { (access(l, account.as_ref(), offset)) }
                 @if own { p { a href="/account" { (l.t("Сменить свой пароль", "Change your own password")) } } }
                 @else {
-                    (note(l, false, l.t("Новый пароль отменяет прежний пароль и коды из приложения и снимает запрет после неверных попыток. Открытые сеансы закончатся.", "A new password ends the old one, the second factor and a lock after wrong tries. Open sessions end.")))
+                    (note(l, false, l.t("Новый пароль отменяет прежний пароль, коды из приложения и привязку к Госуслугам и снимает запрет после неверных попыток. Открытые сеансы закончатся.", "A new password ends the old one, the second factor, the link to ESIA and a lock after wrong tries. Open sessions end.")))
                     form.act method="post" action="/admin/people/password" {
                         (of()) input type="hidden" name="code" value=(okno_client::new_code(PASSWORD));
                         button { @if account.is_some() { (l.t("Выдать новый пароль", "Give a new password")) } @else { (l.t("Выдать пароль", "Give a password")) } }
+                    }
+                    @if let Some(account) = account.as_ref().filter(|account| keeper.visit.app.settings.esia || account.esia_oid != 0) {
+                        @let oid = if account.esia_oid == 0 { String::new() } else { account.esia_oid.to_string() };
+                        form method="post" action="/admin/people/esia" {
+                            (of())
+                            (field(Field { name: "oid", label: l.t("Номер записи на Госуслугах", "Number in ESIA"), value: &oid, digits: true, hint: l.t("Сотрудник видит его, когда пробует войти через Госуслуги. Пусто — отвязать", "The person sees it on trying to sign in through ESIA. Empty: no link"), ..Field::default() }))
+                            button { (l.t("Сохранить привязку", "Save the link")) }
+                        }
                     }
                     @if account.is_some() {
                         details { summary { (l.t("Закрыть вход", "Close the access")) }
@@ -339,6 +349,16 @@ async fn close_account(keeper: &Keeper, fields: &Fields, id: &str) -> Shown<()> 
         Err(trouble) if !trouble.is("ACCOUNT_UNKNOWN") => Err(trouble),
         _ => Ok(()),
     }
+}
+
+async fn esia(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
+    let id = another(&keeper, &fields)?;
+    let digits: String = fields.get("oid").chars().filter(|sign| !sign.is_whitespace() && *sign != '№').collect();
+    let words = keeper.l.t("Номер состоит из одних цифр", "The number has digits only");
+    let oid = if digits.is_empty() { Ok(0) } else { digits.parse() };
+    let oid = oid.map_err(|_| Trouble::new(keeper.l, words).at("oid", words))?;
+    keeper.put(v1::SetEsiaLinkRequest { meta: forms::meta(fields.get("request"), 0), id: id.clone(), oid }).await?;
+    Ok(then("/admin/people/one", &[("id", &id)], "saved", &id))
 }
 
 async fn close(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {

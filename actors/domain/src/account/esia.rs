@@ -1,0 +1,49 @@
+//! An account's link to a person of ESIA, and signing in through it (R-I8).
+
+use super::{Account, EsiaSignIn, Event, Holder, SignIn, Way};
+use crate::{
+    entity::{Context, Refusal},
+    refusal::{ACCOUNT_UNKNOWN, ESIA_NOT_ENOUGH, SIGN_IN_WRONG, refuse},
+};
+
+impl Account {
+    /// A lock after wrong passwords does not count here: whoever guesses would keep the holder out.
+    pub(super) fn sign_in_by_esia(
+        &self,
+        sign_in: &EsiaSignIn,
+        context: &Context<'_>,
+    ) -> Result<Vec<Event>, Refusal> {
+        let known =
+            matches!(self.holder(), Some((Holder::Operator, id)) if context.directory.person(id).is_some());
+        if !known || sign_in.oid == 0 || sign_in.oid != self.root.esia {
+            return Err(refuse(SIGN_IN_WRONG));
+        }
+        if self.root.second_factor && !sign_in.with_second_factor {
+            return Err(refuse(ESIA_NOT_ENOUGH));
+        }
+        if self.session(&sign_in.session, context.now_ms).is_some() {
+            return Ok(Vec::new());
+        }
+        let way = if sign_in.with_second_factor { Way::EsiaWithSecondFactor } else { Way::Esia };
+        let sign_in = SignIn {
+            record: 0,
+            session: sign_in.session.clone(),
+            address: sign_in.address.clone(),
+            idle_ms: sign_in.idle_ms,
+            code_period: None,
+            recovery: None,
+        };
+        Ok(vec![self.signed_in(&sign_in, way, context)])
+    }
+
+    pub(super) fn link(&self, oid: u64) -> Result<Vec<Event>, Refusal> {
+        if self.is_device() {
+            return Err(refuse(ACCOUNT_UNKNOWN));
+        }
+        if oid == self.root.esia {
+            return Ok(Vec::new());
+        }
+        let through = self.sessions().filter(|session| session.way != Way::Password);
+        Ok(vec![Event::EsiaLinked { oid, ended: through.map(|session| session.id.clone()).collect() }])
+    }
+}
