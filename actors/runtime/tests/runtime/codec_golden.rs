@@ -260,6 +260,19 @@ fn sign_in(written: &mut Written, level: u32) {
         let output = bench.run(by.clone(), AnyCommand::Account(command));
         written.commit(&mut bench, output);
     }
+    if level >= 7 {
+        let (session, address) = (one, "192.0.2.1".into());
+        let by_esia = account::EsiaSignIn { oid: 7, session, address, idle_ms: 1, with_second_factor: true };
+        for (by, command) in [
+            (&admin, account::Command::Put { record: record("third") }),
+            (&anna, account::Command::LinkEsia { record: 3, oid: 7 }),
+            (&web, account::Command::SignInByEsia(Box::new(by_esia))),
+            (&admin, account::Command::SetEsiaLink { oid: 8 }),
+        ] {
+            let output = bench.run(by.clone(), AnyCommand::Account(command));
+            written.commit(&mut bench, output);
+        }
+    }
     let mut bench = Bench::<Draft>::at_level(&draft::draft_id("tikhaya", "дело"), level);
     for command in [draft::Command::Put { text: record("текст"), revision: 0 }, draft::Command::Remove] {
         let output = bench.run(anna.clone(), AnyCommand::Draft(command));
