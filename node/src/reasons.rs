@@ -60,7 +60,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ),
     ("ESIA_AWAY", "FAILED_PRECONDITION", "ESIA or the signer does not answer; the node's log says which"),
     ("ESIA_OFF", "FAILED_PRECONDITION", "this node's settings name no ESIA, or no signer"),
-    ("ESIA_REFUSES", "PERMISSION_DENIED", "ESIA does not take the code or our request; the node's log has its words"),
+    (
+        "ESIA_REFUSES",
+        "PERMISSION_DENIED",
+        "ESIA does not take the code or our request; the node's log has its words",
+    ),
     ("ESIA_TAKEN", "FAILED_PRECONDITION", "another account is linked to this person of ESIA"),
     ("ESIA_UNTRUE", "PERMISSION_DENIED", "the token's signature, issuer, audience or time is wrong"),
     ("FILES_BEHIND", "FAILED_PRECONDITION", "the members that would stay have not fetched all files yet"),

@@ -17,7 +17,9 @@ impl Query {
     pub fn accounts_of_esia(&self, oid: u64) -> Result<Vec<Account>, StorageError> {
         let (snapshot, row) = (self.snapshot()?, rows::account_by_esia(oid));
         let mut accounts = Vec::new();
-        for (_, entity) in snapshot.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, 2)? {
+        for (_, entity) in
+            snapshot.view.rows(row.table.number(), &row.key, &after_prefix(&row.key), None, 2)?
+        {
             accounts.extend(snapshot.entity::<Account>(entity.id())?.map(|read| read.value));
         }
         Ok(accounts)

@@ -72,9 +72,14 @@ impl Esia<'_> {
         let answer = exchange.send(request, "").await.map_err(away)?;
         let tokens: Tokens = serde_json::from_slice(&answer.body).unwrap_or_default();
         if !answer.status.is_success() {
-            let said: String = tokens.error.chars().chain([' ']).chain(tokens.error_description.chars()).take(300).collect();
+            let said: String =
+                tokens.error.chars().chain([' ']).chain(tokens.error_description.chars()).take(300).collect();
             let said = format!("ESIA answers {} {said:?}", answer.status);
-            return Err(if answer.status.is_client_error() { Fault::Refused(said) } else { Fault::Away(said) });
+            return Err(if answer.status.is_client_error() {
+                Fault::Refused(said)
+            } else {
+                Fault::Away(said)
+            });
         }
         let untrue = |why: &str| Fault::Untrue(why.to_owned());
         if tokens.state != state.to_string() {
@@ -141,7 +146,8 @@ pub fn certificates(settings: &EsiaSection) -> Result<Vec<Vec<u8>>, String> {
     for path in &settings.certificates {
         let named = |error: String| format!("web.esia.certificates: {}: {error}", path.display());
         let bytes = okno_certificates::files::read(path).map_err(|error| named(error.to_string()))?;
-        let found = okno_certificates::files::certificates(&bytes).map_err(|error| named(error.to_string()))?;
+        let found =
+            okno_certificates::files::certificates(&bytes).map_err(|error| named(error.to_string()))?;
         all.extend(found.iter().map(|certificate| certificate.to_vec()));
     }
     Ok(all)

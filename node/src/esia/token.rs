@@ -56,7 +56,8 @@ impl<'a> Token<'a> {
             return Err("the token is not good yet: look at the clock");
         }
         let number = |value: &Value| value.as_u64().or_else(|| value.as_str()?.parse().ok());
-        let places = [&claims["urn:esia:sbj"]["urn:esia:sbj:oid"], &claims["urn:esia:sbj_id"], &claims["sub"]];
+        let places =
+            [&claims["urn:esia:sbj"]["urn:esia:sbj:oid"], &claims["urn:esia:sbj_id"], &claims["sub"]];
         places.into_iter().find_map(number).filter(|oid| *oid != 0).ok_or("the token names nobody")
     }
 }
@@ -69,7 +70,8 @@ mod tests {
     fn judged(algorithm: &str, claim: &str, value: Value) -> Result<u64, &'static str> {
         let mut claims = json!({"iss": "esia", "aud": "MFC", "nbf": 900, "exp": 2_000, "urn:esia:sbj": {"urn:esia:sbj:oid": 7}});
         claims[claim] = value;
-        let [header, claims] = [json!({"alg": algorithm}), claims].map(|part| BASE64.encode(part.to_string()));
+        let [header, claims] =
+            [json!({"alg": algorithm}), claims].map(|part| BASE64.encode(part.to_string()));
         Token::read(&format!("{header}.{claims}.AAA"))?.person("esia", "MFC", 1_000)
     }
 

@@ -34,8 +34,11 @@ async fn main() -> Result<()> {
     let client = Client::new(Settings::new(endpoints, tls))?;
     let address = format!("http://n9.okno.localhost:{}", arguments.port);
     println!("{address}");
-    let settings =
-        okno_web::Settings { addresses: vec![address], domain: "okno.localhost".to_owned(), ..Default::default() };
+    let settings = okno_web::Settings {
+        addresses: vec![address],
+        domain: "okno.localhost".to_owned(),
+        ..Default::default()
+    };
     let socket = tokio::net::TcpListener::bind(("127.0.0.1", arguments.port)).await?;
     okno_web::serve(settings, client, socket, async { drop(tokio::signal::ctrl_c().await) }).await?;
     Ok(())

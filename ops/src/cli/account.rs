@@ -7,7 +7,9 @@ use super::{
     output::{self, table},
 };
 use clap::{Subcommand, ValueEnum};
-use okno_client::v1::{AccountKind, CloseAccountRequest, ListAccountsRequest, PutAccountRequest, SetEsiaLinkRequest};
+use okno_client::v1::{
+    AccountKind, CloseAccountRequest, ListAccountsRequest, PutAccountRequest, SetEsiaLinkRequest,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
@@ -99,7 +101,9 @@ pub async fn run(session: &Session, command: AccountCommand) -> Result<(), Failu
         AccountCommand::Esia { id, oid, unlink } => {
             let request = SetEsiaLinkRequest { meta: session.meta(), id, oid: oid.unwrap_or_default() };
             let response = session.call(request).await?;
-            output::print(session.format, &response, |_| if unlink { "unlinked" } else { "linked" }.to_owned());
+            output::print(session.format, &response, |_| {
+                if unlink { "unlinked" } else { "linked" }.to_owned()
+            });
             Ok(())
         }
         AccountCommand::List => {

@@ -31,7 +31,7 @@ async fn centre() -> (Cluster, Rig) {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    okno_tests::rig::install(&cluster).await;
+    okno_tests::queue::levelled(&cluster).await;
     accounts::open(&cluster, people::OFFICER).await;
     (cluster, rig)
 }
@@ -61,7 +61,8 @@ async fn an_officer_links_her_account_and_nobody_else_gets_in_by_it() {
     browser.go(&format!("{current}/account")).await;
     browser.press("Привязать").await;
     browser.click(&person(ANNA)).await;
-    for (password, then) in [("не тот пароль", "не подходит"), (accounts::PASSWORD, ANNA)] {
+    for (password, then) in [("не тот пароль", "не подходит"), (accounts::PASSWORD, ANNA)]
+    {
         browser.see("h1", "Привязать Госуслуги").await;
         browser.fill("password", password).await;
         browser.press("Привязать").await;
@@ -89,7 +90,9 @@ async fn an_officer_links_her_account_and_nobody_else_gets_in_by_it() {
     }
     visit(&browser, &current, "#deny").await;
     browser.see("main", "отменён").await;
-    browser.go(&format!("{current}/esia/back?code=somebodys&state=00000000-0000-4000-8000-000000000000")).await;
+    browser
+        .go(&format!("{current}/esia/back?code=somebodys&state=00000000-0000-4000-8000-000000000000"))
+        .await;
     browser.see("main", "не в этом браузере").await;
 
     // One person of ESIA is one account, and ESIA is no way round the second factor.

@@ -360,9 +360,10 @@ impl Entity for Account {
     fn touched(event: &Event) -> Vec<PartName> {
         match event {
             Event::Failed { .. } => Vec::new(),
-            Event::Put { ended, .. } | Event::Closed { ended } | Event::Changed { ended, .. } | Event::EsiaLinked { ended, .. } => {
-                ended.iter().map(|id| part_name(id)).collect()
-            }
+            Event::Put { ended, .. }
+            | Event::Closed { ended }
+            | Event::Changed { ended, .. }
+            | Event::EsiaLinked { ended, .. } => ended.iter().map(|id| part_name(id)).collect(),
             Event::SignedIn { session, ended, .. } => {
                 ended.iter().chain([&session.id]).map(|id| part_name(id)).collect()
             }
@@ -398,7 +399,10 @@ impl Entity for Account {
         let ends = events.iter().any(|event| match event {
             Event::Put { .. } | Event::Changed { .. } | Event::Closed { .. } => true,
             Event::SignedIn { .. } => self.is_device(),
-            Event::Failed { .. } | Event::SignedOut { .. } | Event::Used { .. } | Event::EsiaLinked { .. } => false,
+            Event::Failed { .. }
+            | Event::SignedOut { .. }
+            | Event::Used { .. }
+            | Event::EsiaLinked { .. } => false,
         });
         let new = match input {
             Input::Command(Command::Put { record } | Command::Change { record, .. }) if ends => {
@@ -417,9 +421,13 @@ impl Entity for Account {
         command.row().check(context)?;
         match command {
             Command::SetEsiaLink { oid: 0 } if self.own(context).is_ok() => Ok(()),
-            Command::Put { .. } | Command::Close | Command::SetEsiaLink { .. } => access::administrator(context),
+            Command::Put { .. } | Command::Close | Command::SetEsiaLink { .. } => {
+                access::administrator(context)
+            }
             Command::SignOut { .. } | Command::Change { .. } | Command::LinkEsia { .. } => self.own(context),
-            Command::SignIn(_) | Command::SignInByEsia(_) | Command::Fail { .. } | Command::Use { .. } => Ok(()),
+            Command::SignIn(_) | Command::SignInByEsia(_) | Command::Fail { .. } | Command::Use { .. } => {
+                Ok(())
+            }
         }
     }
 }

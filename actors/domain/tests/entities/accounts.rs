@@ -81,7 +81,9 @@ fn a_link_to_esia_lets_its_person_in_and_takes_the_sessions_with_it() {
     let by_esia = |world: &mut World, oid, session: &str, with_second_factor| {
         let (session, address) = (session.into(), "192.0.2.1".into());
         let sign_in = EsiaSignIn { oid, session, address, idle_ms: HOUR_MS, with_second_factor };
-        give(world, ANNA, &Command::SignInByEsia(Box::new(sign_in))).map(drop).map_err(|refusal| refusal.reason)
+        give(world, ANNA, &Command::SignInByEsia(Box::new(sign_in)))
+            .map(drop)
+            .map_err(|refusal| refusal.reason)
     };
     let mut world = with_account(ANNA);
     let link = Command::LinkEsia { record: 1, oid: 7 };
@@ -105,7 +107,8 @@ fn a_link_to_esia_lets_its_person_in_and_takes_the_sessions_with_it() {
     give(&mut world, ANNA, &Command::SetEsiaLink { oid: 8 }).expect("another link");
     assert_eq!(sessions(&world, ANNA), ["password"]);
     let (record_2, session) = (record("second"), String::new());
-    let factor = Command::Change { old: 1, record: record_2, second_factor: true, code_period: None, session };
+    let factor =
+        Command::Change { old: 1, record: record_2, second_factor: true, code_period: None, session };
     give(&mut world, ANNA, &factor).expect("a second factor");
     assert_eq!(by_esia(&mut world, 8, "c", false), Err("ESIA_NOT_ENOUGH".into()));
     assert_eq!(by_esia(&mut world, 8, "c", true), Ok(()));

@@ -200,7 +200,8 @@ impl EsiaService for EsiaCalls {
             };
             let with_second_factor = door.web.esia.counts_as_second_factor;
             let role = backend.query.world().directory.person(&id).map(|person| person.role);
-            if !with_second_factor && role.is_some_and(|role| door.web.second_factor_roles().contains(&role)) {
+            if !with_second_factor && role.is_some_and(|role| door.web.second_factor_roles().contains(&role))
+            {
                 backend.record_denial(&context, ESIA_NOT_ENOUGH.code);
                 return Err(Failure::Refused(refuse(ESIA_NOT_ENOUGH)));
             }
@@ -210,7 +211,10 @@ impl EsiaService for EsiaCalls {
             backend.record_operated(&context, &format!("sign-in {} esia:{oid}", target.id))?;
             let command = Command::SignInByEsia(Box::new(sign_in));
             let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
-            Ok(v1::SignInByEsiaResponse { meta, session: format!("{}.{id}.{secret}", Holder::Operator.name()) })
+            Ok(v1::SignInByEsiaResponse {
+                meta,
+                session: format!("{}.{id}.{secret}", Holder::Operator.name()),
+            })
         };
         self.backend.handle(request, handler).await
     }
@@ -255,7 +259,8 @@ impl EsiaService for EsiaCalls {
                 backend.keeps_directory(&context)?;
                 expect_free(&backend, &context, message.oid, &id).await?;
             }
-            let (target, command) = (target(Holder::Operator, &id), Command::SetEsiaLink { oid: message.oid });
+            let (target, command) =
+                (target(Holder::Operator, &id), Command::SetEsiaLink { oid: message.oid });
             let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
             Ok(v1::SetEsiaLinkResponse { meta })
         };

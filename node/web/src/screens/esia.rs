@@ -143,7 +143,9 @@ async fn go(visit: Visit, Query(mut errand): Query<Errand>) -> Response {
 /// No script repeats what a link began.
 fn again(visit: &Visit, trouble: Trouble) -> Trouble {
     if trouble.status.is_server_error() {
-        let words = visit.l.t("Система сейчас не отвечает: начните заново", "The system does not answer now: begin again");
+        let words = visit
+            .l
+            .t("Система сейчас не отвечает: начните заново", "The system does not answer now: begin again");
         return Trouble::new(visit.l, words);
     }
     explained(visit, trouble)
@@ -194,7 +196,8 @@ struct Sent {
 }
 
 async fn link(signed: Signed, Form(form): Form<Sent>) -> Shown {
-    let call = v1::LinkEsiaRequest { meta: forms::meta(&form.request, 0), code: form.code, password: form.password };
+    let call =
+        v1::LinkEsiaRequest { meta: forms::meta(&form.request, 0), code: form.code, password: form.password };
     signed.call(call).await.map_err(|trouble| wrong_password(&signed, trouble, "password"))?;
     let mut response = Redirect::to("/account").into_response();
     signed.visit.keep_esia(&mut response, "");

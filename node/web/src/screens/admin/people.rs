@@ -353,11 +353,14 @@ async fn close_account(keeper: &Keeper, fields: &Fields, id: &str) -> Shown<()> 
 
 async fn esia(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
     let id = another(&keeper, &fields)?;
-    let digits: String = fields.get("oid").chars().filter(|sign| !sign.is_whitespace() && *sign != '№').collect();
+    let digits: String =
+        fields.get("oid").chars().filter(|sign| !sign.is_whitespace() && *sign != '№').collect();
     let words = keeper.l.t("Номер состоит из одних цифр", "The number has digits only");
     let oid = if digits.is_empty() { Ok(0) } else { digits.parse() };
     let oid = oid.map_err(|_| Trouble::new(keeper.l, words).at("oid", words))?;
-    keeper.put(v1::SetEsiaLinkRequest { meta: forms::meta(fields.get("request"), 0), id: id.clone(), oid }).await?;
+    keeper
+        .put(v1::SetEsiaLinkRequest { meta: forms::meta(fields.get("request"), 0), id: id.clone(), oid })
+        .await?;
     Ok(then("/admin/people/one", &[("id", &id)], "saved", &id))
 }
 
