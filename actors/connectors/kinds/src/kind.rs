@@ -117,6 +117,15 @@ impl Kind {
         })
     }
 
+    /// Is this, which somebody else has made, the primary content of a request, and by the schema?
+    pub fn check(&self, xml: &str) -> Result<(), Error> {
+        let document = tree::parse(xml).map_err(Error::Fields)?;
+        if !document.root_element().has_tag_name((self.namespace(), self.root())) {
+            return Err(Error::Fields(format!("ожидается элемент {} из {}", self.root(), self.namespace())));
+        }
+        self.module.schemas.check(self.namespace(), xml)
+    }
+
     /// The primary content of our answer to a request that came.
     pub fn respond(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
         self.write(self.template(&self.declared.connector.respond, "respond")?, fields, about, None)

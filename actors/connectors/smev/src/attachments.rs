@@ -1,0 +1,237 @@
+//! Files that go with a request, and files that come with a message: within it, or by way of SMEV's FTP server.
+
+use crate::{
+    Connector, Later, dsig,
+    envelope::{Attached, Way},
+    ftp::Session,
+    heavy, ids,
+    mtom::Parts,
+    received::Signed,
+    send::Stop,
+    settings::Ftp,
+    xml::{self, Wrong},
+};
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use bytes::Bytes;
+use okno_client::{
+    state::{Attachment, Enclosure},
+    v1,
+};
+use okno_connectors::{Message, Work};
+use okno_signing::{Reason, streebog256};
+use roxmltree::Node;
+use std::time::Duration;
+
+/// Files of one message. With its envelopes and a large answer they are as many as a body of the channel may name.
+const ATTACHMENTS_MAX: usize = 29;
+/// Characters of a file's name.
+const NAME_MAX: usize = 120;
+
+/// The last part of a path.
+fn plain(name: &str) -> String {
+    let name = xml::line(name.rsplit(['/', '\\']).next().unwrap_or_default(), NAME_MAX).replace('>', "_");
+    if name.trim_matches('.').is_empty() { "file".to_owned() } else { name }
+}
+
+/// The entries of a list that an element may have.
+fn listed<'a, 'i>(node: Option<Node<'a, 'i>>, list: &'static str, entry: &'static str) -> Vec<Node<'a, 'i>> {
+    node.and_then(|node| xml::child(node, list))
+        .map(|list| xml::children(list, entry).collect())
+        .unwrap_or_default()
+}
+
+impl Connector {
+    fn session(&self, ftp: Ftp) -> Session {
+        Session { ftp, silence: Duration::from_millis(self.smev.answer_ms) }
+    }
+
+    /// Fetches and signs the files of a request. If they go by FTP, they lie there afterwards.
+    pub(crate) async fn enclose(
+        &self,
+        carried: (&Message, &Work),
+        enclosures: &[Enclosure],
+    ) -> Result<Vec<Attached>, Stop> {
+        if enclosures.len() > ATTACHMENTS_MAX {
+            return Err(Stop::Reject(format!("У запроса может быть не больше {ATTACHMENTS_MAX} вложений")));
+        }
+        let (mut files, mut total) = (Vec::new(), 0);
+        for enclosure in enclosures {
+            let (file, bytes) =
+                self.fetch(carried, &enclosure.file, self.smev.kept_bytes_max - total).await?;
+            total += file.size;
+            let signature = if enclosure.signature.is_empty() {
+                self.signer.sign_cms(&self.key, &bytes).await?
+            } else {
+                let most = okno_signing::contract::MAX_SIGNATURE as u64;
+                let signature = self.fetch(carried, &enclosure.signature, most).await?.1;
+                let signature = okno_signing::signature_der(&signature).unwrap_or(signature);
+                if let Err(reason) = self.judge(&bytes, &signature).await? {
+                    let (name, why) = (plain(&enclosure.name), dsig::in_russian(reason));
+                    return Err(Stop::Reject(format!("Подпись вложения {name} не принята: {why}")));
+                }
+                signature
+            };
+            files.push(Attached {
+                name: plain(&enclosure.name),
+                media_type: file.media_type,
+                signature,
+                way: Way::Within(bytes),
+            });
+        }
+        let Some(ftp) = self.ftp.as_ref().filter(|ftp| total > ftp.from_bytes) else { return Ok(files) };
+        for file in &mut files {
+            let Way::Within(bytes) = &mut file.way else { continue };
+            let bytes = Bytes::from(std::mem::take(bytes));
+            let (uuid, digest) =
+                (ids::fresh(jiff::Timestamp::now(), false), heavy(bytes.len(), || streebog256(&bytes)));
+            self.session(ftp.clone()).put(uuid.clone(), file.name.clone(), bytes).await?;
+            file.way = Way::Ftp { uuid, digest };
+        }
+        Ok(files)
+    }
+
+    /// A file that the message names, of at most so many bytes.
+    async fn fetch(
+        &self,
+        (message, work): (&Message, &Work),
+        id: &str,
+        most: u64,
+    ) -> Result<(v1::FileRef, Vec<u8>), Stop> {
+        let carried = v1::CarriedMessage {
+            channel: self.channel.clone(),
+            message_id: message.id.clone(),
+            token: work.token.clone(),
+        };
+        let request =
+            v1::GetFileContentRequest { id: id.to_owned(), carried: Some(carried), ..Default::default() };
+        let mut content = match self.client.file_content(request).await {
+            Err(error) if matches!(error.reason(), "FILE_UNKNOWN" | "FIELD_INVALID") => {
+                return Err(Stop::Reject(format!("Файла {} у офиса нет", xml::line(id, 64))));
+            }
+            content => content?,
+        };
+        if content.file().size > most {
+            return Err(Stop::Reject("Вложения слишком велики, уменьшите их".to_owned()));
+        }
+        let mut bytes = Vec::new();
+        while let Some(piece) = content.next().await? {
+            bytes.extend_from_slice(&piece.data);
+        }
+        Ok((content.file().clone(), bytes))
+    }
+
+    /// Who has made a detached signature.
+    async fn judge(&self, bytes: &[u8], signature: &[u8]) -> Result<Result<String, Reason>, Later> {
+        match self.signer.verify_cms(bytes, signature).await {
+            Ok(verified) => Ok(Ok(verified.name)),
+            Err(okno_signing::Error::Refused(refusal)) => Ok(Err(refusal.reason)),
+            Err(away) => Err(away.into()),
+        }
+    }
+
+    /// Stores the files that the signed headers of a message name. The inner error: one is not what was signed.
+    pub(crate) async fn unpack(
+        &self,
+        signed: Signed<'_, '_>,
+        parts: &Parts,
+    ) -> Result<Result<Vec<Attachment>, Wrong>, Later> {
+        let mut headers = listed(signed.provided(), "AttachmentHeaderList", "AttachmentHeader");
+        headers.extend(listed(signed.provided(), "RefAttachmentHeaderList", "RefAttachmentHeader"));
+        let (mut attachments, mut room) = (Vec::new(), self.smev.kept_bytes_max);
+        for header in headers.iter().copied().take(ATTACHMENTS_MAX) {
+            let (name, bytes) = match xml::child(header, "contentId") {
+                Some(id) => (xml::text(id), within(signed, &xml::text(id), parts)),
+                None => self.by_ftp(signed, header, room).await?,
+            };
+            let mut attachment = Attachment {
+                name: plain(&name),
+                media_type: xml::line(&xml::text_of(header, "MimeType"), NAME_MAX),
+                ..Attachment::default()
+            };
+            match bytes {
+                Err(why) => why.clone_into(&mut attachment.fault),
+                Ok(bytes) => {
+                    room = room.saturating_sub(bytes.len() as u64);
+                    if !self.store(header, &bytes, &mut attachment).await? {
+                        return Ok(Err(Wrong(format!(
+                            "вложение {} изменено после подписания",
+                            attachment.name
+                        ))));
+                    }
+                }
+            }
+            attachments.push(attachment);
+        }
+        if headers.len() > ATTACHMENTS_MAX {
+            let fault = format!("ещё {} вложений не сохранены отдельно", headers.len() - ATTACHMENTS_MAX);
+            attachments.push(Attachment { name: "…".into(), fault, ..Attachment::default() });
+        }
+        Ok(Ok(attachments))
+    }
+
+    /// False: the bytes are not those that the header vouches for.
+    async fn store(
+        &self,
+        header: Node<'_, '_>,
+        bytes: &[u8],
+        attachment: &mut Attachment,
+    ) -> Result<bool, Later> {
+        let hash = xml::child(header, "Hash").map(|hash| xml::binary(hash).unwrap_or_default());
+        if hash.is_some_and(|hash| hash != heavy(bytes.len(), || streebog256(bytes))) {
+            return Ok(false);
+        }
+        if let Some(signature) = xml::child(header, "SignaturePKCS7") {
+            let signature = xml::binary(signature).unwrap_or_default();
+            match self.judge(bytes, &signature).await? {
+                Ok(name) => attachment.signed_by = name,
+                Err(Reason::Mismatch) => return Ok(false),
+                Err(reason) => attachment.fault = dsig::in_russian(reason),
+            }
+            attachment.signature = BASE64_STANDARD.encode(signature);
+        }
+        attachment.size = bytes.len() as u64;
+        match self.upload(bytes).await? {
+            Ok(file) => attachment.file = file,
+            Err(reason) => attachment.fault = format!("файл не принят на хранение ({reason})"),
+        }
+        Ok(true)
+    }
+
+    /// Name and bytes of the file that a header refers to.
+    async fn by_ftp(
+        &self,
+        signed: Signed<'_, '_>,
+        header: Node<'_, '_>,
+        most: u64,
+    ) -> Result<(String, Result<Bytes, &'static str>), Later> {
+        let uuid = xml::text_of(header, "uuid");
+        let places = listed(Some(signed.element), "FSAttachmentsList", "FSAttachment");
+        let Some(place) = places.into_iter().find(|place| xml::text_of(*place, "uuid") == uuid) else {
+            return Ok((xml::text_of(header, "FileName"), Err("СМЭВ не сообщил, где лежит файл")));
+        };
+        let Some(ftp) = &self.ftp else {
+            return Err(Later("Пришёл файл через FTP, а раздела [ftp] в настройках нет".to_owned()));
+        };
+        let login = Ftp {
+            user: xml::text_of(place, "UserName"),
+            password: xml::text_of(place, "Password"),
+            ..ftp.clone()
+        };
+        let path = xml::text_of(place, "FileName");
+        Ok((path.clone(), self.session(login).get(uuid, path, most).await?))
+    }
+}
+
+/// The bytes of a file within the message: base64, or a part of MTOM.
+fn within(signed: Signed<'_, '_>, id: &str, parts: &Parts) -> Result<Bytes, &'static str> {
+    let contents = listed(Some(signed.holder), "AttachmentContentList", "AttachmentContent");
+    let content = contents.into_iter().find(|content| xml::text_of(*content, "Id") == id);
+    let missing = "содержимого файла нет в сообщении";
+    let content = content.and_then(|content| xml::child(content, "Content")).ok_or(missing)?;
+    match xml::child(content, "Include") {
+        Some(include) => include.attribute("href").and_then(|href| parts.part(href)).cloned().ok_or(missing),
+        None => heavy(content.range().len(), || xml::binary(content))
+            .map(Bytes::from)
+            .map_err(|_| "содержимое файла испорчено"),
+    }
+}

@@ -1,0 +1,134 @@
+//! XML signatures as SMEV wants them: one reference, to one element, with fixed transforms. The curve's arithmetic and the
+//! judgement of certificates are the signer's.
+
+use crate::{
+    canonical,
+    xml::{self, Wrong, only, wrong},
+};
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use okno_signing::{Signer, Verified, streebog256};
+use roxmltree::Node;
+use streebog::Digest as _;
+
+const DSIG: &str = "http://www.w3.org/2000/09/xmldsig#";
+const EXCLUSIVE: &str = "http://www.w3.org/2001/10/xml-exc-c14n#";
+const TRANSFORM: &str = "urn://smev-gov-ru/xmldsig/transform";
+/// Both are followed by `256` or `512`.
+const SIGNATURE_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34102012-gostr34112012-";
+const DIGEST_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34112012-";
+/// Bytes of a `ds:Signature`; a real one has about 5,000.
+const SIGNATURE_BYTES_MAX: usize = 64 * 1024;
+
+/// The canonical `SignedInfo` for an element that has an `Id`.
+pub fn signed_info(element: Node<'_, '_>) -> Result<String, Wrong> {
+    let Some(id) = element.attribute("Id") else {
+        return wrong("у подписываемого элемента нет Id");
+    };
+    let digest = BASE64_STANDARD.encode(streebog256(canonical::transform(element)?.as_bytes()));
+    Ok(format!(
+        "<ds:SignedInfo xmlns:ds=\"{DSIG}\"><ds:CanonicalizationMethod Algorithm=\"{EXCLUSIVE}\"></ds:CanonicalizationMethod>\
+         <ds:SignatureMethod Algorithm=\"{SIGNATURE_METHOD}256\"></ds:SignatureMethod><ds:Reference URI=\"#{}\"><ds:Transforms>\
+         <ds:Transform Algorithm=\"{EXCLUSIVE}\"></ds:Transform><ds:Transform Algorithm=\"{TRANSFORM}\"></ds:Transform>\
+         </ds:Transforms><ds:DigestMethod Algorithm=\"{DIGEST_METHOD}256\"></ds:DigestMethod>\
+         <ds:DigestValue>{digest}</ds:DigestValue></ds:Reference></ds:SignedInfo>",
+        xml::escaped(id)
+    ))
+}
+
+/// A whole `ds:Signature`. `value`: s‖r over `signed_info`; `certificate`: DER.
+pub fn signature(signed_info: &str, value: &[u8], certificate: &[u8]) -> String {
+    format!(
+        "<ds:Signature xmlns:ds=\"{DSIG}\">{signed_info}<ds:SignatureValue>{}</ds:SignatureValue><ds:KeyInfo><ds:X509Data>\
+         <ds:X509Certificate>{}</ds:X509Certificate></ds:X509Data></ds:KeyInfo></ds:Signature>",
+        BASE64_STANDARD.encode(value),
+        BASE64_STANDARD.encode(certificate)
+    )
+}
+
+/// A signature whose digest is that of the right element. Whether it was made by the certificate's key is yet to be asked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Claim {
+    /// Canonical.
+    pub signed_info: String,
+    pub value: Vec<u8>,
+    /// DER.
+    pub certificate: Vec<u8>,
+}
+
+/// Reads the one `ds:Signature` within `holder` as a signature over `element`. The caller finds that element by its place, and
+/// reads no other: a reference is never followed, so nothing can be moved or wrapped.
+pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Wrong> {
+    let signature = only(holder, "Signature")?;
+    if signature.tag_name().namespace() != Some(DSIG) || signature.range().len() > SIGNATURE_BYTES_MAX {
+        return wrong("это не подпись XMLDSig");
+    }
+    let info = only(signature, "SignedInfo")?;
+    let (reference, method) = (only(info, "Reference")?, only(info, "CanonicalizationMethod")?);
+    let id = element.attribute("Id").filter(|id| !id.is_empty());
+    let twin = |other: Node<'_, '_>| {
+        other.attribute("Id") == id && !other.ancestors().any(|around| around == element)
+    };
+    if id.is_none()
+        || reference.attribute("URI").and_then(|uri| uri.strip_prefix('#')) != id
+        || element.document().descendants().any(twin)
+    {
+        return wrong(format!("подписан не элемент {}", element.tag_name().name()));
+    }
+    let transforms: Vec<&str> =
+        xml::children(only(reference, "Transforms")?, "Transform").map(algorithm).collect();
+    let bits = algorithm(only(info, "SignatureMethod")?).strip_prefix(SIGNATURE_METHOD);
+    let digest_bits = algorithm(only(reference, "DigestMethod")?).strip_prefix(DIGEST_METHOD);
+    if algorithm(method) != EXCLUSIVE
+        || transforms != [EXCLUSIVE, TRANSFORM]
+        || ![bits, digest_bits].iter().all(|bits| matches!(bits, Some("256" | "512")))
+    {
+        return wrong("алгоритмы подписи не те, что приняты в СМЭВ 3");
+    }
+    let bytes = canonical::transform(element)?;
+    let digest = match digest_bits {
+        Some("512") => streebog::Streebog512::digest(&bytes).to_vec(),
+        _ => streebog256(bytes.as_bytes()).to_vec(),
+    };
+    if digest != xml::binary(only(reference, "DigestValue")?)? {
+        return wrong("содержимое изменено после подписания");
+    }
+    let inclusive = xml::child(method, "InclusiveNamespaces").and_then(|list| list.attribute("PrefixList"));
+    let certificate = xml::child(signature, "KeyInfo").and_then(|info| xml::child(info, "X509Data"));
+    let Some(certificate) = certificate.and_then(|data| xml::child(data, "X509Certificate")) else {
+        return wrong("в подписи нет сертификата");
+    };
+    Ok(Claim {
+        signed_info: canonical::exclusive(info, inclusive.unwrap_or_default()),
+        value: xml::binary(only(signature, "SignatureValue")?)?,
+        certificate: xml::binary(certificate)?,
+    })
+}
+
+fn algorithm<'a>(node: Node<'a, '_>) -> &'a str {
+    node.attribute("Algorithm").unwrap_or_default()
+}
+
+impl Claim {
+    /// Whose signature it is, or why it is nobody's. The outer error: the signer has not said, ask again.
+    pub async fn verify(&self, signer: &Signer) -> Result<Result<Verified, Wrong>, okno_signing::Error> {
+        match signer.verify_raw(&self.certificate, self.signed_info.as_bytes(), &self.value).await {
+            Ok(verified) => Ok(Ok(verified)),
+            Err(okno_signing::Error::Refused(refusal)) => Ok(wrong(in_russian(refusal.reason))),
+            Err(away) => Err(away),
+        }
+    }
+}
+
+/// Why a signature does not hold, with the signer's word for it.
+pub(crate) fn in_russian(reason: okno_signing::Reason) -> String {
+    use okno_signing::Reason;
+    let why = match reason {
+        Reason::Untrusted => "сертификат выдан недоверенным удостоверяющим центром",
+        Reason::Expired => "срок действия сертификата истёк",
+        Reason::NotYetValid => "срок действия сертификата не начался",
+        Reason::Revoked => "сертификат отозван",
+        Reason::WrongUsage => "сертификат не предназначен для подписи",
+        _ => "подпись неверна",
+    };
+    format!("{why} ({reason})")
+}

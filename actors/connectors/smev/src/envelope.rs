@@ -1,0 +1,221 @@
+//! What we send: each operation as the element that is signed, and the envelope around it.
+
+use crate::{
+    dsig,
+    xml::{self, Wrong, escaped},
+};
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use jiff::Timestamp;
+
+pub const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
+/// All of SMEV's own namespaces begin so.
+pub const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/";
+
+/// What all envelopes of a connector share.
+#[derive(Debug, Clone, Copy)]
+pub struct Writer<'a> {
+    /// Of SMEV's namespaces, such as `1.3`.
+    pub version: &'a str,
+    /// Empty: the system has one node.
+    pub node_id: &'a str,
+}
+
+/// An operation that lacks its signature.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unsigned {
+    /// Such as `SendRequest`.
+    pub operation: &'static str,
+    version: String,
+    /// Declares all its namespaces.
+    element: String,
+    /// Stands between it and the signature.
+    contents: String,
+}
+
+/// A request of ours.
+#[derive(Debug, Clone, Default)]
+pub struct Request<'a> {
+    pub id: &'a str,
+    /// XML of one element.
+    pub content: &'a str,
+    /// XML of a `ds:Signature`; may be empty.
+    pub personal_signature: &'a str,
+    pub attachments: &'a [Attached],
+    pub end_of_life: Option<Timestamp>,
+    pub test: bool,
+}
+
+/// A file that goes with a request.
+#[derive(Debug, Clone)]
+pub struct Attached {
+    pub name: String,
+    pub media_type: String,
+    /// Detached CMS.
+    pub signature: Vec<u8>,
+    pub way: Way,
+}
+
+/// How a file travels.
+#[derive(Debug, Clone)]
+pub enum Way {
+    Within(Vec<u8>),
+    /// It lies in the folder `uuid` of SMEV's FTP server.
+    Ftp {
+        uuid: String,
+        digest: [u8; 32],
+    },
+}
+
+/// What we say to a request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Response {
+    /// XML of one element.
+    Content(String),
+    /// One of SMEV's four codes, and a description.
+    Rejected(&'static str, String),
+}
+
+/// SMEV's queues for one system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Queue {
+    Responses,
+    Requests,
+    Statuses,
+}
+
+impl Queue {
+    pub const fn operation(self) -> &'static str {
+        match self {
+            Self::Responses => "GetResponse",
+            Self::Requests => "GetRequest",
+            Self::Statuses => "GetStatus",
+        }
+    }
+}
+
+fn element(name: &str, text: &str) -> String {
+    holding(name, &escaped(text))
+}
+
+/// Nothing, if there is nothing to hold.
+fn holding(name: &str, xml: &str) -> String {
+    if xml.is_empty() { String::new() } else { format!("<{name}>{xml}</{name}>") }
+}
+
+impl Writer<'_> {
+    fn unsigned(&self, operation: &'static str, (name, attributes): (&str, &str), inner: &str) -> Unsigned {
+        let declarations = declarations(self.version);
+        Unsigned {
+            operation,
+            version: self.version.to_owned(),
+            element: format!("<{name} {declarations} {attributes}>{inner}</{name}>"),
+            contents: String::new(),
+        }
+    }
+
+    pub fn request(&self, request: &Request<'_>) -> Unsigned {
+        let (mut headers, mut references, mut contents) = (String::new(), String::new(), String::new());
+        for (file, place) in request.attachments.iter().zip(1..) {
+            let described = element("b:MimeType", &file.media_type)
+                + &element("b:SignaturePKCS7", &BASE64_STANDARD.encode(&file.signature));
+            match &file.way {
+                Way::Within(bytes) => {
+                    let id = content_id(place, &file.name);
+                    headers += &holding("b:AttachmentHeader", &(element("b:contentId", &id) + &described));
+                    let content =
+                        format!("<b:Id>{id}</b:Id><b:Content>{}</b:Content>", BASE64_STANDARD.encode(bytes));
+                    contents += &holding("b:AttachmentContent", &content);
+                }
+                Way::Ftp { uuid, digest } => {
+                    // Only from 1.3 on a header has a name.
+                    let name = if self.version < "1.3" { "" } else { &file.name };
+                    let hash = element("b:Hash", &BASE64_STANDARD.encode(digest));
+                    let inner =
+                        [element("b:uuid", uuid), element("b:FileName", name), hash, described].concat();
+                    references += &holding("b:RefAttachmentHeader", &inner);
+                }
+            }
+        }
+        let inner = [
+            element("t:MessageID", request.id),
+            element("t:NodeID", self.node_id),
+            element("t:EOL", &request.end_of_life.map(|at| format!("{at:.3}")).unwrap_or_default()),
+            holding("b:MessagePrimaryContent", request.content),
+            holding("t:PersonalSignature", request.personal_signature),
+            holding("b:AttachmentHeaderList", &headers),
+            holding("b:RefAttachmentHeaderList", &references),
+            if request.test { "<t:TestMessage/>".to_owned() } else { String::new() },
+        ];
+        let signed = ("t:SenderProvidedRequestData", r#"Id="SIGNED_BY_CONSUMER""#);
+        Unsigned {
+            contents: holding("b:AttachmentContentList", &contents),
+            ..self.unsigned("SendRequest", signed, &inner.concat())
+        }
+    }
+
+    /// `to`: the request's `ReplyTo`.
+    pub fn response(&self, id: &str, to: &str, response: &Response) -> Unsigned {
+        let said = match response {
+            Response::Content(content) => holding("b:MessagePrimaryContent", content),
+            Response::Rejected(code, description) => {
+                // Implementations disagree on how `>` is digested.
+                let description = element("t:RejectionReasonDescription", &description.replace('>', " "));
+                holding("t:RequestRejected", &(element("t:RejectionReasonCode", code) + &description))
+            }
+        };
+        let inner = [element("t:MessageID", id), element("t:To", to), said].concat();
+        self.unsigned("SendResponse", ("t:SenderProvidedResponseData", r#"Id="SIGNED_BY_PROVIDER""#), &inner)
+    }
+
+    /// Asks for the next message of a queue, of whatever kind.
+    pub fn get(&self, queue: Queue, now: Timestamp) -> Unsigned {
+        let (now, id) = (format!("{now:.3}"), r#"Id="SIGNED_BY_CALLER""#);
+        if queue == Queue::Statuses {
+            return self.unsigned(queue.operation(), ("b:Timestamp", id), &now);
+        }
+        let inner = element("b:Timestamp", &now) + &element("b:NodeID", self.node_id);
+        self.unsigned(queue.operation(), ("b:MessageTypeSelector", id), &inner)
+    }
+
+    pub fn ack(&self, id: &str, accepted: bool) -> Unsigned {
+        let attributes = format!(r#"Id="SIGNED_BY_CALLER" accepted="{accepted}""#);
+        self.unsigned("Ack", ("b:AckTargetMessage", &attributes), &escaped(id))
+    }
+}
+
+fn declarations(version: &str) -> String {
+    format!(r#"xmlns:t="{TYPES}{version}" xmlns:b="{TYPES}basic/{version}""#)
+}
+
+/// An `xs:ID` that keeps as much of the name as it can: the header of a file within a message has no other place for it.
+fn content_id(place: u32, name: &str) -> String {
+    let fits =
+        |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | 'А'..='я' | 'Ё' | 'ё');
+    format!(
+        "_{place}_{}",
+        name.chars().map(|letter| if fits(letter) { letter } else { '_' }).collect::<String>()
+    )
+}
+
+impl Unsigned {
+    /// Bytes of the element that is signed.
+    pub fn size(&self) -> usize {
+        self.element.len()
+    }
+
+    /// What the signer is to sign.
+    pub fn signed_info(&self) -> Result<String, Wrong> {
+        dsig::signed_info(xml::parse(self.element.as_bytes())?.root_element())
+    }
+
+    /// The whole envelope, with a `ds:Signature`.
+    pub fn sealed(&self, signature: &str) -> String {
+        let Self { operation, version, element, contents } = self;
+        format!(
+            "<soap:Envelope xmlns:soap=\"{SOAP}\"><soap:Body><t:{operation}Request {}>{element}{contents}\
+             <t:CallerInformationSystemSignature>{signature}</t:CallerInformationSystemSignature>\
+             </t:{operation}Request></soap:Body></soap:Envelope>",
+            declarations(version)
+        )
+    }
+}

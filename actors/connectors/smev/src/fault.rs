@@ -1,0 +1,132 @@
+//! SMEV's faults, and what is done about each.
+
+use crate::xml;
+use roxmltree::Node;
+
+const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
+/// Characters of what SMEV says that are passed on.
+const TEXT_MAX: usize = 1_000;
+
+/// What is done with a message that met a fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reaction {
+    /// The same bytes again, after a growing pause, however often.
+    Repeat,
+    /// SMEV has it from before.
+    Taken,
+    /// A new message with a new id, after a growing pause, however often.
+    Anew,
+    /// The request cannot be granted as it is: the officer is told.
+    Reject,
+    /// A dead letter, for the operator.
+    Operator,
+    /// An acknowledgement found nothing: what it was for may come again.
+    Ignore,
+}
+
+/// By the name of the fault; for `SignatureVerificationFault` by what it holds.
+const TABLE: &[(&str, Reaction, &str)] = &[
+    ("SMEVFailure", Reaction::Repeat, "Сбой в СМЭВ"),
+    ("DestinationOverflow", Reaction::Repeat, "Очередь получателя в СМЭВ переполнена"),
+    ("MessageIsAlreadySent", Reaction::Taken, "Сообщение уже принято"),
+    ("StaleMessageId", Reaction::Anew, "Номер сообщения устарел, или неверно идут часы"),
+    ("EndOfLifeReached", Reaction::Anew, "Истёк срок жизни сообщения"),
+    ("QuoteLimitExceeded", Reaction::Anew, "Исчерпана квота на файлы в СМЭВ"),
+    ("AttachmentSizeLimitExceeded", Reaction::Reject, "Вложения слишком велики, уменьшите их"),
+    ("InvalidContent", Reaction::Reject, "СМЭВ не принял содержимое запроса"),
+    ("InvalidMessageIdFormat", Reaction::Operator, "Ошибка программы обмена"),
+    ("AttachmentContentMiscoordination", Reaction::Operator, "Ошибка программы обмена"),
+    ("TransactionCodeInvalid", Reaction::Operator, "Ошибка программы обмена"),
+    ("IncorrectResponseContentType", Reaction::Operator, "Ошибка программы обмена"),
+    ("AccessDenied", Reaction::Operator, "Нет доступа к виду сведений"),
+    ("PersonalAccessDenied", Reaction::Operator, "У подписавшего нет доступа к виду сведений"),
+    ("RecipientIsNotFound", Reaction::Operator, "СМЭВ не нашёл получателя"),
+    ("BusinessDataTypeIsNotSupported", Reaction::Operator, "Вид сведений не зарегистрирован в СМЭВ"),
+    ("UnknownMessageType", Reaction::Operator, "Вид сведений не зарегистрирован в СМЭВ"),
+    // These three stop every message alike, and all leave by themselves once the certificate is in order.
+    ("SenderIsNotRegistered", Reaction::Anew, "Наш сертификат не зарегистрирован в СМЭВ"),
+    ("CertificateIsNotFound", Reaction::Anew, "СМЭВ не знает наш сертификат"),
+    ("CertificateIsExpired", Reaction::Anew, "Срок действия нашего сертификата истёк"),
+    ("TargetMessageIsNotFound", Reaction::Ignore, "Подтверждать нечего"),
+    ("SignatureVerificationFault", Reaction::Operator, "СМЭВ не принял нашу подпись"),
+    ("PoorSOAPEnvelopeFormat", Reaction::Operator, "СМЭВ не принял нашу подпись"),
+    ("NoSignatureFound", Reaction::Operator, "СМЭВ не принял нашу подпись"),
+    ("IncorrectSignatureTarget", Reaction::Operator, "СМЭВ не принял нашу подпись"),
+    ("SignatureIsInvalid", Reaction::Operator, "СМЭВ не принял нашу подпись"),
+];
+
+/// The codes with which texts begin, for faults that have no name.
+const CODES: &[(&str, &str)] = &[
+    ("SMEV-100", "SignatureVerificationFault"),
+    ("SMEV-300", "InvalidMessageIdFormat"),
+    ("SMEV-301", "MessageIsAlreadySent"),
+    ("SMEV-403", "InvalidContent"),
+    ("SMEV-501", "TargetMessageIsNotFound"),
+    ("SMEV-600", "DestinationOverflow"),
+];
+
+/// A fault.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Fault {
+    /// Empty: it has none.
+    pub name: String,
+    /// What SMEV says.
+    pub text: String,
+}
+
+impl Fault {
+    /// Of a `soap:Fault`.
+    pub fn of_soap(fault: Node<'_, '_>) -> Self {
+        let detail = xml::child(fault, "detail").and_then(|detail| detail.first_element_child());
+        Self::of(
+            detail.map_or("", |detail| detail.tag_name().name()),
+            xml::text_of(fault, "faultstring"),
+            detail,
+        )
+    }
+
+    /// Of an `AsyncProcessingStatus`, whose `SmevFault` is named by its type or its code.
+    pub fn of_status(status: Node<'_, '_>) -> Self {
+        let detail = xml::child(status, "SmevFault");
+        let name = detail
+            .and_then(|detail| detail.attribute((XSI, "type")))
+            .and_then(|name| name.rsplit(':').next());
+        let name = name.filter(|name| *name != "SmevFault").unwrap_or_default();
+        Self::of(name, xml::text_of(status, "StatusDetails"), detail)
+    }
+
+    fn of(name: &str, mut text: String, detail: Option<Node<'_, '_>>) -> Self {
+        let inner =
+            detail.map(|detail| xml::text_of(detail, "SignatureVerificationFault")).unwrap_or_default();
+        let mut name = if inner.is_empty() { name } else { &inner };
+        for part in detail.iter().flat_map(Node::children).filter(Node::is_element).take(16) {
+            let said = xml::line(&xml::text(part), TEXT_MAX);
+            if !text.contains(&said) {
+                text = format!("{text} {}: {said}", part.tag_name().name());
+            }
+        }
+        if name.is_empty() {
+            let by_code = CODES.iter().find(|(code, _)| text.contains(code)).map(|(_, name)| *name);
+            let code = detail.map(|detail| xml::text_of(detail, "Code"));
+            let by_name = TABLE.iter().map(|(name, ..)| *name).find(|name| code.as_deref() == Some(*name));
+            name = by_name.or(by_code).unwrap_or_default();
+        }
+        Self { name: xml::line(name, 64), text: xml::line(&text, TEXT_MAX) }
+    }
+
+    fn row(&self) -> Option<&(&'static str, Reaction, &'static str)> {
+        TABLE.iter().find(|(name, ..)| *name == self.name)
+    }
+
+    /// `None`: the table does not know it.
+    pub fn reaction(&self) -> Option<Reaction> {
+        self.row().map(|(_, reaction, _)| *reaction)
+    }
+
+    /// For people.
+    pub fn told(&self) -> String {
+        let meaning = self.row().map_or("СМЭВ ответил ошибкой", |(.., meaning)| meaning);
+        let name = if self.name.is_empty() { String::new() } else { format!(" ({})", self.name) };
+        format!("{meaning}{name}. {}", self.text).trim_end().to_owned()
+    }
+}

@@ -1,0 +1,100 @@
+//! SMEV's file store. Each file has a session of its own, passive, on a thread that may block.
+
+use crate::{Later, settings::Ftp};
+use bytes::Bytes;
+use std::{
+    io::{self, Read},
+    net::{SocketAddr, TcpStream, ToSocketAddrs},
+    time::Duration,
+};
+use suppaftp::{FtpError, FtpResult, FtpStream, Status, types::FileType};
+
+/// Sessions for one file, as the official client has.
+const ATTEMPTS: usize = 3;
+
+/// Who logs in where, and how long a silence may last.
+#[derive(Clone)]
+pub struct Session {
+    pub ftp: Ftp,
+    pub silence: Duration,
+}
+
+fn connect(address: SocketAddr, silence: Duration) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&address, silence)?;
+    stream.set_read_timeout(Some(silence))?;
+    stream.set_write_timeout(Some(silence))?;
+    Ok(stream)
+}
+
+impl Session {
+    fn open(&self) -> FtpResult<FtpStream> {
+        let found = self.ftp.address.to_socket_addrs().map_err(FtpError::ConnectionError)?.next();
+        let address = found.ok_or_else(|| FtpError::ConnectionError(io::ErrorKind::NotFound.into()))?;
+        let silence = self.silence;
+        let control = connect(address, silence).map_err(FtpError::ConnectionError)?;
+        // Of the address that the server names for data only the port counts: it must not send us to another machine.
+        let data = move |named: SocketAddr| {
+            connect(SocketAddr::new(address.ip(), named.port()), silence).map_err(FtpError::ConnectionError)
+        };
+        let mut stream = FtpStream::connect_with_stream(control)?.passive_stream_builder(data);
+        stream.login(&self.ftp.user, &self.ftp.password)?;
+        stream.transfer_type(FileType::Binary)?;
+        Ok(stream)
+    }
+
+    async fn work<T: Send + 'static>(
+        self,
+        work: impl Fn(&mut FtpStream) -> FtpResult<T> + Send + 'static,
+    ) -> Result<T, Later> {
+        let attempt = move || -> FtpResult<T> {
+            let mut stream = self.open()?;
+            let done = work(&mut stream)?;
+            // The file has travelled, however the session ends.
+            drop(stream.quit());
+            Ok(done)
+        };
+        let attempts = move || (1..ATTEMPTS).fold(attempt(), |last, _| last.or_else(|_| attempt()));
+        let failed = |why: String| Later(format!("Файловое хранилище СМЭВ недоступно: {why}"));
+        let done = tokio::task::spawn_blocking(attempts).await.map_err(|error| failed(error.to_string()))?;
+        done.map_err(|error| failed(error.to_string()))
+    }
+
+    /// Puts a file into a new folder.
+    pub async fn put(self, folder: String, name: String, bytes: Bytes) -> Result<(), Later> {
+        self.work(move |stream| {
+            // It may be there from an attempt before; if it is not, the next step fails.
+            drop(stream.mkdir(&folder));
+            stream.cwd(&folder)?;
+            stream.put_file(&name, &mut &bytes[..]).map(|_| ())
+        })
+        .await
+    }
+
+    /// A file of at most so many bytes, in `folder` or at its path. The inner error: why it never will be had.
+    pub async fn get(
+        self,
+        folder: String,
+        path: String,
+        most: u64,
+    ) -> Result<Result<Bytes, &'static str>, Later> {
+        self.work(move |stream| {
+            let name = path.rsplit('/').next().unwrap_or_default();
+            // Servers differ in where a login begins.
+            for place in [path.as_str(), &format!("{folder}/{name}"), name] {
+                let mut bytes = Vec::new();
+                let read = stream.retr(place, |data| {
+                    data.take(most + 1).read_to_end(&mut bytes).map_err(FtpError::ConnectionError)
+                });
+                match read {
+                    _ if bytes.len() as u64 > most => return Ok(Err("файл слишком велик")),
+                    Ok(_) => return Ok(Ok(bytes.into())),
+                    Err(FtpError::UnexpectedResponse(response))
+                        if response.status == Status::FileUnavailable => {}
+                    Err(error) => return Err(error),
+                }
+            }
+            Ok(Err("файла нет в хранилище СМЭВ"))
+        })
+        .await
+    }
+}

@@ -1,0 +1,104 @@
+//! An answer as a body of the channel. What does not fit 64 KiB goes into files: first the envelopes, then the answer itself.
+
+use crate::{Connector, Later, http::Reply};
+use bytes::Bytes;
+use okno_client::state::{Answer, Raw};
+use okno_connectors::message::BODY_BYTES_MAX;
+
+/// Characters of an envelope that the cluster takes as no file. JSON may need six bytes for each.
+const BEGINNING_MAX: usize = 4_000;
+
+/// A body, and the files that it names.
+pub struct Kept {
+    pub body: Bytes,
+    pub files: Vec<String>,
+}
+
+fn json(answer: &Answer) -> Result<Vec<u8>, Later> {
+    serde_json::to_vec(answer).map_err(|error| Later(error.to_string()))
+}
+
+fn as_text(bytes: &[u8]) -> Option<String> {
+    (bytes.len() <= BODY_BYTES_MAX).then(|| std::str::from_utf8(bytes).ok()).flatten().map(str::to_owned)
+}
+
+impl Connector {
+    /// The id of a file with these bytes. The inner error: the cluster will never take it, by this reason.
+    pub(crate) async fn upload(&self, bytes: &[u8]) -> Result<Result<String, String>, Later> {
+        // Without a name, which would be a promise about the content.
+        match self.client.upload_file("", "", bytes).await {
+            Ok(file) => Ok(Ok(file.id)),
+            Err(error) if matches!(error.reason(), "FILE_REFUSED" | "FILE_TOO_LARGE") => {
+                Ok(Err(error.reason().to_owned()))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// `sent`: our response, if what came is a request.
+    pub(crate) async fn keep(
+        &self,
+        mut answer: Answer,
+        came: Option<&Reply>,
+        sent: &[u8],
+    ) -> Result<Kept, Later> {
+        let received = came.map_or(&[][..], |reply| &reply.body);
+        let texts = as_text(received).zip(as_text(sent));
+        let as_texts = texts.is_some();
+        let (received_text, sent_text) = texts.unwrap_or_default();
+        answer.received = Raw {
+            text: received_text,
+            file: String::new(),
+            size: came.map_or(0, |reply| reply.size),
+            content_type: came.map(|reply| reply.content_type.clone()).unwrap_or_default(),
+        };
+        answer.sent = Raw { text: sent_text, size: sent.len() as u64, ..Raw::default() };
+        let mut body = json(&answer)?;
+        if !as_texts || body.len() > BODY_BYTES_MAX {
+            self.file_away(&mut answer.received, received).await?;
+            self.file_away(&mut answer.sent, sent).await?;
+            body = json(&answer)?;
+        }
+        let named =
+            answer.attachments.iter().map(|one| &one.file).chain([&answer.received.file, &answer.sent.file]);
+        let mut files: Vec<String> = named.filter(|id| !id.is_empty()).cloned().collect();
+        if body.len() > BODY_BYTES_MAX {
+            let whole = self
+                .upload(&body)
+                .await?
+                .map_err(|reason| Later(format!("Ответ не сохранён как файл: {reason}")))?;
+            files.push(whole.clone());
+            let Answer { outcome, summary, more, signed_by, test, message_id, answer_id, .. } = answer;
+            body = json(&Answer {
+                outcome,
+                summary,
+                more,
+                signed_by,
+                test,
+                message_id,
+                answer_id,
+                whole,
+                ..Answer::default()
+            })?;
+        }
+        Ok(Kept { body: body.into(), files })
+    }
+
+    async fn file_away(&self, raw: &mut Raw, bytes: &[u8]) -> Result<(), Later> {
+        if bytes.is_empty() {
+            return Ok(());
+        }
+        match self.upload(bytes).await? {
+            Ok(file) => (raw.text, raw.file) = (String::new(), file),
+            Err(reason) => {
+                tracing::error!(
+                    reason,
+                    bytes = bytes.len(),
+                    "the cluster takes an envelope as no file: its beginning is kept"
+                );
+                raw.text = String::from_utf8_lossy(&bytes[..bytes.len().min(BEGINNING_MAX)]).into_owned();
+            }
+        }
+        Ok(())
+    }
+}

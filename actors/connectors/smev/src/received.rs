@@ -1,0 +1,131 @@
+//! What SMEV answers to a call: where in the envelope the signed element and its signature must stand.
+
+use crate::{
+    dsig::{self, Claim},
+    envelope::{Queue, SOAP, TYPES},
+    fault::Fault,
+    ids,
+    xml::{self, Wrong, only, wrong},
+};
+use roxmltree::{Document, Node};
+
+/// The answer to an operation, or its fault.
+pub fn body<'a, 'i>(
+    document: &'a Document<'i>,
+    operation: &str,
+) -> Result<Result<Node<'a, 'i>, Fault>, Wrong> {
+    let envelope = document.root_element();
+    if !envelope.has_tag_name((SOAP, "Envelope")) {
+        return wrong("это не конверт SOAP");
+    }
+    let mut within = only(envelope, "Body")?.children().filter(Node::is_element);
+    let (Some(answer), None) = (within.next(), within.next()) else {
+        return wrong("в конверте не один элемент");
+    };
+    if answer.has_tag_name((SOAP, "Fault")) {
+        return Ok(Err(Fault::of_soap(answer)));
+    }
+    let name = answer.tag_name();
+    if name.name().strip_suffix("Response") != Some(operation)
+        || !name.namespace().is_some_and(|own| own.starts_with(TYPES))
+    {
+        return wrong(format!("это не ответ на {operation}"));
+    }
+    Ok(Ok(answer))
+}
+
+/// An element that SMEV must have signed.
+#[derive(Debug, Clone, Copy)]
+pub struct Signed<'a, 'i> {
+    /// Has the element, the signature, and the contents of attachments, which the signature does not cover.
+    pub holder: Node<'a, 'i>,
+    pub element: Node<'a, 'i>,
+}
+
+impl<'a, 'i> Signed<'a, 'i> {
+    /// The message in the answer to a poll; `None`: the queue is empty.
+    pub fn of_queue(answer: Node<'a, 'i>, queue: Queue) -> Result<Option<Self>, Wrong> {
+        if answer.first_element_child().is_none() {
+            return Ok(None);
+        }
+        let (holder, element) = match queue {
+            Queue::Responses => ("ResponseMessage", "Response"),
+            Queue::Requests => ("RequestMessage", "Request"),
+            Queue::Statuses => ("SmevAsyncProcessingMessage", "AsyncProcessingStatusData"),
+        };
+        let holder = only(answer, holder)?;
+        Ok(Some(Self { holder, element: only(holder, element)? }))
+    }
+
+    /// The receipt for something that we sent.
+    pub fn of_receipt(answer: Node<'a, 'i>) -> Result<Self, Wrong> {
+        Ok(Self { holder: answer, element: only(answer, "MessageMetadata")? })
+    }
+
+    /// Its signature, if that is over this element and names one of SMEV's certificates (DER).
+    pub fn claim(&self, certificates: &[Vec<u8>]) -> Result<Claim, Wrong> {
+        let holder = only(self.holder, "SMEVSignature").or_else(|_| wrong("нет подписи СМЭВ"))?;
+        let claim = dsig::claim(holder, self.element)?;
+        if !certificates.contains(&claim.certificate) {
+            return wrong("подписано не сертификатом СМЭВ");
+        }
+        Ok(claim)
+    }
+
+    /// What its sender gave: `SenderProvidedResponseData` or `SenderProvidedRequestData`.
+    pub fn provided(&self) -> Option<Node<'a, 'i>> {
+        xml::child(self.element, "SenderProvidedResponseData")
+            .or_else(|| xml::child(self.element, "SenderProvidedRequestData"))
+    }
+
+    /// The id by which it is acknowledged; empty: it has none.
+    pub fn id(&self) -> String {
+        let of_smev =
+            xml::child(self.element, "MessageMetadata").map(|metadata| xml::text_of(metadata, "MessageId"));
+        let of_sender = self.provided().map(|provided| xml::text_of(provided, "MessageID"));
+        of_smev.into_iter().chain(of_sender).find(|id| ids::is_id(id)).unwrap_or_default()
+    }
+
+    /// SMEV's own word on a message of ours, if this is one.
+    pub fn status(&self) -> Option<Node<'a, 'i>> {
+        xml::child(self.provided().unwrap_or(self.element), "AsyncProcessingStatus")
+    }
+
+    /// The id of our message that it is about; empty: it names none.
+    pub fn original(&self) -> String {
+        let named = [Some(self.element), self.status()].into_iter().flatten();
+        let found = named.map(|node| xml::text_of(node, "OriginalMessageId")).find(|id| ids::is_id(id));
+        found.unwrap_or_default().to_ascii_lowercase()
+    }
+}
+
+/// Finds ids in bytes that are not parsed, piece by piece, so that a message that is refused can be acknowledged as refused.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Glimpse {
+    /// The last `MessageId`: SMEV's metadata follow what the sender wrote. Empty: none was seen.
+    pub id: String,
+    /// The first `OriginalMessageId`.
+    pub original: String,
+    /// The end of the pieces so far, in which a name or an id may have been cut.
+    tail: Vec<u8>,
+}
+
+impl Glimpse {
+    const NAME: &[u8] = b"MessageId>";
+    const TAIL: usize = 64;
+
+    pub fn feed(&mut self, piece: &[u8]) {
+        self.tail.extend_from_slice(piece);
+        for at in memchr::memmem::find_iter(&self.tail, Self::NAME) {
+            let (before, after) = (&self.tail[..at], &self.tail[at + Self::NAME.len()..]);
+            let id = after.get(..uuid::fmt::Hyphenated::LENGTH).and_then(|id| std::str::from_utf8(id).ok());
+            let Some(id) = id.filter(|id| ids::is_id(id)) else { continue };
+            if before.ends_with(b"<") || before.ends_with(b":") {
+                id.clone_into(&mut self.id);
+            } else if before.ends_with(b"Original") && self.original.is_empty() {
+                self.original = id.to_ascii_lowercase();
+            }
+        }
+        self.tail.drain(..self.tail.len().saturating_sub(Self::TAIL));
+    }
+}
