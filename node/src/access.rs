@@ -93,7 +93,7 @@ const fn peers(mut rule: Rule) -> Rule {
     rule
 }
 
-use Kind::{Admin, Auditor, Board, Connector, Kiosk, Operator, Peer, Portal, Web, Workstation};
+use Kind::{Admin, Auditor, Board, Connector, Kiosk, Operator, Partner, Peer, Portal, Web, Workstation};
 
 /// Everybody who is a client.
 const CLIENTS: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin];
@@ -102,6 +102,8 @@ const ANYBODY: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Porta
 /// Who reads what is told to anybody who asks: clients, and a call centre.
 const INFORMED: &[Kind] =
     &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
+/// Those who read reports; the service knows whose figures each sees.
+const REPORTS: &[Kind] = &[Operator, Auditor, Admin, Partner];
 /// Those who work at or with a window.
 const WINDOW: &[Kind] = &[Operator, Workstation];
 
@@ -199,6 +201,13 @@ const OTHERS: &[Rule] = &[
     personal(rule("/okno.v1.CorrespondenceService/ListWaitingRequests", &[Operator, Auditor, Admin])),
     rule("/okno.v1.GuideService/GetGuide", INFORMED),
     rule("/okno.v1.GuideService/ListGuides", INFORMED),
+    rule("/okno.v1.ReportService/ListReports", REPORTS),
+    rule("/okno.v1.ReportService/GetReport", REPORTS),
+    rule("/okno.v1.ReportService/GetReportFile", REPORTS),
+    rule("/okno.v1.ReportService/ListReportFacts", REPORTS),
+    rule("/okno.v1.ReportService/ListReportSettings", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.ReportService/CheckFigures", &[Auditor, Admin]),
+    rule("/okno.v1.ReportService/ListJournalLines", &[Auditor, Admin]),
     rule("/okno.v1.AccountService/GetSession", &[Operator, Workstation, Kiosk, Board]),
     rule("/okno.v1.EsiaService/BeginEsia", &[Web]),
     rule("/okno.v1.AccountService/ListAccounts", &[Operator, Auditor, Admin]),

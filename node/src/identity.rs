@@ -31,10 +31,12 @@ pub enum Kind {
     Web,
     /// A call centre: tells a caller how a case stands whose receipt they have, and reads what is public.
     Telephone,
+    /// A partner organisation: reads the reports that it was granted, and nothing else.
+    Partner,
 }
 
 impl Kind {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Peer,
         Self::Operator,
         Self::Workstation,
@@ -46,6 +48,7 @@ impl Kind {
         Self::Admin,
         Self::Web,
         Self::Telephone,
+        Self::Partner,
     ];
 
     pub fn name(self) -> &'static str {
@@ -61,6 +64,7 @@ impl Kind {
             Self::Admin => "admin",
             Self::Web => "web",
             Self::Telephone => "telephone",
+            Self::Partner => "partner",
         }
     }
 

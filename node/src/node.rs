@@ -143,6 +143,7 @@ struct Node {
     /// `None`: no target is set.
     backups: Option<Arc<keepers::backups::Backups>>,
     files: Arc<Shelf>,
+    figures: Arc<keepers::reports::Figures>,
     /// Who attends the windows, while this node leads.
     attendance: Arc<Attendance>,
     /// How the connectors beside this node get on.
@@ -215,6 +216,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         keepers::backups::new(&settings, &cluster, home.as_ref(), record.as_ref(), &files, &alarms)?;
     let connectors = Arc::new(keepers::connectors::Connectors::new(alarms.clone()));
     let node = Node {
+        figures: Arc::new(keepers::reports::Figures::new(&settings.node.data_dir, &settings.reports)),
         settings,
         cluster,
         runtime: Arc::new(Mutex::new(Some(runtime))),
@@ -378,6 +380,8 @@ impl Node {
         let shown = self.files.clone();
         metrics.add("files", Box::new(move || shown.figures()));
         self.tasks.spawn(files::keep(backend.clone()));
+        self.figures.start(self.cluster.state(), self.stop.clone());
+        self.tasks.spawn(keepers::report_mail::keep(backend.clone()));
         self.tasks.spawn(keepers::disk::keep(keepers::disk::Parts {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
@@ -430,6 +434,7 @@ impl Node {
             press: crate::forms::Press::new(&self.settings.web.addresses),
             boards: Boards::default(),
             files: self.files.clone(),
+            figures: self.figures.clone(),
             easel: Default::default(),
             signer: self.settings.signer.socket.as_ref().map(okno_signing::Signer::new),
             watches: Arc::new(Semaphore::new(clients.watches_max)),
@@ -579,6 +584,7 @@ impl Node {
         if let Some(runtime) = runtime {
             runtime.shutdown().await;
         }
+        self.figures.ended().await;
         self.cluster.shutdown().await;
         self.traces.finish().await;
         self.stop_peers.cancel();

@@ -146,6 +146,12 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ),
     ("RECEIPT_UNKNOWN", "NOT_FOUND", "no case has this number, or the code beside it is wrong"),
     (
+        "REPORTS_BEHIND",
+        "UNAVAILABLE",
+        "this node is still counting its journal, or keeps no figures; another may answer",
+    ),
+    ("REPORTS_BUSY", "RESOURCE_EXHAUSTED", "the node computes as many reports as it may"),
+    (
         "SECOND_FACTOR_NEEDED",
         "FAILED_PRECONDITION",
         "the password is right; the code of the second factor is missing",

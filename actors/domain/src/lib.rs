@@ -42,6 +42,7 @@ pub mod refusal;
 pub mod register;
 #[macro_use]
 pub mod registry;
+pub mod reporting;
 pub mod rows;
 pub mod signatory;
 pub mod since;

@@ -434,6 +434,15 @@ reasons! {
     REGISTER_ENTRY_STRUCK FailedPrecondition
         "Запись исключена из реестра, изменить её уже нельзя"
         "The entry was struck out and changes no more";
+    REPORT_UNKNOWN NotFound
+        "Такого отчёта нет"
+        "There is no such report, plan, schedule or partner; details list those there are";
+    REPORT_INVALID InvalidArgument
+        "В файле ошибка"
+        "The file of a report, plan, schedule or partner has a fault; text and details name its place";
+    REPORT_TOO_LARGE InvalidArgument
+        "Отчёт слишком велик"
+        "The period is longer than three years, or the report has more than 10000 rows";
     COMPLAINT_UNKNOWN NotFound
         "Жалоба не найдена"
         "There is no such complaint";

@@ -185,6 +185,7 @@ registry! { $
     14 "entry" entry::Entry;
     16 "feed" feed::Feed;
     18 "mark" mark::Mark;
+    20 "reporting" reporting::Reporting;
     21 "signatory" signatory::Signatory;
 }
 

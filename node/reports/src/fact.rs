@@ -36,7 +36,7 @@ pub enum FactKind {
     Complaint,
     /// Counts on the day of the decision. `good`: within its term. `outcome`: `upheld`, `partly-upheld`, `rejected` and others.
     ComplaintEnded,
-    /// One criterion of a visitor's marks. `value`: 1 to 5. `detail`: the criterion.
+    /// One criterion of a visitor's marks. `value`: 1 to 5. `good`: 4 or 5. `detail`: the criterion. It has no subject, officer or hour.
     Mark,
 }
 

@@ -67,6 +67,9 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
         AnyEvent::Mark(_) => {
             told("mark_changed", language, "Оценка качества".into(), "quality mark".into(), [])
         }
+        AnyEvent::Reporting(_) => {
+            told("reporting_changed", language, "Отчёты изменились".into(), "reports changed".into(), [])
+        }
         AnyEvent::Guide(_) => {
             told("guide_changed", language, "Подсказки изменились".into(), "guide changed".into(), [])
         }

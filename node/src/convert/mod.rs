@@ -16,6 +16,7 @@ pub mod people;
 pub mod queue;
 pub mod queue_settings;
 pub mod registers;
+pub mod reports;
 pub mod scans;
 pub mod sheets;
 pub mod signatures;

@@ -110,7 +110,8 @@ pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
         | Kind::Connector
         | Kind::Portal
         | Kind::Web
-        | Kind::Telephone => String::new(),
+        | Kind::Telephone
+        | Kind::Partner => String::new(),
     };
     v1::Ticket { note, ..ticket(office, shown) }
 }

@@ -10,4 +10,6 @@ pub mod older_cases;
 pub mod power;
 pub mod power_notes;
 pub mod pulse;
+pub mod report_mail;
+pub mod reports;
 pub mod scrub;

@@ -59,6 +59,8 @@ pub struct Backend {
     /// Halls whose board somebody watches.
     pub boards: Boards,
     pub files: Arc<crate::files::Shelf>,
+    /// The facts that reports count.
+    pub figures: Arc<crate::keepers::reports::Figures>,
     /// Pictures of pages and composed documents.
     pub easel: super::pictures::Easel,
     pub signer: Option<okno_signing::Signer>,

@@ -38,6 +38,7 @@ mod queue;
 mod queue_stream;
 mod reader;
 mod registers;
+pub mod reports;
 mod returns;
 mod scans;
 mod scope;
@@ -161,6 +162,7 @@ pub fn services(
             correspondence_service_server::CorrespondenceServiceServer,
             correspondence::Correspondence(backend.clone())
         ))
+        .add_service(server!(report_service_server::ReportServiceServer, reports::Reports(backend.clone())))
         .add_service(server!(guide_service_server::GuideServiceServer, guides::Guides(backend.clone())))
         .add_service(server!(
             applicant_service_server::ApplicantServiceServer,

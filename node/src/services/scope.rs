@@ -74,14 +74,18 @@ impl Scope {
                 }
             }
             Kind::Connector | Kind::Portal | Kind::Auditor | Kind::Admin => Ok(Self::All),
-            Kind::Peer | Kind::Workstation | Kind::Kiosk | Kind::Board | Kind::Web | Kind::Telephone => {
-                Err(Failure::refused(
-                    RefusalClass::PermissionDenied,
-                    "ACCESS_DENIED",
-                    "Доступ к делам не предоставлен",
-                    "cases are not read by this kind of caller",
-                ))
-            }
+            Kind::Peer
+            | Kind::Workstation
+            | Kind::Kiosk
+            | Kind::Board
+            | Kind::Web
+            | Kind::Telephone
+            | Kind::Partner => Err(Failure::refused(
+                RefusalClass::PermissionDenied,
+                "ACCESS_DENIED",
+                "Доступ к делам не предоставлен",
+                "cases are not read by this kind of caller",
+            )),
         }
     }
 

@@ -16,7 +16,7 @@ mod web;
 
 pub use crate::{
     files::FilesSection,
-    keepers::{connectors::ConnectorSection, scrub::ScrubSection},
+    keepers::{connectors::ConnectorSection, reports::ReportsSection, scrub::ScrubSection},
     observability::{
         logs::{LogFormat, LogSection},
         security::SecuritySection,
@@ -57,6 +57,7 @@ section! {
         security: SecuritySection = SecuritySection::default();
         disk: DiskSection = DiskSection::default();
         scrub: ScrubSection = ScrubSection::default();
+        reports: ReportsSection = ReportsSection::default();
         files: FilesSection = FilesSection::default();
         signer: SignerSection = SignerSection::default();
         backup: BackupSection = BackupSection::default();

@@ -69,6 +69,7 @@ mod progress;
 mod queue;
 mod recover;
 mod registers;
+mod reports;
 mod restore;
 mod restore_files;
 mod scans;
@@ -170,6 +171,9 @@ pub enum Command {
     /// Technological schemes, checklists and reference answers of services
     #[command(subcommand)]
     Guide(registers::GuideCommand),
+    /// Reports: figures of cases and queues, as tables and files; plans, schedules, partners
+    #[command(subcommand)]
+    Report(reports::ReportCommand),
     /// Services with their terms, and production calendars
     #[command(subcommand)]
     Catalogue(catalogue::CatalogueCommand),
@@ -225,6 +229,7 @@ impl Command {
             Self::Ask(_) | Self::Request(_) | Self::Complaint(_) => Some("operator"),
             Self::Register(_) | Self::Guide(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
+            Self::Report(_) => None,
             Self::Scan(_) => Some("operator"),
             Self::Signature(signatures::SignatureCommand::Owner { .. }) => None,
             Self::Signature(_) => Some("operator"),
@@ -473,6 +478,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Request(command) => complaints::request(session, command).await,
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
+        Command::Report(command) => reports::run(session, command).await,
         Command::Guide(command) => registers::guide(session, command).await,
         Command::Transfer(command) => handover::transfer(session, command).await,
         Command::Inbox(command) => handover::inbox(session, command).await,

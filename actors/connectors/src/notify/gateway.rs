@@ -159,8 +159,13 @@ impl Gateway {
     /// What is wrong with the request shows when the file is read, not with the first notice.
     fn rehearse(&self) -> Result<()> {
         let shown = |to: &str, text: &str| {
-            let letter =
-                Letter { id: "1.n1".into(), to: to.into(), subject: String::new(), text: text.into() };
+            let letter = Letter {
+                id: "1.n1".into(),
+                to: to.into(),
+                subject: String::new(),
+                text: text.into(),
+                attachment: None,
+            };
             let (head, body) = self.request(&letter).context("gateway")?.into_parts();
             anyhow::Ok((head.uri, head.headers, body))
         };

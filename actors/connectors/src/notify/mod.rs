@@ -16,6 +16,7 @@ use crate::{
     program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS},
 };
 use anyhow::{Context as _, Result, bail};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::Deserialize;
 use serde_json::json;
 use std::{
@@ -78,6 +79,20 @@ struct Order {
     subject: String,
     text: String,
     facts: serde_json::Map<String, serde_json::Value>,
+    /// Of a report that goes by mail.
+    attachment: Option<Enclosure>,
+}
+
+#[derive(Deserialize)]
+struct Enclosure {
+    name: String,
+    media_type: String,
+    #[serde(rename = "base64", deserialize_with = "from_base64")]
+    content: Vec<u8>,
+}
+
+fn from_base64<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::Error> {
+    STANDARD.decode(String::deserialize(from)?).map_err(serde::de::Error::custom)
 }
 
 /// A notice as it leaves.
@@ -87,6 +102,7 @@ struct Letter {
     /// One line.
     subject: String,
     text: String,
+    attachment: Option<Enclosure>,
 }
 
 /// The other side has taken it.
@@ -102,7 +118,13 @@ impl Order {
         let subject = okno_forms::render_text(&self.subject, &self.facts)?;
         let text = okno_forms::render_text(&self.text, &self.facts)?;
         let text = text.trim().chars().filter(|letter| !letter.is_control() || matches!(letter, '\n' | '\t'));
-        Ok(Letter { id, to: self.to, subject: line(&subject, SUBJECT_MAX), text: text.collect() })
+        Ok(Letter {
+            id,
+            to: self.to,
+            subject: line(&subject, SUBJECT_MAX),
+            text: text.collect(),
+            attachment: self.attachment,
+        })
     }
 }
 
@@ -114,6 +136,7 @@ impl Notifier {
             to: to.to_owned(),
             subject: "МФЦ: проверка уведомлений".to_owned(),
             text: "МФЦ: проверка уведомлений".to_owned(),
+            attachment: None,
         })
         .await
     }

@@ -15,7 +15,7 @@ use lettre::{
     Address, Message,
     address::Envelope,
     message::{
-        Mailbox, SinglePart,
+        Attachment, Body, Mailbox, MultiPart, SinglePart,
         header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue},
     },
     transport::smtp::{
@@ -155,7 +155,14 @@ impl Smtp {
         }
         let text =
             SinglePart::builder().header(ContentType::TEXT_PLAIN).header(ContentTransferEncoding::Base64);
-        Ok(builder.singlepart(text.body(format!("{}\n", letter.text)))?.formatted())
+        let text = text.body(format!("{}\n", letter.text));
+        let Some(file) = &letter.attachment else { return Ok(builder.singlepart(text)?.formatted()) };
+        // As base64 whatever it holds: a mail server may change the ends of lines in anything else.
+        let content = Body::new_with_encoding(file.content.clone(), ContentTransferEncoding::Base64);
+        let content = content.unwrap_or_else(Body::new);
+        let media_type = ContentType::parse(&file.media_type).unwrap_or(ContentType::TEXT_PLAIN);
+        let file = Attachment::new(line(&file.name, NAME_MAX)).body(content, media_type);
+        Ok(builder.multipart(MultiPart::mixed().singlepart(text).singlepart(file))?.formatted())
     }
 
     async fn talk(&self, to: Address, mail: &[u8]) -> Result<(AsyncSmtpConnection, Taken), Verdict> {

@@ -47,6 +47,8 @@ impl Channel {
             (Message::FileNoted, Kind::File) => Ok(Turn::begin(self, context)?.finish(Reply::None)),
             (Message::ChannelRequest(request), Kind::Feed) => self.accept(source, request, context),
             (Message::ForgetBodies { numbers }, Kind::Feed) => self.forget(source, numbers, context),
+            (Message::ChannelRequest(request), Kind::Reporting) => self.accept(source, request, context),
+            (Message::ForgetBodies { numbers }, Kind::Reporting) => self.forget(source, numbers, context),
             (Message::Refused { reason, of }, _) => match of.as_ref() {
                 Message::ChannelRequest(request) => {
                     let what = SubAnswer {

@@ -38,6 +38,7 @@ fn numbers_and_names_are_stable() {
             (14, "entry"),
             (16, "feed"),
             (18, "mark"),
+            (20, "reporting"),
             (21, "signatory"),
         ]
     );

@@ -13,6 +13,7 @@
 //! - `measure link`: an officer's page behind the narrowest link that the law allows.
 //! - `measure timers [TIMERS]`: commands and restarts without pending timers and with so many (1,000,000).
 //! - `measure calendar [CASES]`: another production calendar moves the deadline of so many open cases (100,000).
+//! - `measure reports [SECONDS]`: commands at half load while nodes keep figures and while they do not, in eight phases of so long (15).
 //! - `measure scans [OFFICERS]`: commands without scans, and while so many officers each add one of 2 MB a minute (50).
 //!
 //! `residency`, `restart` and `timers` write through the public interface and take as long as that takes: see `docs/performance.md`.
@@ -22,6 +23,7 @@ mod calendar;
 mod figures;
 mod mains;
 mod pages;
+mod reports;
 mod scans;
 mod service;
 mod timers;
@@ -70,6 +72,7 @@ fn main() -> ExitCode {
         "link" => runtime.block_on(pages::link()),
         "timers" => runtime.block_on(timers::timers(number.unwrap_or(1_000_000))),
         "calendar" => runtime.block_on(calendar::calendar(number.unwrap_or(100_000))),
+        "reports" => runtime.block_on(reports::reports(u32::try_from(small(number, 15)).unwrap_or(15))),
         "scans" => runtime.block_on(scans::scans(u32::try_from(small(number, 50)).unwrap_or(50))),
         _ => return usage(&format!("{what:?} is no measurement")),
     };
@@ -85,7 +88,7 @@ fn usage(problem: &str) -> ExitCode {
     eprintln!(
         "measure: {problem}\nusage: measure failover [N] | transfer [N] | rolling [N] | replace [N] | mains [N] | \
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
-         calendar [CASES] | scans [OFFICERS]"
+         calendar [CASES] | scans [OFFICERS] | reports [SECONDS]"
     );
     ExitCode::from(2)
 }

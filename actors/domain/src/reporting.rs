@@ -1,0 +1,400 @@
+//! What a region has said about reports (R-P1, `docs/reports.md`), and the reports that leave by mail: one entity, `reporting/all`.
+//!
+//! The texts are read by `okno-reports` before they come here, and again whenever they are used. Figures are not here: every node
+//! computes them from its journal.
+//!
+//! Invariant: a recipient gets a schedule's report of one period once, whichever nodes offer it and however often.
+
+use crate::{
+    access,
+    channel::by_holder,
+    command::{KEEPERS, NODE, begins, rows},
+    entity::{
+        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row, Send,
+    },
+    exchange::{BODY_BYTES_MAX, BodyRef, ChannelRequest, Content, LINE_MAX, Outcome},
+    level,
+    message::Message,
+    refusal::{BODY_TOO_LARGE, REPORT_UNKNOWN, TIMER_UNKNOWN, refuse},
+    register::{quietly, unexpected, wrong},
+    time::{DAY_MS, MINUTE_MS},
+    typed::with_known,
+};
+use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, sync::Arc};
+
+pub const ENTITY_ID: &str = "all";
+/// Of one schedule.
+pub const RECIPIENTS_MAX: usize = 20;
+/// A channel tries a letter for so long.
+const LETTER_LIFE_MS: i64 = 3 * DAY_MS;
+/// A letter that no channel took is offered again after this.
+const AGAIN_MS: i64 = 10 * MINUTE_MS;
+
+/// As addresses, files and certificates take it.
+pub fn is_code(code: &str) -> bool {
+    (1..=48).contains(&code.len())
+        && code.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Sort {
+    Report,
+    /// Its code is its year.
+    Plan,
+    Schedule,
+    Partner,
+}
+
+impl Sort {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Report => "report",
+            Self::Plan => "plan",
+            Self::Schedule => "schedule",
+            Self::Partner => "partner",
+        }
+    }
+
+    /// How many there may be, and the bytes of one: together some 7 MB at most.
+    pub const fn bounds(self) -> (usize, usize) {
+        match self {
+            Self::Report => (100, 32 * 1024),
+            Self::Plan => (20, 120 * 1024),
+            Self::Schedule | Self::Partner => (200, 4 * 1024),
+        }
+    }
+
+    /// Refuses a text that is too long, before anybody reads it.
+    pub fn expect_fits(self, text: &str) -> Result<(), Refusal> {
+        let most = self.bounds().1;
+        if text.len() > most {
+            let russian = format!("Файл слишком велик: не больше {} КБ", most / 1024);
+            return Err(wrong("text", &russian, &format!("at most {most} bytes")));
+        }
+        Ok(())
+    }
+}
+
+/// One file of the region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Setting {
+    pub sort: Sort,
+    pub code: String,
+    pub text: String,
+    pub changed_ms: i64,
+}
+
+/// The letters of a schedule's last period.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Round {
+    pub schedule: String,
+    /// The period's last day.
+    pub until: Date,
+    pub letters: Vec<Letter>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Letter {
+    pub to: String,
+    /// Of its body.
+    pub number: u64,
+    pub at_ms: i64,
+    /// `None`: the channel has it.
+    pub outcome: Option<Outcome>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// An empty text takes it away.
+    Put { sort: Sort, code: String, text: String },
+    /// A node offers a letter; `body` is an order for a connector of mail.
+    Offer { schedule: String, until: Date, to: String, channel: String, body: Content },
+}
+
+rows! { Command {
+    Self::Put { .. } => begins(&["/okno.v1.ReportService/PutReportSetting"], KEEPERS).since(level::STATE),
+    Self::Offer { .. } => begins(&[], NODE).since(level::STATE),
+} }
+
+/// The first two share their places with [`Part`], so that a commit holds their bytes once.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Event {
+    Put(Arc<Setting>),
+    /// As it is now.
+    Round(Arc<Round>),
+    Removed {
+        sort: Sort,
+        code: String,
+    },
+    BodyKept {
+        number: u64,
+    },
+    BodyForgotten {
+        number: u64,
+    },
+}
+
+/// `report:<code>`, `plan:<year>`, `schedule:<code>`, `partner:<code>`, and `round:<schedule>`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Part {
+    Setting(Arc<Setting>),
+    Round(Arc<Round>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Root {
+    /// Counts events.
+    pub revision: u64,
+    pub last_body: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Reporting {
+    root: Root,
+    parts: BTreeMap<PartName, Part>,
+}
+
+fn setting_part(sort: Sort, code: &str) -> PartName {
+    format!("{}:{code}", sort.name())
+}
+
+fn round_part(schedule: &str) -> PartName {
+    format!("round:{schedule}")
+}
+
+impl Reporting {
+    pub fn entity() -> EntityRef {
+        EntityRef { kind: Kind::Reporting, id: ENTITY_ID.to_owned() }
+    }
+
+    /// By code.
+    pub fn settings(&self, sort: Sort) -> impl Iterator<Item = &Setting> {
+        self.parts.values().filter_map(move |part| match part {
+            Part::Setting(setting) if setting.sort == sort => Some(setting.as_ref()),
+            _ => None,
+        })
+    }
+
+    pub fn setting(&self, sort: Sort, code: &str) -> Option<&Setting> {
+        self.settings(sort).find(|setting| setting.code == code)
+    }
+
+    fn rounds(&self) -> impl Iterator<Item = &Round> {
+        self.parts.values().filter_map(|part| match part {
+            Part::Round(round) => Some(round.as_ref()),
+            Part::Setting(_) => None,
+        })
+    }
+
+    pub fn round(&self, schedule: &str) -> Option<&Round> {
+        self.rounds().find(|round| round.schedule == schedule)
+    }
+
+    /// Has this recipient yet to get the period that ends on this day?
+    pub fn wants(&self, schedule: &str, until: Date, to: &str, now_ms: i64) -> bool {
+        let Some(round) = self.round(schedule).filter(|round| round.until >= until) else { return true };
+        let again = |letter: &Letter| {
+            matches!(letter.outcome, Some(Outcome::Refused { .. })) && now_ms >= letter.at_ms + AGAIN_MS
+        };
+        round.until == until && round.letters.iter().find(|letter| letter.to == to).is_none_or(again)
+    }
+
+    fn put(&self, sort: Sort, code: &str, text: &str, now_ms: i64) -> Result<Option<Event>, Refusal> {
+        let (before, known) = (self.setting(sort, code), || self.settings(sort).map(|one| one.code.as_str()));
+        if text.is_empty() {
+            before.ok_or_else(|| with_known(refuse(REPORT_UNKNOWN), sort.name(), code, known()))?;
+            return Ok(Some(Event::Removed { sort, code: code.to_owned() }));
+        }
+        sort.expect_fits(text)?;
+        if !is_code(code) {
+            return Err(wrong(
+                "code",
+                "Код — латинские буквы, цифры, «-» и «_»",
+                "Latin letters, digits, - and _",
+            ));
+        }
+        let most = sort.bounds().0;
+        if before.is_none() && known().count() >= most {
+            let russian = format!("Таких файлов уже {most}: сначала уберите ненужный");
+            return Err(wrong("code", &russian, &format!("there are {most} already: remove one first")));
+        }
+        let setting = Setting { sort, code: code.to_owned(), text: text.to_owned(), changed_ms: now_ms };
+        Ok(before.is_none_or(|before| before.text != text).then(|| Event::Put(Arc::new(setting))))
+    }
+
+    /// A channel is done with a letter, or has not taken it.
+    fn ended(&self, id: &str, outcome: &Outcome) -> Vec<Event> {
+        let Some(number) = id.rsplit('.').next().and_then(|number| number.parse().ok()) else {
+            return Vec::new();
+        };
+        let cut = |reason: &str| reason.chars().take(LINE_MAX).collect();
+        let outcome = match outcome {
+            Outcome::Rejected { reason } => Outcome::Rejected { reason: cut(reason) },
+            Outcome::Discarded { reason } => Outcome::Discarded { reason: cut(reason) },
+            other => other.clone(),
+        };
+        let round = self.rounds().find(|round| round.letters.iter().any(|letter| letter.number == number));
+        let round = round.cloned().map(|mut round| {
+            let own = round.letters.iter_mut().filter(|letter| letter.number == number);
+            own.for_each(|letter| letter.outcome = Some(outcome.clone()));
+            Event::Round(Arc::new(round))
+        });
+        round.into_iter().chain([Event::BodyForgotten { number }]).collect()
+    }
+}
+
+impl Entity for Reporting {
+    const KIND: Kind = Kind::Reporting;
+    type Command = Command;
+    type Event = Event;
+    type Reply = ();
+    type Root = Root;
+    type Part = Part;
+
+    fn empty(_id: &str) -> Self {
+        Self::default()
+    }
+
+    fn exists(&self) -> bool {
+        self.root.revision != 0
+    }
+
+    fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let now_ms = context.now_ms;
+        match command {
+            Command::Put { sort, code, text } => {
+                Ok(quietly(Vec::from_iter(self.put(*sort, code, text, now_ms)?), ()))
+            }
+            Command::Offer { body, .. } if body.0.len() > BODY_BYTES_MAX => Err(refuse(BODY_TOO_LARGE)),
+            Command::Offer { schedule, until, to, channel, body } => {
+                if self.setting(Sort::Schedule, schedule).is_none()
+                    || !self.wants(schedule, *until, to, now_ms)
+                {
+                    return Ok(quietly(Vec::new(), ()));
+                }
+                let number = self.root.last_body + 1;
+                let before = self.round(schedule).filter(|round| round.until == *until);
+                let mut letters = before.map(|round| round.letters.clone()).unwrap_or_default();
+                letters.retain(|letter| letter.to != *to);
+                // Somebody keeps changing the recipients: the oldest are no longer among them.
+                letters.drain(..letters.len().saturating_sub(4 * RECIPIENTS_MAX));
+                letters.push(Letter { to: to.clone(), number, at_ms: now_ms, outcome: None });
+                let request = ChannelRequest {
+                    id: format!("report-{}.{number}", until.strftime("%Y%m%d")),
+                    case: String::new(),
+                    kind: "mail".to_owned(),
+                    key: format!("report-{number}"),
+                    subject: format!("report {schedule}"),
+                    body: BodyRef::of(context.this, number, body),
+                    expires_ms: Some(now_ms + LETTER_LIFE_MS),
+                    depth: 0,
+                };
+                let target = EntityRef { kind: Kind::Channel, id: channel.clone() };
+                let round = Arc::new(Round { schedule: schedule.clone(), until: *until, letters });
+                Ok(Decision {
+                    sends: vec![Send { target, message: Message::ChannelRequest(Box::new(request)) }],
+                    ..quietly(vec![Event::Round(round), Event::BodyKept { number }], ())
+                })
+            }
+        }
+    }
+
+    fn receive(
+        &self,
+        source: &EntityRef,
+        message: &Message,
+        _: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        match message {
+            // A report can be made again at any time: nothing of it is kept.
+            Message::ChannelAnswer(answer) => {
+                let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
+                let sends =
+                    by_holder(answer.body.iter().chain(&answer.others)).into_iter().map(forget).collect();
+                Ok(Decision { sends, ..quietly(self.ended(&answer.id, &answer.outcome), ()) })
+            }
+            Message::Refused { reason, of } => Ok(match of.as_ref() {
+                Message::ChannelRequest(request) => {
+                    quietly(self.ended(&request.id, &Outcome::Refused { reason: reason.clone() }), ())
+                }
+                _ => quietly(Vec::new(), ()),
+            }),
+            Message::BodiesForgotten { .. } | Message::ChannelProgress { .. } => Ok(quietly(Vec::new(), ())),
+            _ => Err(unexpected(source, message)),
+        }
+    }
+
+    fn fire(&self, timer: &str, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        Err(refuse(TIMER_UNKNOWN).with("timer", timer))
+    }
+
+    fn evolve(&mut self, event: &Event, _meta: &EventMeta) {
+        self.root.revision += 1;
+        match event {
+            Event::Put(one) => {
+                _ = self.parts.insert(setting_part(one.sort, &one.code), Part::Setting(Arc::clone(one)))
+            }
+            Event::Round(round) => {
+                _ = self.parts.insert(round_part(&round.schedule), Part::Round(Arc::clone(round)))
+            }
+            Event::Removed { .. } => Self::touched(event).iter().for_each(|name| _ = self.parts.remove(name)),
+            Event::BodyKept { number } => self.root.last_body = *number,
+            Event::BodyForgotten { .. } => {}
+        }
+    }
+
+    fn touched(event: &Event) -> Vec<PartName> {
+        match event {
+            Event::Put(setting) => vec![setting_part(setting.sort, &setting.code)],
+            Event::Round(round) => vec![round_part(&round.schedule)],
+            Event::Removed { sort: Sort::Schedule, code } => {
+                vec![setting_part(Sort::Schedule, code), round_part(code)]
+            }
+            Event::Removed { sort, code } => vec![setting_part(*sort, code)],
+            Event::BodyKept { .. } | Event::BodyForgotten { .. } => Vec::new(),
+        }
+    }
+
+    fn level(_event: &Event) -> u32 {
+        level::STATE
+    }
+
+    fn root(&self) -> Root {
+        self.root.clone()
+    }
+
+    fn part(&self, name: &str) -> Option<Part> {
+        self.parts.get(name).cloned()
+    }
+
+    fn load(_id: &str, root: Root, parts: Vec<(PartName, Part)>) -> Self {
+        Self { root, parts: parts.into_iter().collect() }
+    }
+
+    fn rows(&self, _part: Option<&str>) -> Vec<Row> {
+        Vec::new()
+    }
+
+    fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
+        let kept = |event: &Event| match (event, input) {
+            (Event::BodyKept { number }, Input::Command(Command::Offer { body, .. })) => {
+                Some(Kept { number: *number, body: Some(body.0.as_slice()) })
+            }
+            (Event::BodyForgotten { number }, _) => Some(Kept { number: *number, body: None }),
+            _ => None,
+        };
+        events.iter().filter_map(kept).collect()
+    }
+
+    fn no_reply() {}
+
+    fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
+        command.row().check(context)?;
+        match command {
+            Command::Put { .. } => access::administrator(context),
+            Command::Offer { .. } => Ok(()),
+        }
+    }
+}

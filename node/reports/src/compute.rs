@@ -1,0 +1,438 @@
+//! Answers a question in one pass over the facts of its period. A report and the list behind one of its figures choose facts by the
+//! same code, so they cannot disagree.
+
+use crate::{
+    Definition, Error, Fact, FactKind, Period, Sight, View,
+    definition::{Measure, Source},
+    dimension::{Axis, Base, Dimension, Filter, Sieve},
+    error::told,
+    figure::{Figure, How, Of, Unit, Which},
+    formula,
+    plan::{self, Plan},
+    store::record::{self, Field, Names, Record},
+};
+use jiff::civil::Date;
+use okno_domain::{
+    catalogue::Catalogue,
+    entity::Refusal,
+    queue::statistics::{bucket, upper_ms},
+    refusal::{ACCESS_DENIED, FIELD_INVALID, REPORT_TOO_LARGE},
+    typed,
+};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet, HashMap},
+};
+
+/// Rows of one report: more is no report, and its file would not pass a client's bound on messages.
+pub const ROWS_MAX: usize = 10_000;
+/// The average mark of fewer visitors would tell what each of them said.
+const RATERS_MIN: usize = 3;
+
+pub struct Question<'a> {
+    pub report: &'a Definition,
+    pub period: Period,
+    pub group: Vec<Dimension>,
+    pub filters: Vec<Filter>,
+    pub sight: &'a Sight,
+    /// Knows the authority of a service.
+    pub catalogue: &'a Catalogue,
+    pub plans: &'a [Plan],
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Table {
+    /// In the order of their keys.
+    pub rows: Vec<Row>,
+    pub total: Row,
+    /// Day → facts that changed it after it was over, and when the last one did.
+    pub corrections: BTreeMap<Date, (u32, i64)>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Row {
+    pub keys: Vec<String>,
+    /// By column, in its unit.
+    pub cells: Vec<Option<f64>>,
+    pub corrections: u32,
+}
+
+/// A page of what a figure counts.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Opened {
+    /// Each with what it adds to a figure that is no count or share.
+    pub facts: Vec<(Fact, Option<f64>)>,
+    /// Of all pages.
+    pub total: u64,
+}
+
+impl Period {
+    /// As people type it. Without `to`: until today. Without `from`: from the first of that month.
+    pub fn typed(from: &str, to: &str, today: Date) -> Result<Self, Refusal> {
+        let day = |place: &str, text: &str, otherwise: Date| match text.trim() {
+            "" => Ok(otherwise),
+            text => typed::date(text).ok_or_else(|| {
+                told(
+                    FIELD_INVALID,
+                    place,
+                    "нужна дата, например 21.11.2026",
+                    "expected a day such as 2026-11-21",
+                )
+            }),
+        };
+        let to = day("to", to, today)?;
+        let period = Self { from: day("from", from, to.first_of_month())?, to };
+        if period.to < period.from {
+            return Err(told(FIELD_INVALID, "to", "конец периода раньше его начала", "not before from"));
+        }
+        let (days, most) = (period.days(), Self::DAYS_MAX);
+        if days > most {
+            return Err(Refusal {
+                text_ru: format!(
+                    "Отчёт строится не больше чем за три года (дней: {most}, а запрошено {days}). Разбейте период на части"
+                ),
+                ..told(
+                    REPORT_TOO_LARGE,
+                    "period",
+                    "",
+                    &format!("at most three years ({most} days), not {days}: ask for it in parts"),
+                )
+            });
+        }
+        Ok(period)
+    }
+}
+
+/// Some figures of a period, of one office or of all.
+pub fn figures(
+    view: &View,
+    catalogue: &Catalogue,
+    period: Period,
+    office: Option<&str>,
+    codes: &[&str],
+) -> Result<Vec<Option<f64>>, Error> {
+    let report = Definition::of_figures(codes)?;
+    let filter =
+        |office: &str| Filter { dimension: Dimension::of(Base::Office), keys: vec![office.to_owned()] };
+    let (group, filters) = (Vec::new(), office.map(filter).into_iter().collect());
+    let question =
+        Question { report: &report, period, group, filters, sight: &Sight::All, catalogue, plans: &[] };
+    Ok(question.answer(view)?.total.cells)
+}
+
+/// What is summed up of one measure in one row.
+#[derive(Debug, Clone, Default)]
+struct Sum {
+    count: u64,
+    sum: i64,
+    /// Only for percentiles. Of marks: the journal's entries of the first few visitors.
+    values: Vec<i64>,
+}
+
+impl Sum {
+    fn merge(&mut self, other: &Self) {
+        self.count += other.count;
+        self.sum = self.sum.saturating_add(other.sum);
+        self.values.extend(&other.values);
+    }
+
+    fn within(&mut self, percent: u32) -> Option<i64> {
+        let place = (self.values.len() * percent as usize).div_ceil(100).checked_sub(1)?;
+        Some(*self.values.select_nth_unstable(place).1)
+    }
+
+    fn value(&mut self, figure: &Figure) -> Option<f64> {
+        let (count, unit) = (self.count as f64, figure.unit);
+        match figure.how {
+            How::Count => Some(count),
+            _ if self.count == 0 => None,
+            _ if figure.kind == FactKind::Mark && BTreeSet::from_iter(&self.values).len() < RATERS_MIN => {
+                None
+            }
+            How::Share(_) => Some(100.0 * self.sum as f64 / count),
+            How::Average(_) if unit == Unit::Number => Some(self.sum as f64 / count),
+            // In whole milliseconds, as the queue's statistics.
+            How::Average(_) => Some(unit.of(self.sum / i64::try_from(self.count).ok()?)),
+            How::Within(_, percent) => self.within(percent).map(|value| unit.of(value)),
+            How::Bucket(_, percent) => self.within(percent).map(|value| unit.of(upper_ms(bucket(value)))),
+            How::Plan => Some((self.sum as f64 / plan::PARTS as f64).round()),
+        }
+    }
+}
+
+/// A measure at work.
+struct Counter<'a> {
+    figure: &'static Figure,
+    sieves: Vec<Sieve<'a>>,
+    /// The number of the outcome that it asks for.
+    outcome: Option<u32>,
+}
+
+impl Counter<'_> {
+    #[inline]
+    fn is(&self, which: Which, record: Record<'_>) -> bool {
+        match which {
+            Which::All => true,
+            Which::Valued => record.value().is_some(),
+            Which::Good => record.good(),
+            Which::Bad => record.value().is_some() && !record.good(),
+            Which::Outcome(_) => Some(record.name(Field::Outcome)) == self.outcome,
+            Which::Quick => record.good() && record.second().is_some_and(|share| share <= 50),
+        }
+    }
+
+    /// What the record adds; `None`: it does not count.
+    #[inline]
+    fn of(&mut self, record: Record<'_>) -> Option<i64> {
+        if !self.is(self.figure.among, record) || !self.sieves.iter_mut().all(|sieve| sieve.passes(record)) {
+            return None;
+        }
+        match self.figure.how {
+            How::Count => Some(1),
+            How::Share(which) => Some(i64::from(self.is(which, record))),
+            How::Average(Of::Second) | How::Within(Of::Second, _) | How::Bucket(Of::Second, _) => {
+                record.second()
+            }
+            How::Average(_) | How::Within(..) | How::Bucket(..) | How::Plan => record.value(),
+        }
+    }
+}
+
+/// What chooses the facts of a question.
+struct Pass<'a> {
+    sieves: Vec<Sieve<'a>>,
+    /// One of them must let it pass; none: all is seen.
+    sight: Vec<Sieve<'a>>,
+    axes: Vec<Axis<'a>>,
+    counters: Vec<Counter<'a>>,
+}
+
+impl<'a> Pass<'a> {
+    fn new(question: &'a Question<'_>, sight: &'a [Filter], names: &'a Names) -> Result<Self, Refusal> {
+        let Question { report, group, filters, catalogue, .. } = question;
+        let mut named = group.iter().chain(filters.iter().map(|filter| &filter.dimension));
+        if !question.sight.sees_officers()
+            && (report.filters_officers() || named.any(|one| one.base == Base::Officer))
+        {
+            let russian = "показатели сотрудников видят только свои офисы";
+            return Err(told(
+                ACCESS_DENIED,
+                "officer",
+                russian,
+                "figures of officers are for their own offices",
+            ));
+        }
+        let sieve = |filter: &'a Filter| Sieve::new(filter, names, catalogue);
+        let counter = |Measure { figure, filters }: &'a Measure| Counter {
+            figure,
+            sieves: filters.iter().map(sieve).collect(),
+            outcome: if let Which::Outcome(name) = figure.among { names.find(name) } else { None },
+        };
+        Ok(Self {
+            sieves: report.filters.iter().chain(filters).map(sieve).collect(),
+            sight: sight.iter().map(sieve).collect(),
+            axes: group.iter().map(|dimension| Axis::new(dimension, names, catalogue)).collect(),
+            counters: report.measures.iter().map(counter).collect(),
+        })
+    }
+
+    fn begin(&mut self, day: Date) {
+        let own = self.counters.iter_mut().flat_map(|counter| &mut counter.sieves);
+        let sieves = self.sieves.iter_mut().chain(&mut self.sight).chain(own);
+        sieves.map(|sieve| &mut sieve.axis).chain(&mut self.axes).for_each(|axis| axis.begin(day));
+    }
+
+    #[inline]
+    fn takes(&mut self, record: Record<'_>) -> bool {
+        (self.sight.is_empty() || self.sight.iter_mut().any(|sieve| sieve.passes(record)))
+            && self.sieves.iter_mut().all(|sieve| sieve.passes(record))
+    }
+}
+
+/// Rows in the making.
+#[derive(Default)]
+struct Sums {
+    places: HashMap<u128, usize, ahash::RandomState>,
+    /// The numbers of its keys, 32 bits each; its sums by measure; its corrections.
+    rows: Vec<(u128, Vec<Sum>, u32)>,
+    corrections: BTreeMap<Date, (u32, i64)>,
+}
+
+impl Sums {
+    #[inline]
+    fn add(
+        &mut self,
+        pass: &mut Pass<'_>,
+        measures: &[usize],
+        day: Date,
+        record: Record<'_>,
+    ) -> Result<(), Error> {
+        if !pass.takes(record) {
+            return Ok(());
+        }
+        let mut row = None;
+        for measure in measures {
+            let Some(value) = pass.counters[*measure].of(record) else { continue };
+            let place = match row {
+                Some(place) => place,
+                None => *row.insert(self.row_of(pass, record)?),
+            };
+            if !record.retracts() {
+                let sum = &mut self.rows[place].1[*measure];
+                sum.count += 1;
+                sum.sum = sum.sum.saturating_add(value);
+                let (figure, rater) = (pass.counters[*measure].figure, record.index().cast_signed());
+                if matches!(figure.how, How::Within(..) | How::Bucket(..)) {
+                    sum.values.push(value);
+                } else if figure.kind == FactKind::Mark
+                    && sum.values.len() < RATERS_MIN
+                    && !sum.values.contains(&rater)
+                {
+                    sum.values.push(rater);
+                }
+            }
+        }
+        if let (Some(place), true) = (row, record.late()) {
+            self.rows[place].2 += 1;
+            let (count, last_ms) = self.corrections.entry(day).or_default();
+            (*count, *last_ms) = (*count + 1, record.at_ms().max(*last_ms));
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn row_of(&mut self, pass: &mut Pass<'_>, record: Record<'_>) -> Result<usize, Error> {
+        let key = pass.axes.iter_mut().fold(0, |key, axis| key << 32 | u128::from(axis.of(record)));
+        if let Some(place) = self.places.get(&key) {
+            return Ok(*place);
+        }
+        if self.rows.len() == ROWS_MAX {
+            return Err(Error::Refused(Refusal {
+                text_ru: format!(
+                    "В отчёте больше {ROWS_MAX} строк. Сократите период, добавьте отбор или укрупните группировку"
+                ),
+                ..told(
+                    REPORT_TOO_LARGE,
+                    "rows",
+                    "",
+                    &format!("more than {ROWS_MAX}: shorten the period, filter, or group less finely"),
+                )
+            }));
+        }
+        self.places.insert(key, self.rows.len());
+        self.rows.push((key, vec![Sum::default(); pass.counters.len()], 0));
+        Ok(self.rows.len() - 1)
+    }
+}
+
+impl Question<'_> {
+    pub fn answer(&self, view: &View) -> Result<Table, Error> {
+        let mut names = Cow::Borrowed(view.names.as_ref());
+        let mut planned: Vec<(Date, Vec<u8>)> = Vec::new();
+        if self.report.needs_plans() {
+            for (day, facts) in plan::by_day(self.plans, self.period) {
+                let mut bytes = Vec::new();
+                facts.for_each(|fact| record::pack(&fact, |text| names.to_mut().add(text), &mut bytes));
+                planned.push((day, bytes));
+            }
+        }
+        let sight = self.sight.filters();
+        let mut pass = Pass::new(self, &sight, &names)?;
+        let measures_of = |kind: Option<FactKind>| -> Vec<usize> {
+            let kinds = self.report.measures.iter().map(|one| one.figure.counts().then_some(one.figure.kind));
+            kinds.enumerate().filter(|(_, own)| *own == kind).map(|(place, _)| place).collect()
+        };
+        let kinds: Vec<_> =
+            self.report.kinds().into_iter().map(|kind| (kind, measures_of(Some(kind)))).collect();
+        let (mut sums, mut bytes) = (Sums::default(), Vec::new());
+        for day in view.days_of(self.period) {
+            pass.begin(day);
+            for (kind, measures) in &kinds {
+                view.scan(day, *kind, &mut bytes, |record| sums.add(&mut pass, measures, day, record))?;
+            }
+        }
+        let measures = measures_of(None);
+        for (day, bytes) in &planned {
+            pass.begin(*day);
+            record::records(bytes).try_for_each(|record| sums.add(&mut pass, &measures, *day, record))?;
+        }
+
+        let (mut all, mut rows) = (vec![Sum::default(); pass.counters.len()], Vec::new());
+        for (key, own, corrections) in sums.rows {
+            all.iter_mut().zip(&own).for_each(|(all, own)| all.merge(own));
+            let axes = pass.axes.iter().zip((0..pass.axes.len()).rev());
+            let keys = axes.map(|(axis, shift)| axis.keys[(key >> (32 * shift)) as u32 as usize].clone());
+            rows.push(Row { keys: keys.collect(), cells: self.cells(own), corrections });
+        }
+        let corrections = rows.iter().map(|row| row.corrections).sum();
+        rows.retain(|row| !row.keys.is_empty());
+        // Window 2 before window 10, and what has no key last.
+        rows.sort_by_cached_key(|row| {
+            let order = |key: &String| (key.is_empty(), key.parse::<u32>().unwrap_or(u32::MAX), key.clone());
+            row.keys.iter().map(order).collect::<Vec<_>>()
+        });
+        let total = Row { keys: Vec::new(), cells: self.cells(all), corrections };
+        Ok(Table { rows, total, corrections: sums.corrections })
+    }
+
+    fn cells(&self, sums: Vec<Sum>) -> Vec<Option<f64>> {
+        let Definition { measures, columns, order, .. } = self.report;
+        let values: Vec<_> =
+            sums.into_iter().zip(measures).map(|(mut sum, one)| sum.value(one.figure)).collect();
+        let mut cells = vec![None; columns.len()];
+        for column in order {
+            cells[*column] = formula::value(&columns[*column].terms, |source| match source {
+                Source::Measure(place) => values[*place],
+                Source::Column(place) => cells[*place],
+            });
+        }
+        cells
+    }
+
+    /// The facts behind a column ([`Definition::opening`]) in the row with these keys, or in the total; of a share, those that make it.
+    pub fn open(
+        mut self,
+        view: &View,
+        column: usize,
+        keys: &[String],
+        skip: u64,
+        most: usize,
+    ) -> Result<Opened, Error> {
+        if !keys.is_empty() && keys.len() != self.group.len() {
+            let (russian, english) =
+                ("нужно по ключу на каждую группировку", "one for each dimension of the grouping");
+            return Err(told(FIELD_INVALID, "keys", russian, english).into());
+        }
+        let row = std::mem::take(&mut self.group).into_iter().zip(keys);
+        self.filters.extend(row.map(|(dimension, key)| Filter { dimension, keys: vec![key.clone()] }));
+        let mut opened = Opened { facts: Vec::new(), total: 0 };
+        let Some(measure) = self.report.columns.get(column).and_then(|column| column.opens) else {
+            return Ok(opened);
+        };
+        let (sight, figure) = (self.sight.filters(), self.report.measures[measure].figure);
+        let (mut pass, mut bytes) = (Pass::new(&self, &sight, &view.names)?, Vec::new());
+        for day in view.days_of(self.period) {
+            pass.begin(day);
+            view.scan(day, figure.kind, &mut bytes, |record| {
+                if record.retracts() || !pass.takes(record) {
+                    return Ok(());
+                }
+                let value = match (pass.counters[measure].of(record), figure.how) {
+                    (None, _) | (Some(0), How::Share(_)) => return Ok(()),
+                    (Some(_), How::Count | How::Share(_)) => None,
+                    (Some(value), _) => Some(figure.unit.of(value)),
+                };
+                if opened.total >= skip && opened.facts.len() < most {
+                    let mut fact = record.fact(figure.kind, day, &view.names);
+                    if !self.sight.sees_officers() {
+                        fact.officer.clear();
+                    }
+                    opened.facts.push((fact, value));
+                }
+                opened.total += 1;
+                Ok(())
+            })?;
+        }
+        Ok(opened)
+    }
+}

@@ -1,0 +1,527 @@
+//! A report's file: its columns, filters and grouping. The shipped reports are such files, too (`shipped/`).
+
+use crate::{
+    FactKind,
+    dimension::{Base, Dimension, Filter},
+    error::{expect_code, fault, from_toml, told},
+    figure::{self, Figure, Unit},
+    formula::{self, Term},
+};
+use okno_domain::{
+    catalogue::Text,
+    entity::Refusal,
+    refusal::{FIELD_INVALID, REPORT_INVALID, Reason},
+    typed,
+};
+use serde::Deserialize;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, LazyLock},
+};
+
+pub const COLUMNS_MAX: usize = 32;
+/// Figures of one report, those in formulas included: each is a look at every fact of its kind.
+const MEASURES_MAX: usize = 48;
+const GROUPINGS_MAX: usize = 8;
+pub const GROUP_MAX: usize = 3;
+pub const FILTERS_MAX: usize = 16;
+/// Keys of one filter: all offices of the largest region.
+pub const KEYS_MAX: usize = 2_000;
+const TITLE_MAX: usize = 120;
+const ABOUT_MAX: usize = 600;
+
+const SHIPPED: [&str; 9] = [
+    include_str!("../shipped/cases.toml"),
+    include_str!("../shipped/terms.toml"),
+    include_str!("../shipped/load.toml"),
+    include_str!("../shipped/waits.toml"),
+    include_str!("../shipped/requests.toml"),
+    include_str!("../shipped/complaints.toml"),
+    include_str!("../shipped/unclaimed.toml"),
+    include_str!("../shipped/plan.toml"),
+    include_str!("../shipped/marks.toml"),
+];
+
+/// The shipped reports with their texts.
+pub fn shipped() -> &'static [(Definition, &'static str)] {
+    static READ: LazyLock<Vec<(Definition, &str)>> = LazyLock::new(|| {
+        SHIPPED.iter().map(|text| (Definition::parse(text).expect("a test reads every one"), *text)).collect()
+    });
+    &READ
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Chart {
+    #[default]
+    None,
+    Bars,
+    Lines,
+    Heat,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Definition {
+    pub code: String,
+    pub title: Text,
+    pub about: Text,
+    pub chart: Chart,
+    /// Its usual grouping.
+    pub group: Vec<Dimension>,
+    pub columns: Vec<Column>,
+    /// The bases, then its own groupings.
+    dimensions: Vec<Dimension>,
+    pub(crate) filters: Vec<Filter>,
+    pub(crate) measures: Vec<Measure>,
+    /// Places of the columns, each behind those that its formula names.
+    pub(crate) order: Vec<usize>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct Column {
+    pub code: String,
+    pub title: Text,
+    pub unit: Unit,
+    pub charted: bool,
+    pub(crate) terms: Vec<Term<Source>>,
+    /// The measure that it shows, if facts are behind it.
+    pub(crate) opens: Option<usize>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Source {
+    Measure(usize),
+    Column(usize),
+}
+
+/// A figure of some of the facts.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Measure {
+    pub figure: &'static Figure,
+    pub filters: Vec<Filter>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "a text, or { ru = \"…\", en = \"…\" }")]
+enum Words {
+    One(String),
+    Two { ru: String, en: String },
+}
+
+/// One text, or a list.
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "a text in quotes, or a list of them")]
+pub(crate) enum Several {
+    One(String),
+    Many(Vec<String>),
+}
+
+impl Default for Several {
+    fn default() -> Self {
+        Self::Many(Vec::new())
+    }
+}
+
+impl Several {
+    pub fn list(self) -> Vec<String> {
+        match self {
+            Self::One(one) => vec![one],
+            Self::Many(many) => many,
+        }
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileV1 {
+    code: String,
+    title: Words,
+    about: Option<Words>,
+    #[serde(default)]
+    chart: Chart,
+    #[serde(default)]
+    group: Several,
+    #[serde(default)]
+    filter: BTreeMap<String, Several>,
+    #[serde(default)]
+    grouping: BTreeMap<String, GroupingV1>,
+    #[serde(default)]
+    column: Vec<ColumnV1>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GroupingV1 {
+    title: Option<Words>,
+    of: String,
+    groups: BTreeMap<String, Several>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ColumnV1 {
+    code: Option<String>,
+    title: Option<Words>,
+    figure: Option<String>,
+    formula: Option<String>,
+    unit: Option<Unit>,
+    #[serde(default)]
+    chart: bool,
+    #[serde(default)]
+    filter: BTreeMap<String, Several>,
+}
+
+fn text(place: &str, words: Words, most: usize) -> Result<Text, Refusal> {
+    let (ru, en) = match words {
+        Words::One(one) => (one.clone(), one),
+        Words::Two { ru, en } => (ru, en),
+    };
+    if [&ru, &en]
+        .iter()
+        .any(|one| one.trim().is_empty() || one.chars().count() > most || one.contains(char::is_control))
+    {
+        let russian = format!("нужна одна строка, не длиннее {most} знаков");
+        return Err(fault(place, &russian, &format!("expected one line of 1 to {most} characters")));
+    }
+    Ok(Text { ru, en })
+}
+
+fn at_most(reason: Reason, place: &str, count: usize, most: usize) -> Result<(), Refusal> {
+    if count > most {
+        return Err(told(reason, place, &format!("не больше {most}"), &format!("at most {most}")));
+    }
+    Ok(())
+}
+
+fn unknown<'a>(reason: Reason, place: &str, typed: &str, known: impl Iterator<Item = &'a str>) -> Refusal {
+    let known: Vec<&str> = known.collect();
+    let typed: String = typed.chars().take(60).collect();
+    let (russian, english) = match typed::nearest(&typed, known.iter().copied()) {
+        Some(near) => (format!("может быть, {near}?"), format!("did you mean {near}?")),
+        None => (format!("есть {}", known.join(", ")), format!("there are {}", known.join(", "))),
+    };
+    told(reason, place, &format!("нет «{typed}»; {russian}"), &format!("there is no «{typed}»; {english}"))
+}
+
+fn circle(place: &str, way: &[&str]) -> Refusal {
+    let way = way.join(" → ");
+    fault(place, &format!("определение идёт по кругу: {way}"), &format!("it goes in a loop: {way}"))
+}
+
+impl Definition {
+    /// A refusal names the place of the first fault.
+    pub fn parse(file: &str) -> Result<Self, Refusal> {
+        let file: FileV1 = from_toml(file)?;
+        expect_code("code", &file.code)?;
+        let mut this = Self {
+            code: file.code,
+            title: text("title", file.title, TITLE_MAX)?,
+            about: file.about.map(|about| text("about", about, ABOUT_MAX)).transpose()?.unwrap_or_default(),
+            chart: file.chart,
+            group: Vec::new(),
+            columns: Vec::new(),
+            dimensions: dimensions(file.grouping)?,
+            filters: Vec::new(),
+            measures: Vec::new(),
+            order: Vec::new(),
+        };
+        this.group = this.grouping_for(REPORT_INVALID, &file.group.list())?;
+        this.filters = this.filters_of("filter", file.filter)?;
+        this.read_columns(file.column)?;
+        let mut way = Vec::new();
+        (0..this.columns.len()).try_for_each(|column| this.put_in_order(column, &mut way))?;
+        Ok(this)
+    }
+
+    /// A report of these figures without any grouping.
+    pub(crate) fn of_figures(codes: &[&str]) -> Result<Self, Refusal> {
+        let column = |(place, code)| format!("[[column]]\ncode = \"c{place}\"\nfigure = {code:?}\n");
+        let columns: String = codes.iter().enumerate().map(column).collect();
+        Self::parse(&format!("code = \"figures\"\ntitle = \"figures\"\n{columns}"))
+    }
+
+    /// The dimensions that all its figures have.
+    pub fn offered(&self) -> impl Iterator<Item = &Dimension> {
+        let planned = self.needs_plans();
+        self.dimensions.iter().filter(move |dimension| {
+            let base = dimension.base;
+            let all = self.measures.iter().all(|measure| base.fits(measure.figure.kind));
+            let of_plans = !planned || !matches!(base, Base::Officer | Base::Window | Base::Hour);
+            all && of_plans || self.group.contains(dimension)
+        })
+    }
+
+    pub fn needs_plans(&self) -> bool {
+        self.measures.iter().any(|measure| !measure.figure.counts())
+    }
+
+    /// Does it tell officers apart, whatever it is asked?
+    pub(crate) fn filters_officers(&self) -> bool {
+        let mut all = self.filters.iter().chain(self.measures.iter().flat_map(|measure| &measure.filters));
+        all.any(|filter| filter.dimension.base == Base::Officer)
+    }
+
+    /// The kinds of facts that it counts, each once.
+    pub fn kinds(&self) -> Vec<FactKind> {
+        let counts =
+            |kind: &FactKind| self.measures.iter().any(|one| one.figure.counts() && one.figure.kind == *kind);
+        FactKind::ALL.into_iter().filter(counts).collect()
+    }
+
+    /// The grouping that a caller asks for: none is the usual one, and `none` no grouping.
+    pub fn grouping(&self, codes: &[String]) -> Result<Vec<Dimension>, Refusal> {
+        match codes {
+            [] => Ok(self.group.clone()),
+            [one] if one == "none" => Ok(Vec::new()),
+            codes => self.grouping_for(FIELD_INVALID, codes),
+        }
+    }
+
+    /// A caller's filter.
+    pub fn filter(&self, dimension: &str, keys: Vec<String>) -> Result<Filter, Refusal> {
+        self.filter_for(FIELD_INVALID, "filters", dimension, keys)
+    }
+
+    /// The place of a column that can be opened.
+    pub fn opening(&self, code: &str) -> Result<usize, Refusal> {
+        let found = self.columns.iter().position(|column| column.code == code && column.opens());
+        let known = self.columns.iter().filter(|column| column.opens()).map(|column| column.code.as_str());
+        found.ok_or_else(|| unknown(FIELD_INVALID, "column", code, known))
+    }
+
+    fn dimension(&self, reason: Reason, place: &str, code: &str) -> Result<Dimension, Refusal> {
+        let known = || self.dimensions.iter().map(|dimension| dimension.code.as_str());
+        let found = self.dimensions.iter().find(|dimension| dimension.code.eq_ignore_ascii_case(code.trim()));
+        found.cloned().ok_or_else(|| unknown(reason, place, code, known()))
+    }
+
+    fn grouping_for(&self, reason: Reason, codes: &[String]) -> Result<Vec<Dimension>, Refusal> {
+        at_most(reason, "group", codes.len(), GROUP_MAX)?;
+        let mut group = Vec::new();
+        for code in codes {
+            let dimension = self.dimension(reason, "group", code)?;
+            if group.contains(&dimension) {
+                let (russian, english) = (format!("«{code}» стоит дважды"), format!("«{code}» stands twice"));
+                return Err(told(reason, "group", &russian, &english));
+            }
+            group.push(dimension);
+        }
+        Ok(group)
+    }
+
+    fn filter_for(
+        &self,
+        reason: Reason,
+        place: &str,
+        code: &str,
+        keys: Vec<String>,
+    ) -> Result<Filter, Refusal> {
+        at_most(reason, place, keys.len(), KEYS_MAX)?;
+        if keys.is_empty() {
+            return Err(told(
+                reason,
+                place,
+                "в отборе нет ни одного значения",
+                "a filter needs at least one key",
+            ));
+        }
+        let dimension = self.dimension(reason, place, code)?;
+        let keys = keys.into_iter().map(|key| plain_key(&dimension, key)).collect();
+        Ok(Filter { dimension, keys })
+    }
+
+    fn filters_of(&self, place: &str, filters: BTreeMap<String, Several>) -> Result<Vec<Filter>, Refusal> {
+        at_most(REPORT_INVALID, place, filters.len(), FILTERS_MAX)?;
+        filters
+            .into_iter()
+            .map(|(code, keys)| self.filter_for(REPORT_INVALID, place, &code, keys.list()))
+            .collect()
+    }
+
+    fn measure(
+        &mut self,
+        place: &str,
+        figure: &'static Figure,
+        filters: Vec<Filter>,
+    ) -> Result<usize, Refusal> {
+        let measure = Measure { figure, filters };
+        if let Some(known) = self.measures.iter().position(|known| *known == measure) {
+            return Ok(known);
+        }
+        self.measures.push(measure);
+        at_most(REPORT_INVALID, &format!("{place}, figures"), self.measures.len(), MEASURES_MAX)?;
+        Ok(self.measures.len() - 1)
+    }
+
+    fn read_columns(&mut self, columns: Vec<ColumnV1>) -> Result<(), Refusal> {
+        at_most(REPORT_INVALID, "column", columns.len(), COLUMNS_MAX)?;
+        if columns.is_empty() {
+            return Err(fault("column", "нужен хотя бы один столбец [[column]]", "at least one [[column]]"));
+        }
+        let code_of = |column: &ColumnV1| column.code.clone().or(column.figure.clone()).unwrap_or_default();
+        let codes: Vec<String> = columns.iter().map(code_of).collect();
+        let figures = || figure::ALL.iter().map(|figure| figure.code);
+        for (at, column) in columns.into_iter().enumerate() {
+            let (place, code) = (format!("column {}", at + 1), codes[at].clone());
+            let filters = self.filters_of(&format!("{place}, filter"), column.filter)?;
+            let (terms, opens, title, unit) = match (column.figure, column.formula) {
+                (Some(name), None) if column.unit.is_none() => {
+                    let figure = figure::find(&name)
+                        .ok_or_else(|| unknown(REPORT_INVALID, &place, &name, figures()))?;
+                    let measure = self.measure(&place, figure, filters)?;
+                    let title = Text { ru: figure.ru.to_owned(), en: figure.en.to_owned() };
+                    (
+                        vec![Term::Name(Source::Measure(measure))],
+                        figure.opens().then_some(measure),
+                        title,
+                        figure.unit,
+                    )
+                }
+                (None, Some(text)) if filters.is_empty() => {
+                    at_most(REPORT_INVALID, &format!("{place}, formula"), text.len(), formula::LENGTH_MAX)?;
+                    let read = formula::parse(&text).map_err(|rest| {
+                        let russian = format!("формула непонятна с места «{rest}»");
+                        fault(&place, &russian, &format!("the formula cannot be read from «{rest}» on"))
+                    })?;
+                    let mut terms = Vec::new();
+                    for term in read {
+                        terms.push(match term {
+                            Term::Number(number) => Term::Number(number),
+                            Term::Sign(sign) => Term::Sign(sign),
+                            Term::Name(name) => {
+                                Term::Name(match codes.iter().position(|code| *code == name) {
+                                    Some(column) => Source::Column(column),
+                                    None => {
+                                        let known = codes
+                                            .iter()
+                                            .map(String::as_str)
+                                            .chain(figures().map(|code| -> &str { code }));
+                                        let figure = figure::find(&name)
+                                            .ok_or_else(|| unknown(REPORT_INVALID, &place, &name, known))?;
+                                        Source::Measure(self.measure(&place, figure, Vec::new())?)
+                                    }
+                                })
+                            }
+                        });
+                    }
+                    let title = Text { ru: code.clone(), en: code.clone() };
+                    (terms, None, title, column.unit.unwrap_or(Unit::Number))
+                }
+                _ => {
+                    let russian = "нужно либо figure (с ним можно filter), либо formula (с ней можно unit)";
+                    return Err(fault(
+                        &place,
+                        russian,
+                        "either figure (which may have a filter) or formula (which may have a unit)",
+                    ));
+                }
+            };
+            expect_code(&format!("{place}, code"), &code)?;
+            if codes[..at].contains(&code) {
+                let russian = format!("столбец «{code}» уже есть: дайте этому свой code");
+                return Err(fault(
+                    &place,
+                    &russian,
+                    &format!("there is a column «{code}» already: give this one a code"),
+                ));
+            }
+            let own =
+                column.title.map(|title| text(&format!("{place}, title"), title, TITLE_MAX)).transpose()?;
+            self.columns.push(Column {
+                code,
+                title: own.unwrap_or(title),
+                unit,
+                charted: column.chart,
+                terms,
+                opens,
+            });
+        }
+        if !self.columns.iter().any(|column| column.charted) {
+            self.columns[0].charted = true;
+        }
+        Ok(())
+    }
+
+    fn put_in_order(&mut self, column: usize, way: &mut Vec<usize>) -> Result<(), Refusal> {
+        if self.order.contains(&column) {
+            return Ok(());
+        }
+        if let Some(from) = way.iter().position(|before| *before == column) {
+            let codes = way[from..].iter().chain([&column]).map(|place| self.columns[*place].code.as_str());
+            return Err(circle(&format!("column {}", column + 1), &codes.collect::<Vec<_>>()));
+        }
+        way.push(column);
+        for term in self.columns[column].terms.clone() {
+            if let Term::Name(Source::Column(other)) = term {
+                self.put_in_order(other, way)?;
+            }
+        }
+        way.pop();
+        self.order.push(column);
+        Ok(())
+    }
+}
+
+impl Column {
+    pub fn opens(&self) -> bool {
+        self.opens.is_some()
+    }
+}
+
+/// Days and hours as people type them.
+fn plain_key(dimension: &Dimension, key: String) -> String {
+    match dimension.plain() {
+        Some(Base::Day | Base::Week) => typed::date(&key).map_or(key, |day| day.to_string()),
+        Some(Base::Hour) if key.len() == 1 => format!("0{key}"),
+        _ => key,
+    }
+}
+
+fn dimensions(groupings: BTreeMap<String, GroupingV1>) -> Result<Vec<Dimension>, Refusal> {
+    at_most(REPORT_INVALID, "grouping", groupings.len(), GROUPINGS_MAX)?;
+    let mut all: Vec<Dimension> = Dimension::bases().collect();
+    let mut own = BTreeMap::new();
+    for (code, grouping) in groupings {
+        expect_code("grouping", &code)?;
+        let place = format!("grouping.{code}");
+        if code == "none" || all.iter().any(|base| base.code.eq_ignore_ascii_case(&code)) {
+            return Err(fault(&place, "это имя занято", "this name is taken"));
+        }
+        let base = all.iter().find(|base| base.code == grouping.of);
+        let mut groups = BTreeMap::new();
+        for (name, members) in grouping.groups {
+            let name = text(&place, Words::One(name), TITLE_MAX)?.ru;
+            for member in members.list() {
+                let member = base.map_or(member.clone(), |base| plain_key(base, member));
+                if groups.insert(member.clone(), name.clone()).is_some() {
+                    let russian = format!("«{member}» стоит в двух группах");
+                    return Err(fault(&place, &russian, &format!("«{member}» stands in two groups")));
+                }
+            }
+        }
+        let title = text(&place, grouping.title.unwrap_or(Words::One(code.clone())), TITLE_MAX)?;
+        own.insert(code, (title, grouping.of, Arc::new(groups)));
+    }
+    let mut made = Vec::new();
+    for (code, (title, ..)) in &own {
+        let place = format!("grouping.{code}");
+        let (mut way, mut steps, mut at) = (Vec::new(), Vec::new(), code.as_str());
+        while let Some((_, of, groups)) = own.get(at) {
+            let again = way.contains(&at);
+            way.push(at);
+            if again {
+                return Err(circle(&place, &way));
+            }
+            steps.insert(0, Arc::clone(groups));
+            at = of;
+        }
+        let known = all.iter().map(|base| base.code.as_str()).chain(own.keys().map(String::as_str));
+        let base = all
+            .iter()
+            .find(|base| base.code == at)
+            .ok_or_else(|| unknown(REPORT_INVALID, &place, at, known))?;
+        made.push(Dimension { code: code.clone(), title: title.clone(), base: base.base, steps });
+    }
+    all.extend(made);
+    Ok(all)
+}

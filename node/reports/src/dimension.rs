@@ -1,0 +1,220 @@
+//! What facts are grouped and filtered by, and the key that a fact has there.
+
+use crate::{
+    FactKind,
+    store::record::{Field, Names, Record},
+};
+use jiff::civil::Date;
+use okno_domain::{
+    catalogue::{Catalogue, Text},
+    time::plus_days,
+    typed::name_key,
+};
+use std::{collections::BTreeMap, sync::Arc};
+
+/// The dimensions that every report knows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Base {
+    Office,
+    Service,
+    Officer,
+    Authority,
+    Window,
+    Detail,
+    Day,
+    Week,
+    Month,
+    Quarter,
+    Year,
+    Weekday,
+    Hour,
+}
+
+const BASES: [(Base, &str, &str, &str); 13] = [
+    (Base::Office, "office", "Офис", "Office"),
+    (Base::Service, "service", "Услуга", "Service"),
+    (Base::Officer, "officer", "Сотрудник", "Officer"),
+    (Base::Authority, "authority", "Ведомство", "Authority"),
+    (Base::Window, "window", "Окно", "Window"),
+    (Base::Detail, "detail", "Вид", "Kind"),
+    (Base::Day, "day", "День", "Day"),
+    (Base::Week, "week", "Неделя", "Week"),
+    (Base::Month, "month", "Месяц", "Month"),
+    (Base::Quarter, "quarter", "Квартал", "Quarter"),
+    (Base::Year, "year", "Год", "Year"),
+    (Base::Weekday, "weekday", "День недели", "Weekday"),
+    (Base::Hour, "hour", "Час", "Hour"),
+];
+
+impl Base {
+    /// Do facts of this kind have it?
+    pub fn fits(self, kind: FactKind) -> bool {
+        use FactKind as K;
+        let complaint = matches!(kind, K::Complaint | K::ComplaintEnded);
+        match self {
+            Self::Service | Self::Authority => !complaint,
+            Self::Officer => !complaint && kind != K::Mark,
+            Self::Hour => !complaint && !matches!(kind, K::Overdue | K::StorageOver | K::Mark),
+            Self::Window => matches!(kind, K::Visit | K::Consultation | K::Accepted | K::Issued),
+            Self::Detail => complaint || matches!(kind, K::Visit | K::Requested | K::Answered | K::Mark),
+            _ => true,
+        }
+    }
+
+    /// The key of a day; `None`: it is no dimension of days.
+    fn of_day(self, day: Date) -> Option<String> {
+        Some(match self {
+            Self::Day => day.to_string(),
+            Self::Week => plus_days(day, -i32::from(day.weekday().to_monday_zero_offset())).to_string(),
+            Self::Month => format!("{:04}-{:02}", day.year(), day.month()),
+            Self::Quarter => format!("{:04}-Q{}", day.year(), (day.month() + 2) / 3),
+            Self::Year => format!("{:04}", day.year()),
+            Self::Weekday => day.weekday().to_monday_one_offset().to_string(),
+            _ => return None,
+        })
+    }
+}
+
+/// One of the [`Base`] ones, or a region's grouping of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Dimension {
+    pub code: String,
+    pub title: Text,
+    pub base: Base,
+    /// Key → the name of its group, applied in turn. A key that is in no group has none.
+    pub(crate) steps: Vec<Arc<BTreeMap<String, String>>>,
+}
+
+impl Dimension {
+    pub fn bases() -> impl Iterator<Item = Self> {
+        BASES.into_iter().map(|(base, code, ru, en)| Self {
+            code: code.to_owned(),
+            title: Text { ru: ru.to_owned(), en: en.to_owned() },
+            base,
+            steps: Vec::new(),
+        })
+    }
+
+    pub fn of(base: Base) -> Self {
+        Self::bases().find(|one| one.base == base).expect("every base stands in the table")
+    }
+
+    /// `None`: a region's grouping, whose keys are their own labels.
+    pub fn plain(&self) -> Option<Base> {
+        self.steps.is_empty().then_some(self.base)
+    }
+}
+
+/// Only facts that have one of these keys.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Filter {
+    pub dimension: Dimension,
+    pub keys: Vec<String>,
+}
+
+/// The code of the authority that an officer means, or what they typed.
+pub fn authority_meant<'a>(catalogue: &'a Catalogue, typed: &'a str) -> &'a str {
+    let key = name_key(typed);
+    let mut all = catalogue.authorities();
+    let found =
+        all.find(|one| [&one.code, &one.short.ru, &one.name.ru].iter().any(|name| name_key(name) == key));
+    found.map_or(typed, |authority| &authority.code)
+}
+
+const UNSEEN: u32 = u32::MAX;
+
+/// A dimension at work: gives records the numbers of their keys, and works each out once.
+pub(crate) struct Axis<'a> {
+    dimension: &'a Dimension,
+    names: &'a Names,
+    catalogue: &'a Catalogue,
+    pub keys: Vec<String>,
+    numbers: BTreeMap<String, u32>,
+    /// By the number of a name or the hour; the second half for authorities that requests name.
+    seen: Vec<u32>,
+    today: Option<u32>,
+}
+
+impl<'a> Axis<'a> {
+    pub fn new(dimension: &'a Dimension, names: &'a Names, catalogue: &'a Catalogue) -> Self {
+        let seen = vec![UNSEEN; names.list.len() * 2 + 256];
+        Self { dimension, names, catalogue, keys: Vec::new(), numbers: BTreeMap::new(), seen, today: None }
+    }
+
+    /// The number of a key of this dimension.
+    pub fn number(&mut self, key: &str) -> u32 {
+        *self.numbers.entry(key.to_owned()).or_insert_with(|| {
+            self.keys.push(key.to_owned());
+            u32::try_from(self.keys.len() - 1).unwrap_or(0)
+        })
+    }
+
+    fn grouped(&mut self, key: &str) -> u32 {
+        let steps = &self.dimension.steps;
+        self.number(steps.iter().fold(key, |key, step| step.get(key).map_or("", String::as_str)))
+    }
+
+    /// The records that follow are of this day.
+    pub fn begin(&mut self, day: Date) {
+        self.today = self.dimension.base.of_day(day).map(|key| self.grouped(&key));
+    }
+
+    #[inline]
+    pub fn of(&mut self, record: Record<'_>) -> u32 {
+        if let Some(today) = self.today {
+            return today;
+        }
+        let (name, typed) = match self.dimension.base {
+            Base::Office => (record.name(Field::Office), false),
+            Base::Service => (record.name(Field::Service), false),
+            Base::Officer => (record.name(Field::Officer), false),
+            Base::Window => (record.name(Field::Window), false),
+            Base::Detail => (record.name(Field::Detail), false),
+            Base::Authority => match record.name(Field::Authority) {
+                0 => (record.name(Field::Service), false),
+                own => (own, true),
+            },
+            _ => (u32::from(record.hour()), false),
+        };
+        let place = name as usize + if typed { self.names.list.len() } else { 0 };
+        match self.seen.get(place) {
+            Some(number) if *number != UNSEEN => *number,
+            _ => self.first(name, typed, place),
+        }
+    }
+
+    #[cold]
+    fn first(&mut self, name: u32, typed: bool, place: usize) -> u32 {
+        let (text, catalogue) = (self.names.text(name), self.catalogue);
+        let number = match self.dimension.base {
+            Base::Hour => self.grouped(&format!("{name:02}")),
+            Base::Authority if typed => self.grouped(authority_meant(catalogue, text)),
+            Base::Authority => self.grouped(catalogue.service(text).map_or("", |service| &service.authority)),
+            _ => self.grouped(text),
+        };
+        if let Some(seen) = self.seen.get_mut(place) {
+            *seen = number;
+        }
+        number
+    }
+}
+
+/// A filter at work.
+pub(crate) struct Sieve<'a> {
+    pub axis: Axis<'a>,
+    /// The keys that pass got the first numbers.
+    passing: usize,
+}
+
+impl<'a> Sieve<'a> {
+    pub fn new(filter: &'a Filter, names: &'a Names, catalogue: &'a Catalogue) -> Self {
+        let mut axis = Axis::new(&filter.dimension, names, catalogue);
+        filter.keys.iter().for_each(|key| _ = axis.number(key));
+        Self { passing: axis.keys.len(), axis }
+    }
+
+    #[inline]
+    pub fn passes(&mut self, record: Record<'_>) -> bool {
+        (self.axis.of(record) as usize) < self.passing
+    }
+}

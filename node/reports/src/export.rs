@@ -1,0 +1,114 @@
+//! The journal as lines of JSON, for whoever counts by themselves (`docs/reports.md`, `scripts/figures.py`).
+//!
+//! Events are told as they were written, and nothing is computed. What may name an applicant is left out: people, notes, reasons, texts.
+
+use crate::extract::{Entry, decision, ground};
+use okno_domain::{
+    case::{self, ExchangeState, InteragencyRequest},
+    catalogue, complaint, directory,
+    entity::{Kind, Principal},
+    mark,
+    queue::{self, Closing, TicketState},
+    registry::AnyEvent,
+};
+use serde_json::{Value, json};
+
+/// The lines of one entry; most events of most kinds have none.
+pub fn lines(entry: Entry<'_>) -> impl Iterator<Item = String> {
+    entry.events.iter().filter_map(told).map(move |mut line| {
+        line["index"] = entry.index.into();
+        line["at_ms"] = entry.time_ms.into();
+        // A mark's id is its case's.
+        line["entity"] =
+            if entry.entity.kind == Kind::Mark { "mark/".into() } else { entry.entity.to_string().into() };
+        line.to_string()
+    })
+}
+
+fn told(event: &AnyEvent) -> Option<Value> {
+    Some(match event {
+        AnyEvent::Directory(directory::Event::OfficePut(office)) => {
+            json!({"event": "office", "office": office.code, "utc_offset_minutes": office.utc_offset_minutes})
+        }
+        AnyEvent::Directory(directory::Event::QueueSettingsPut(settings)) => {
+            json!({"event": "norm", "office": settings.office, "minutes": settings.norm_minutes})
+        }
+        AnyEvent::Catalogue(catalogue::Event::Put(catalogue::Part::Service(service))) => {
+            json!({"event": "service", "service": service.code, "authority": service.authority})
+        }
+        AnyEvent::Catalogue(catalogue::Event::Put(catalogue::Part::Authority(one))) => {
+            json!({"event": "authority", "authority": one.code, "short": one.short.ru, "name": one.name.ru})
+        }
+        AnyEvent::Case(event) => of_case(event)?,
+        AnyEvent::Queue(queue::Event::Moved(moved)) => {
+            let ticket = &moved.ticket;
+            let closing = match ticket.state {
+                TicketState::Closed { why: Closing::Left, .. } => Some("left"),
+                TicketState::Closed { .. } => Some("day-over"),
+                _ => None,
+            };
+            json!({
+                "event": "ticket", "move": moved.what.name(), "day": ticket.ticket.day, "number": ticket.ticket.number,
+                "purpose": ticket.purpose.name(), "service": ticket.service, "officer": ticket.officer, "window": moved.window,
+                "taken_ms": ticket.taken_ms, "waits_from_ms": ticket.wait_from_ms, "closing": closing,
+            })
+        }
+        AnyEvent::Queue(queue::Event::Consulted { consultation: one, .. }) => json!({
+            "event": "consultation", "day": one.day, "service": one.service, "officer": one.officer, "window": one.window,
+        }),
+        AnyEvent::Complaint(complaint::Event::Recorded(one)) => {
+            json!({"event": "complaint", "office": one.lodged.office, "ground": ground(one.lodged.ground), "on": one.on})
+        }
+        AnyEvent::Complaint(complaint::Event::Ended(ended)) => json!({
+            "event": "complaint-ended", "outcome": decision(&ended.outcome), "on": ended.on,
+            "deadline": ended.deadline.as_ref().map(|deadline| deadline.date),
+        }),
+        AnyEvent::Mark(mark::Event::Given(given)) => json!({
+            "event": "marks", "office": given.about.office, "service": given.about.service, "on": given.on, "marks": given.marks,
+        }),
+        _ => return None,
+    })
+}
+
+fn by(principal: &Principal) -> String {
+    format!("{}/{}", principal.kind, principal.id)
+}
+
+fn request(request: &InteragencyRequest) -> Value {
+    json!({"number": request.number, "authority": request.authority, "sent_ms": request.sent_ms, "answered_ms": request.answered_ms})
+}
+
+fn of_case(event: &case::Event) -> Option<Value> {
+    use case::Event as E;
+    Some(match event {
+        E::Opened(opened) => json!({
+            "event": "opened", "office": opened.opening.office, "service": opened.opening.service, "by": by(&opened.stamp.by),
+        }),
+        E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
+            json!({"event": "officer", "officer": assignment.officer})
+        }
+        E::Stepped(stepped) => json!({
+            "event": "step", "step": stepped.record.step.name(), "by": by(&stepped.record.stamp.by),
+            "window": stepped.record.stamp.window, "from": stepped.record.from.name(), "to": stepped.record.to.name(),
+            "deadline": stepped.due.as_ref().map(|due| due.deadlines.ready.date),
+            "cleared": stepped.cleared.iter().map(|mark| mark.timer()).collect::<Vec<_>>(),
+            "request": stepped.request.as_deref().map(request),
+        }),
+        E::Marked { mark } => json!({"event": "marked", "mark": mark.timer()}),
+        E::Asked(dealt) | E::Exchanged(dealt) if !dealt.requests.is_empty() => {
+            let requests = dealt.requests.iter().map(|one| {
+                let mut told = request(one);
+                if let Some(exchange) = dealt.exchanges.iter().rfind(|exchange| exchange.number == one.number)
+                {
+                    told["kind"] = exchange.kind.as_str().into();
+                    if let ExchangeState::Closed { outcome, .. } = &exchange.state {
+                        told["outcome"] = outcome.name().into();
+                    }
+                }
+                told
+            });
+            json!({"event": "requests", "requests": requests.collect::<Vec<_>>()})
+        }
+        _ => return None,
+    })
+}

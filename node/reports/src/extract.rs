@@ -1,0 +1,424 @@
+//! From the journal's events to facts.
+//!
+//! Invariant: the facts of an entry depend on the journal up to it and on nothing else. So every node has the same, wherever it began to
+//! read: what is remembered of a case is only a cache of its history.
+
+use crate::{Error, Fact, FactKind};
+use jiff::civil::Date;
+use lru::LruCache;
+use okno_domain::{
+    case::{self, ExchangeState, InteragencyRequest, Life, Mark, Outcome, State, Step},
+    complaint, directory,
+    entity::{EntityRef, Kind, Principal},
+    mark,
+    queue::{self, statistics::Ending},
+    registry::AnyEvent,
+    time::{DAY_MS, HOUR_MS, MINUTE_MS, local_date, plus_days},
+};
+use std::{collections::BTreeMap, num::NonZeroUsize};
+
+/// Cases remembered, some 300 bytes each: those of about two weeks, at a million a year.
+const REMEMBERED: NonZeroUsize = NonZeroUsize::new(50_000).expect("not zero");
+/// Characters of an authority's name as an officer typed it.
+const AUTHORITY_MAX: usize = 100;
+
+/// One entry of the journal.
+#[derive(Debug, Clone, Copy)]
+pub struct Entry<'a> {
+    pub index: u64,
+    pub time_ms: i64,
+    pub entity: &'a EntityRef,
+    pub events: &'a [AnyEvent],
+}
+
+/// The journal as it was before.
+pub trait Past {
+    /// The entries of one entity with an index below `before`, oldest first.
+    fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error>;
+}
+
+/// Reads a journal from some entry on, without a gap.
+pub struct Extractor {
+    /// Minutes east of UTC. An office that was removed keeps its own.
+    offsets: BTreeMap<String, i32>,
+    cases: LruCache<String, Known>,
+}
+
+/// What facts need of a case's past.
+#[derive(Debug, Default)]
+struct Known {
+    office: String,
+    service: String,
+    officer: String,
+    deadline: Option<Date>,
+    ready_ms: i64,
+    /// The day on which it is counted as overdue, and for whom.
+    overdue: Option<(Date, String)>,
+    /// Requests without an answer.
+    open: Vec<Open>,
+}
+
+#[derive(Debug)]
+struct Open {
+    number: u32,
+    authority: String,
+    /// What a channel was asked; empty: a person asked.
+    kind: String,
+}
+
+/// When the journal learned of something, by an office's clock.
+struct Moment<'a> {
+    entry: Entry<'a>,
+    offset: i32,
+}
+
+impl Moment<'_> {
+    fn fact(&self, kind: FactKind, office: &str) -> Fact {
+        self.fact_on(kind, local_date(self.entry.time_ms, self.offset), office)
+    }
+
+    fn fact_on(&self, kind: FactKind, day: Date, office: &str) -> Fact {
+        let Entry { index, time_ms, entity, .. } = self.entry;
+        let hour = (time_ms + i64::from(self.offset) * MINUTE_MS).rem_euclid(DAY_MS) / HOUR_MS;
+        Fact {
+            index,
+            at_ms: time_ms,
+            hour: u8::try_from(hour).unwrap_or(0),
+            subject: entity.id.clone(),
+            late: local_date(time_ms, self.offset) > day,
+            ..Fact::new(kind, day, office)
+        }
+    }
+}
+
+impl Extractor {
+    /// For the entries behind `after`.
+    pub fn new(past: &dyn Past, after: u64) -> Result<Self, Error> {
+        let mut this = Self { offsets: BTreeMap::new(), cases: LruCache::new(REMEMBERED) };
+        let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
+        past.replay(&directory, after.saturating_add(1), &mut |entry| this.note_offices(entry))?;
+        Ok(this)
+    }
+
+    /// Adds the facts of the next entry. After an error it must be made anew.
+    pub fn take(&mut self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
+        match entry.entity.kind {
+            Kind::Directory => self.note_offices(entry),
+            Kind::Case => self.case(entry, past, facts)?,
+            Kind::Queue => self.queue(entry, facts),
+            Kind::Mark => marks(entry, facts),
+            Kind::Complaint => self.complaint(entry, past, facts)?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn note_offices(&mut self, entry: Entry<'_>) {
+        for event in entry.events {
+            if let AnyEvent::Directory(directory::Event::OfficePut(office)) = event {
+                self.offsets.insert(office.code.clone(), office.utc_offset_minutes);
+            }
+        }
+    }
+
+    fn moment<'a>(&self, entry: Entry<'a>, office: &str) -> Moment<'a> {
+        Moment { entry, offset: self.offsets.get(office).copied().unwrap_or(0) }
+    }
+
+    fn case(&mut self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
+        use case::Event as E;
+        let any = |wanted: fn(&E) -> bool| {
+            entry.events.iter().any(|event| matches!(event, AnyEvent::Case(event) if wanted(event)))
+        };
+        let id = &entry.entity.id;
+        if !self.cases.contains(id) {
+            let counts = |event: &E| match event {
+                E::Stepped(stepped) => stepped.record.step != Step::Archive,
+                other => matches!(other, E::Marked { .. } | E::Asked(_) | E::Exchanged(_)),
+            };
+            let mut known = Known::default();
+            if !any(|event| matches!(event, E::Opened(_))) {
+                if !any(counts) {
+                    return Ok(());
+                }
+                let mut told = Vec::new();
+                past.replay(entry.entity, entry.index, &mut |old| known.take(old, &self.offsets, &mut told))?;
+            }
+            self.cases.put(id.clone(), known);
+        }
+        if let Some(known) = self.cases.get_mut(id) {
+            known.take(entry, &self.offsets, facts);
+        }
+        if any(
+            |event| matches!(event, E::Stepped(step) if matches!(step.record.to, State::Issued | State::Withdrawn)),
+        ) {
+            self.cases.pop(id);
+        }
+        Ok(())
+    }
+
+    fn queue(&self, entry: Entry<'_>, facts: &mut Vec<Fact>) {
+        let office = &entry.entity.id;
+        let at = self.moment(entry, office);
+        for event in entry.events {
+            match event {
+                AnyEvent::Queue(queue::Event::Moved(moved)) => {
+                    // What the queue's own statistics count, so that the two agree.
+                    let Some(counted) = &moved.counted else { continue };
+                    let outcome = match counted.ending {
+                        Ending::Served => "served",
+                        Ending::DidNotCome => "did-not-come",
+                        Ending::Unserved => "unserved",
+                        Ending::Left => "left",
+                    };
+                    facts.push(Fact {
+                        hour: counted.hour.unsigned_abs(),
+                        service: moved.ticket.service.clone(),
+                        officer: moved.ticket.officer.clone(),
+                        window: moved.window.clone(),
+                        detail: moved.ticket.purpose.name().to_owned(),
+                        outcome: outcome.to_owned(),
+                        subject: moved.ticket.ticket.number.clone(),
+                        value: counted.wait_ms,
+                        second: counted.service_ms,
+                        good: counted.in_norm,
+                        ..at.fact_on(FactKind::Visit, counted.day, office)
+                    });
+                }
+                AnyEvent::Queue(queue::Event::Consulted { consultation, .. }) => facts.push(Fact {
+                    service: consultation.service.clone(),
+                    officer: consultation.officer.clone(),
+                    window: consultation.window.clone(),
+                    subject: consultation.ticket.as_ref().map(|one| one.number.clone()).unwrap_or_default(),
+                    ..at.fact_on(FactKind::Consultation, consultation.day, office)
+                }),
+                _ => {}
+            }
+        }
+    }
+
+    fn complaint(&self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
+        let recorded_in = |entry: Entry<'_>| {
+            entry.events.iter().find_map(|event| match event {
+                AnyEvent::Complaint(complaint::Event::Recorded(recorded)) => {
+                    Some((recorded.lodged.office.clone(), ground(recorded.lodged.ground), recorded.on))
+                }
+                _ => None,
+            })
+        };
+        if let Some((office, ground, on)) = recorded_in(entry) {
+            let fact = self.moment(entry, &office).fact_on(FactKind::Complaint, on, &office);
+            facts.push(Fact { detail: ground.to_owned(), ..fact });
+        }
+        for event in entry.events {
+            let AnyEvent::Complaint(complaint::Event::Ended(ended)) = event else { continue };
+            let mut recorded = None;
+            past.replay(entry.entity, entry.index, &mut |old| {
+                recorded = recorded.take().or(recorded_in(old))
+            })?;
+            let Some((office, ground, on)) = recorded else { continue };
+            facts.push(Fact {
+                detail: ground.to_owned(),
+                outcome: decision(&ended.outcome).to_owned(),
+                value: Some(days(on, ended.on) * DAY_MS),
+                good: ended.deadline.as_ref().is_none_or(|deadline| ended.on <= deadline.date),
+                ..self.moment(entry, &office).fact_on(FactKind::ComplaintEnded, ended.on, &office)
+            });
+        }
+        Ok(())
+    }
+}
+
+impl Known {
+    fn take(&mut self, entry: Entry<'_>, offsets: &BTreeMap<String, i32>, facts: &mut Vec<Fact>) {
+        use case::Event as E;
+        for event in entry.events {
+            let AnyEvent::Case(event) = event else { continue };
+            let at = Moment { entry, offset: offsets.get(&self.office).copied().unwrap_or(0) };
+            match event {
+                E::Opened(opened) => {
+                    self.office.clone_from(&opened.opening.office);
+                    self.service.clone_from(&opened.opening.service);
+                    self.officer = self.who(&opened.stamp.by);
+                }
+                E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
+                    self.officer.clone_from(&assignment.officer);
+                }
+                E::Stepped(stepped) => self.step(stepped, &at, facts),
+                E::Marked { mark: Mark::DeadlinePassed } => self.miss(&at, facts),
+                E::Marked { mark: Mark::StorageOver } => facts.push(self.fact(FactKind::StorageOver, &at)),
+                E::Asked(dealt) | E::Exchanged(dealt) => {
+                    for request in &dealt.requests {
+                        let exchange = dealt.exchanges.iter().rfind(|one| one.number == request.number);
+                        let outcome = match exchange.map(|exchange| &exchange.state) {
+                            Some(ExchangeState::Closed { outcome, .. }) => outcome.name(),
+                            // Nobody waits for it any longer, and the channel has yet to say so.
+                            _ => "withdrawn",
+                        };
+                        let kind = exchange.map_or("", |exchange| &exchange.kind);
+                        self.request(request, kind, outcome, &at, facts);
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// The officer who did it; the case's own where a machine did.
+    fn who(&self, by: &Principal) -> String {
+        if by.kind == "operator" { by.id.clone() } else { self.officer.clone() }
+    }
+
+    fn about(&self, fact: Fact) -> Fact {
+        Fact { service: self.service.clone(), officer: self.officer.clone(), ..fact }
+    }
+
+    fn fact(&self, kind: FactKind, at: &Moment<'_>) -> Fact {
+        self.about(at.fact(kind, &self.office))
+    }
+
+    fn step(&mut self, stepped: &case::Stepped, at: &Moment<'_>, facts: &mut Vec<Fact>) {
+        let (record, now_ms) = (&stepped.record, at.entry.time_ms);
+        let before = self.deadline;
+        self.deadline = stepped.due.as_ref().map(|due| due.deadlines.ready.date);
+        let own = |kind| Fact {
+            officer: self.who(&record.stamp.by),
+            window: record.stamp.window.clone(),
+            ..self.fact(kind, at)
+        };
+        let named = |outcome: &Outcome| match outcome {
+            Outcome::Result => "result".to_owned(),
+            Outcome::Refusal => "refusal".to_owned(),
+        };
+        match (&record.step, &stepped.life, &stepped.due) {
+            (Step::Accept | Step::AcceptFor(_), ..) => facts.push(own(FactKind::Accepted)),
+            (Step::ReceiveRefusal { .. }, ..) => facts.push(self.fact(FactKind::Refused, at)),
+            (Step::MakeReady { .. }, Life::ReadyForIssue { outcome, .. }, Some(due)) => {
+                let fact = self.fact(FactKind::Done, at);
+                let (taken, last) = (days(due.accepted_on, fact.day), due.deadlines.ready.date);
+                let term = days(due.accepted_on, last).max(1);
+                facts.push(Fact {
+                    value: Some((now_ms - due.accepted_ms).max(0)),
+                    second: Some((taken * 100 + term - 1) / term),
+                    good: fact.day <= last,
+                    outcome: named(outcome),
+                    ..fact
+                });
+                self.ready_ms = now_ms;
+            }
+            (Step::Issue { .. }, Life::Issued { outcome, .. }, _) => facts.push(Fact {
+                value: Some((now_ms - self.ready_ms).max(0)),
+                good: record.from != State::Unclaimed,
+                outcome: named(outcome),
+                ..own(FactKind::Issued)
+            }),
+            // A draft that is given up was never a request for a service.
+            (Step::Withdraw { .. }, _, Some(_)) => facts.push(own(FactKind::Withdrawn)),
+            (Step::RefuseApplication { .. }, ..) => facts.push(own(FactKind::Declined)),
+            (Step::MarkUnclaimed, ..) => facts.push(self.fact(FactKind::Unclaimed, at)),
+            _ => {}
+        }
+        if let Some(request) = &stepped.request {
+            self.request(request, "", "answered", at, facts);
+        }
+        let cleared = stepped.cleared.contains(&Mark::DeadlinePassed);
+        if (cleared || before != self.deadline)
+            && let Some((day, officer)) = self.overdue.take()
+        {
+            let fact = self.about(at.fact_on(FactKind::Overdue, day, &self.office));
+            facts.push(Fact { officer, hour: 0, retracts: true, ..fact });
+            if !cleared {
+                self.miss(at, facts);
+            }
+        }
+    }
+
+    fn miss(&mut self, at: &Moment<'_>, facts: &mut Vec<Fact>) {
+        let Some(day) = self.deadline.map(|last| plus_days(last, 1)) else { return };
+        facts.push(Fact { hour: 0, ..self.about(at.fact_on(FactKind::Overdue, day, &self.office)) });
+        self.overdue = Some((day, self.officer.clone()));
+    }
+
+    fn request(
+        &mut self,
+        request: &InteragencyRequest,
+        kind: &str,
+        outcome: &str,
+        at: &Moment<'_>,
+        facts: &mut Vec<Fact>,
+    ) {
+        let place = self.open.iter().position(|open| open.number == request.number);
+        match (request.answered_ms, place) {
+            (None, None) => {
+                // One channel serves many authorities, whose kinds of data are called `fns.egrul`.
+                let authority = kind.split_once('.').map_or(request.authority.trim(), |(owner, _)| owner);
+                let authority: String = authority.chars().take(AUTHORITY_MAX).collect();
+                let open = Open { number: request.number, authority, kind: kind.to_owned() };
+                let fact = self.fact(FactKind::Requested, at);
+                facts.push(Fact { authority: open.authority.clone(), detail: open.kind.clone(), ..fact });
+                self.open.push(open);
+            }
+            (Some(answered_ms), Some(place)) => {
+                let Open { authority, kind, .. } = self.open.swap_remove(place);
+                facts.push(Fact {
+                    authority,
+                    detail: kind,
+                    outcome: outcome.to_owned(),
+                    value: Some((answered_ms - request.sent_ms).max(0)),
+                    good: outcome == "answered",
+                    ..self.fact(FactKind::Answered, at)
+                });
+            }
+            (None, Some(_)) | (Some(_), None) => {}
+        }
+    }
+}
+
+/// They name neither the case nor anything that would lead to it.
+fn marks(entry: Entry<'_>, facts: &mut Vec<Fact>) {
+    for event in entry.events {
+        let AnyEvent::Mark(mark::Event::Given(given)) = event else { continue };
+        let asked = mark::CRITERIA.into_iter().zip(given.marks).filter(|(_, mark)| *mark != 0);
+        facts.extend(asked.map(|(criterion, mark)| Fact {
+            index: entry.index,
+            at_ms: entry.time_ms,
+            service: given.about.service.clone(),
+            detail: criterion.to_owned(),
+            value: Some(mark.into()),
+            good: mark >= 4,
+            ..Fact::new(FactKind::Mark, given.on, &given.about.office)
+        }));
+    }
+}
+
+fn days(from: Date, to: Date) -> i64 {
+    (from.duration_until(to).as_hours() / 24).max(0)
+}
+
+pub(crate) const fn ground(ground: complaint::Ground) -> &'static str {
+    use complaint::Ground as G;
+    match ground {
+        G::RegistrationLate => "registration-late",
+        G::ServiceLate => "service-late",
+        G::ExtraDocuments => "extra-documents",
+        G::DocumentsRefused => "documents-refused",
+        G::ServiceRefused => "service-refused",
+        G::ExtraPayment => "extra-payment",
+        G::CorrectionRefused => "correction-refused",
+        G::IssueWrong => "issue-wrong",
+        G::Suspended => "suspended",
+        G::NewDemands => "new-demands",
+        G::Other => "other",
+    }
+}
+
+pub(crate) const fn decision(outcome: &complaint::Outcome) -> &'static str {
+    use complaint::Outcome as O;
+    match outcome {
+        O::Upheld => "upheld",
+        O::PartlyUpheld => "partly-upheld",
+        O::Rejected => "rejected",
+        O::Unanswered => "unanswered",
+        O::Forwarded { .. } => "forwarded",
+    }
+}

@@ -1,0 +1,160 @@
+//! The figures that a report can show: which facts each counts, and how. `docs/reports.md` says the same in words.
+
+use crate::FactKind;
+use okno_domain::time::{DAY_MS, MINUTE_MS};
+use serde::Deserialize;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Unit {
+    Count,
+    Percent,
+    Minutes,
+    Days,
+    Number,
+}
+
+impl Unit {
+    /// A fact's value in this unit.
+    pub fn of(self, value: i64) -> f64 {
+        match self {
+            Self::Minutes => value as f64 / MINUTE_MS as f64,
+            Self::Days => value as f64 / DAY_MS as f64,
+            Self::Count | Self::Percent | Self::Number => value as f64,
+        }
+    }
+
+    /// Digits behind the comma that people are shown.
+    pub const fn digits(self) -> usize {
+        match self {
+            Self::Count => 0,
+            Self::Percent | Self::Minutes | Self::Days => 1,
+            Self::Number => 2,
+        }
+    }
+}
+
+/// Some of the facts of a kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Which {
+    All,
+    /// Those with a value.
+    Valued,
+    Good,
+    /// With a value, and not good.
+    Bad,
+    Outcome(&'static str),
+    /// Done within half the term.
+    Quick,
+}
+
+/// Which number of a fact.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Of {
+    Value,
+    Second,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum How {
+    Count,
+    /// Per cent of them that are also these.
+    Share(Which),
+    Average(Of),
+    /// The smallest value that so many per cent do not exceed.
+    Within(Of, u32),
+    /// The same as the queue's statistics tell it: the upper end of that value's bucket.
+    Bucket(Of, u32),
+    /// From the region's plans, not from facts.
+    Plan,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct Figure {
+    pub code: &'static str,
+    pub ru: &'static str,
+    pub en: &'static str,
+    pub unit: Unit,
+    pub kind: FactKind,
+    pub(crate) among: Which,
+    pub(crate) how: How,
+}
+
+macro_rules! figures {
+    ($($code:literal $kind:ident $among:expr, $how:expr, $unit:ident $ru:literal $en:literal;)+) => {
+        pub const ALL: &[Figure] = &[$(Figure {
+            code: $code, ru: $ru, en: $en, unit: Unit::$unit, kind: FactKind::$kind, among: $among, how: $how,
+        },)+];
+    };
+}
+
+use How::{Average, Bucket, Count, Plan, Share, Within};
+use Of::{Second, Value};
+use Which::{All, Bad, Good, Outcome, Quick, Valued};
+
+figures! {
+    "accepted" Accepted All, Count, Count "Принято" "Accepted";
+    "plan" Accepted All, Plan, Count "План" "Plan";
+    "issued" Issued All, Count, Count "Выдано" "Issued";
+    "refusals" Refused All, Count, Count "Отказы ведомств" "Refusals";
+    "withdrawn" Withdrawn All, Count, Count "Отозвано" "Withdrawn";
+    "declined" Declined All, Count, Count "Отказано в приёме" "Not taken";
+    "overdue" Overdue All, Count, Count "Просрочено" "Overdue";
+    "consultations" Consultation All, Count, Count "Консультации" "Consultations";
+    "done" Done All, Count, Count "Исполнено" "Done";
+    "done_late" Done Bad, Count, Count "Исполнено позже срока" "Done late";
+    "done_average" Done All, Average(Value), Days "В среднем, дней" "Average, days";
+    "done_p50" Done All, Within(Value, 50), Days "Половина за, дней" "Half within, days";
+    "done_p90" Done All, Within(Value, 90), Days "90 % за, дней" "90 % within, days";
+    "done_in_time_share" Done All, Share(Good), Percent "В срок, %" "In time, %";
+    "quick_share" Done All, Share(Quick), Percent "Быстро (за половину срока), %" "Quick (half the term), %";
+    "slow_share" Done All, Share(Bad), Percent "Медленно (позже срока), %" "Slow (after the term), %";
+    "lay_average" Issued All, Average(Value), Days "Ждало выдачи, дней" "Lay until issue, days";
+    "storage_over" StorageOver All, Count, Count "Истёк срок хранения" "Storage term over";
+    "unclaimed" Unclaimed All, Count, Count "Не востребовано" "Unclaimed";
+    "claimed_later" Issued Bad, Count, Count "Выдано из невостребованных" "Claimed later";
+    "requests" Requested All, Count, Count "Направлено запросов" "Requests";
+    "answers" Answered Good, Count, Count "Получено ответов" "Answers";
+    "requests_failed" Answered Bad, Count, Count "Закрыто без ответа" "Ended unanswered";
+    "answer_average" Answered Good, Average(Value), Days "Ответ в среднем, дней" "Average answer, days";
+    "answer_p90" Answered Good, Within(Value, 90), Days "90 % ответов за, дней" "90 % of answers within, days";
+    "visits" Visit All, Count, Count "Посетители" "Visitors";
+    "served" Visit Outcome("served"), Count, Count "Обслужено" "Served";
+    "did_not_come" Visit Outcome("did-not-come"), Count, Count "Не подошли" "Did not come";
+    "left" Visit Outcome("left"), Count, Count "Ушли" "Left";
+    "unserved" Visit Outcome("unserved"), Count, Count "Не успели принять" "Unserved";
+    "called" Visit Valued, Count, Count "Вызвано" "Called";
+    "wait_in_norm" Visit Good, Count, Count "Ждали не дольше нормы" "Waited within the norm";
+    "wait_over_norm" Visit Bad, Count, Count "Ждали дольше нормы" "Waited beyond the norm";
+    "wait_in_norm_share" Visit Valued, Share(Good), Percent "В пределах нормы, %" "Within the norm, %";
+    "wait_average" Visit All, Average(Value), Minutes "Ожидание в среднем, мин" "Average wait, min";
+    "wait_p90" Visit All, Bucket(Value, 90), Minutes "90 % ждали до, мин" "90 % waited up to, min";
+    "service_average" Visit All, Average(Second), Minutes "Приём в среднем, мин" "Average service, min";
+    "service_p90" Visit All, Bucket(Second, 90), Minutes "90 % приёмов до, мин" "90 % served within, min";
+    "complaints" Complaint All, Count, Count "Поступило жалоб" "Complaints";
+    "complaints_ended" ComplaintEnded All, Count, Count "Рассмотрено" "Ended";
+    "complaints_upheld" ComplaintEnded Outcome("upheld"), Count, Count "Удовлетворено" "Upheld";
+    "complaints_partly" ComplaintEnded Outcome("partly-upheld"), Count, Count "Удовлетворено частично" "Partly upheld";
+    "complaints_rejected" ComplaintEnded Outcome("rejected"), Count, Count "Отклонено" "Rejected";
+    "complaints_forwarded" ComplaintEnded Outcome("forwarded"), Count, Count "Перенаправлено" "Forwarded";
+    "complaints_late" ComplaintEnded Bad, Count, Count "Рассмотрено позже срока" "Ended late";
+    "marks" Mark All, Count, Count "Оценок" "Marks";
+    "mark_average" Mark All, Average(Value), Number "Средняя оценка" "Average mark";
+    "mark_good_share" Mark All, Share(Good), Percent "Оценок 4 и 5, %" "Marks of 4 and 5, %";
+}
+
+pub fn find(code: &str) -> Option<&'static Figure> {
+    ALL.iter().find(|figure| figure.code == code)
+}
+
+impl Figure {
+    /// It comes of facts, not of plans.
+    pub fn counts(&self) -> bool {
+        self.how != Plan
+    }
+
+    /// It can be opened down to its facts. Nobody learns who gave which mark (R-I11).
+    pub fn opens(&self) -> bool {
+        self.counts() && self.kind != FactKind::Mark
+    }
+}

@@ -1,0 +1,229 @@
+//! A report as a file for spreadsheets. Numbers are numbers, days are days, and no text becomes a formula.
+
+use crate::{
+    Error, Question, Table,
+    compute::Row,
+    dimension::{Base, Dimension},
+    figure::Unit,
+    words::Words,
+};
+use jiff::civil::Date;
+use rust_xlsxwriter::{ExcelDateTime, Format as Style, FormatAlign, FormatBorder, Workbook, XlsxError};
+use serde::Deserialize;
+
+/// Corrected days that a note names one by one.
+const NOTED_DAYS_MAX: usize = 31;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Format {
+    Xlsx,
+    /// As Russian Excel opens it by a double click: a byte order mark, semicolons, decimal commas.
+    Csv,
+    /// RFC 4180 with codes, for programs.
+    PlainCsv,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct File {
+    pub name: String,
+    pub media_type: &'static str,
+    pub content: Vec<u8>,
+}
+
+pub fn write(
+    format: Format,
+    question: &Question<'_>,
+    table: &Table,
+    words: Words<'_>,
+) -> Result<File, Error> {
+    let sheet = Sheet { question, table, words };
+    let (ending, media_type, content) = match format {
+        Format::Xlsx => (
+            "xlsx",
+            "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+            sheet.xlsx().map_err(|error| error.to_string()),
+        ),
+        Format::Csv | Format::PlainCsv => (
+            "csv",
+            "text/csv; charset=utf-8",
+            sheet.csv(format == Format::PlainCsv).map_err(|error| error.to_string()),
+        ),
+    };
+    let name = format!("{}_{}_{}.{ending}", question.report.code, question.period.from, question.period.to);
+    Ok(File { name, media_type, content: content.map_err(Error::File)? })
+}
+
+/// A value as people read it.
+pub fn shown(value: f64, unit: Unit, english: bool) -> String {
+    let text = format!("{value:.*}", unit.digits());
+    if english { text } else { text.replace('.', ",") }
+}
+
+/// Says which days were changed after they were over; `None`: none.
+pub fn corrections(table: &Table, words: Words<'_>) -> Option<String> {
+    let named = table.corrections.iter().take(NOTED_DAYS_MAX);
+    let days: Vec<_> = named.map(|(day, (facts, _))| format!("{} ({facts})", words.day(*day))).collect();
+    let more = if table.corrections.len() > NOTED_DAYS_MAX { ", …" } else { "" };
+    let lead = words.pick("Исправлено после окончания дня", "Corrected after the day was over");
+    (!days.is_empty()).then(|| format!("{lead}: {}{more}", days.join(", ")))
+}
+
+/// CSV has no types: a spreadsheet takes what begins so for a formula, in quotes or not. An apostrophe before it prevents that.
+fn harmless(text: &str) -> String {
+    let dangerous = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
+    if dangerous { format!("'{text}") } else { text.to_owned() }
+}
+
+struct Sheet<'a> {
+    question: &'a Question<'a>,
+    table: &'a Table,
+    words: Words<'a>,
+}
+
+impl Sheet<'_> {
+    fn titles(&self) -> Vec<&str> {
+        let Question { report, group, .. } = self.question;
+        let titles =
+            group.iter().map(|one| &one.title).chain(report.columns.iter().map(|column| &column.title));
+        titles.map(|title| title.of(self.words.english)).collect()
+    }
+
+    /// The labels of a row; of the total, the word for it.
+    fn labels(&self, row: &Row) -> Vec<String> {
+        let group = self.question.group.iter().enumerate();
+        let label = |(place, dimension): (usize, &Dimension)| match row.keys.get(place) {
+            Some(key) => self.words.label(dimension, key),
+            None if place == 0 => self.words.pick("Итого", "Total").to_owned(),
+            None => String::new(),
+        };
+        group.map(label).collect()
+    }
+
+    /// The period, and the caller's filters.
+    fn subtitle(&self) -> String {
+        let filters = self.question.filters.iter().map(|filter| {
+            let mut labels: Vec<_> =
+                filter.keys.iter().take(10).map(|key| self.words.label(&filter.dimension, key)).collect();
+            labels.extend((filter.keys.len() > 10).then(|| "…".to_owned()));
+            format!("; {}: {}", filter.dimension.title.of(self.words.english), labels.join(", "))
+        });
+        [self.words.period(self.question.period)]
+            .into_iter()
+            .chain(filters)
+            .collect::<String>()
+            .chars()
+            .take(2_000)
+            .collect()
+    }
+
+    fn csv(&self, plain: bool) -> Result<Vec<u8>, csv::Error> {
+        let Question { report, group, .. } = self.question;
+        let mut bytes = if plain { Vec::new() } else { "\u{feff}".into() };
+        let mut builder = csv::WriterBuilder::new();
+        builder.delimiter(if plain { b',' } else { b';' }).terminator(csv::Terminator::CRLF);
+        let mut out = builder.from_writer(&mut bytes);
+        let codes = group
+            .iter()
+            .map(|one| one.code.as_str())
+            .chain(report.columns.iter().map(|one| one.code.as_str()));
+        let mut titles = if plain { codes.collect() } else { self.titles() };
+        let corrected = plain || !self.table.corrections.is_empty();
+        titles.extend(corrected.then(|| {
+            if plain { "corrections" } else { self.words.pick("Исправлений", "Corrections") }
+        }));
+        out.write_record(titles.into_iter().map(harmless))?;
+        let total = (!plain || group.is_empty()).then_some(&self.table.total);
+        for row in self.table.rows.iter().chain(total) {
+            let keys = if plain { row.keys.clone() } else { self.labels(row) };
+            let cells = row.cells.iter().zip(&report.columns).map(|(cell, column)| match cell {
+                None => String::new(),
+                Some(value) if plain => value.to_string(),
+                Some(value) => shown(*value, column.unit, false),
+            });
+            let corrections = corrected.then(|| row.corrections.to_string());
+            out.write_record(keys.iter().map(|key| harmless(key)).chain(cells).chain(corrections))?;
+        }
+        out.flush()?;
+        drop(out);
+        Ok(bytes)
+    }
+
+    fn xlsx(&self) -> Result<Vec<u8>, XlsxError> {
+        const HEAD: u32 = 3;
+        let Question { report, group, .. } = self.question;
+        let mut book = Workbook::new();
+        let sheet = book.add_worksheet().set_name(self.words.pick("Отчёт", "Report"))?;
+        let (plain, bold) = (Style::new().set_align(FormatAlign::Top), Style::new().set_bold());
+        // `write_string` never makes a formula.
+        sheet.write_string_with_format(
+            0,
+            0,
+            report.title.of(self.words.english),
+            &bold.clone().set_font_size(14),
+        )?;
+        sheet.write_string(1, 0, self.subtitle())?;
+        let heading =
+            bold.clone().set_text_wrap().set_align(FormatAlign::Top).set_border_bottom(FormatBorder::Thin);
+        let titles = self.titles();
+        for (column, title) in (0..).zip(&titles) {
+            sheet.write_string_with_format(HEAD, column, *title, &heading)?;
+            let named = group
+                .get(usize::from(column))
+                .map(|one| matches!(one.base, Base::Day | Base::Hour | Base::Window));
+            sheet.set_column_width(column, if named == Some(false) { 40 } else { 16 })?;
+        }
+        let mut last = HEAD;
+        for (line, row) in (HEAD + 1..).zip(self.table.rows.iter().chain([&self.table.total])) {
+            let style = if row.keys.is_empty() {
+                bold.clone().set_border_top(FormatBorder::Thin)
+            } else {
+                plain.clone()
+            };
+            for ((column, label), dimension) in (0..).zip(self.labels(row)).zip(group) {
+                let day = row.keys.get(usize::from(column)).filter(|_| dimension.plain() == Some(Base::Day));
+                let day = day.and_then(|key| key.parse::<Date>().ok()).and_then(|day| {
+                    ExcelDateTime::from_ymd(
+                        day.year().unsigned_abs(),
+                        day.month().unsigned_abs(),
+                        day.day().unsigned_abs(),
+                    )
+                    .ok()
+                });
+                match day {
+                    Some(day) => {
+                        let style = style.clone().set_num_format(self.words.pick("dd.mm.yyyy", "yyyy-mm-dd"));
+                        sheet.write_datetime_with_format(
+                            line,
+                            column,
+                            day,
+                            &style.set_align(FormatAlign::Left),
+                        )?
+                    }
+                    None => {
+                        sheet.write_string_with_format(line, column, label, &style.clone().set_text_wrap())?
+                    }
+                };
+            }
+            let first = u16::try_from(group.len()).unwrap_or(0);
+            for ((column, cell), shown) in (first..).zip(&row.cells).zip(&report.columns) {
+                let style = style.clone().set_num_format(["0", "0.0", "0.00"][shown.unit.digits()]);
+                match cell {
+                    Some(value) => sheet.write_number_with_format(line, column, *value, &style)?,
+                    None => sheet.write_blank(line, column, &style)?,
+                };
+            }
+            last = line;
+        }
+        if let Some(note) = corrections(self.table, self.words) {
+            sheet.write_string(last + 2, 0, note)?;
+        }
+        if !self.table.rows.is_empty() {
+            sheet.autofilter(HEAD, 0, last - 1, u16::try_from(titles.len() - 1).unwrap_or(0))?;
+        }
+        sheet.set_freeze_panes(HEAD + 1, 0)?.set_repeat_rows(HEAD, HEAD)?;
+        // A4 across, one page wide.
+        sheet.set_paper_size(9).set_landscape().set_print_fit_to_pages(1, 0);
+        book.save_to_buffer()
+    }
+}

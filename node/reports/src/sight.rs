@@ -1,0 +1,98 @@
+//! Whose facts a caller sees, and the file that grants a partner organisation its own.
+
+use crate::{
+    definition::Several,
+    dimension::{Base, Dimension, Filter},
+    error::{expect_code, fault, from_toml},
+};
+use okno_domain::{catalogue::Catalogue, directory::Directory, entity::Refusal};
+use serde::Deserialize;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Sight {
+    All,
+    /// The facts of these offices, and those of these authorities in any office.
+    Some {
+        offices: Vec<String>,
+        authorities: Vec<String>,
+    },
+}
+
+impl Sight {
+    /// An authority sees into offices that are not its own, and so sees no officers.
+    pub fn sees_officers(&self) -> bool {
+        !matches!(self, Self::Some { authorities, .. } if !authorities.is_empty())
+    }
+
+    /// May anything of this office be seen?
+    pub fn reaches(&self, office: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Some { offices, authorities } => {
+                !authorities.is_empty() || offices.iter().any(|own| own == office)
+            }
+        }
+    }
+
+    /// A fact is seen if one of them lets it pass; none: all are seen.
+    pub(crate) fn filters(&self) -> Vec<Filter> {
+        let Self::Some { offices, authorities } = self else { return Vec::new() };
+        let filter = |(base, keys): (Base, &Vec<String>)| Filter {
+            dimension: Dimension::of(base),
+            keys: keys.clone(),
+        };
+        [(Base::Office, offices), (Base::Authority, authorities)].map(filter).into()
+    }
+}
+
+/// What the certificate `partner/<code>` sees.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Partner {
+    pub code: String,
+    pub offices: Vec<String>,
+    pub authorities: Vec<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileV1 {
+    code: String,
+    #[serde(default)]
+    offices: Several,
+    #[serde(default)]
+    authorities: Several,
+}
+
+impl Partner {
+    pub fn parse(text: &str) -> Result<Self, Refusal> {
+        let file: FileV1 = from_toml(text)?;
+        expect_code("code", &file.code)?;
+        let this =
+            Self { code: file.code, offices: file.offices.list(), authorities: file.authorities.list() };
+        if this.offices.is_empty() && this.authorities.is_empty() {
+            return Err(fault(
+                "offices",
+                "назовите офисы или ведомства (authorities)",
+                "name offices or authorities",
+            ));
+        }
+        Ok(this)
+    }
+
+    /// All that it names is there.
+    pub fn check(&self, catalogue: &Catalogue, directory: &Directory) -> Result<(), Refusal> {
+        let office =
+            self.offices.iter().find(|code| directory.office(code).is_none()).map(|code| ("offices", code));
+        let authority = self.authorities.iter().find(|code| catalogue.authority(code).is_none());
+        match office.or(authority.map(|code| ("authorities", code))) {
+            Some((place, code)) => {
+                Err(fault(place, &format!("нет «{code}»"), &format!("there is no «{code}»")))
+            }
+            None => Ok(()),
+        }
+    }
+
+    pub fn sight(self) -> Sight {
+        Sight::Some { offices: self.offices, authorities: self.authorities }
+    }
+}

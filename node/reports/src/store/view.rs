@@ -1,0 +1,186 @@
+//! Reading a store as it was at one moment.
+
+use super::{
+    Day, Place, Shelf, path_of,
+    record::{self, Names, Record},
+};
+use crate::{Error, Fact, FactKind, Period};
+use jiff::civil::Date;
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    fs::File,
+    io::{ErrorKind, Read},
+    ops::RangeInclusive,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+/// Cheap to clone. Its methods read files: they block.
+#[derive(Debug, Clone)]
+pub struct View {
+    pub(super) folder: Arc<Path>,
+    pub(super) place: Place,
+    pub(crate) names: Arc<Names>,
+    pub(super) days: Arc<BTreeMap<Date, Arc<Day>>>,
+    pub(super) damaged: Arc<AtomicBool>,
+}
+
+/// A day of which a store holds other facts than it should.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Difference {
+    pub day: Date,
+    pub only_kept: u64,
+    pub only_given: u64,
+}
+
+impl View {
+    pub(super) fn empty(folder: &Path) -> Self {
+        Self {
+            folder: folder.into(),
+            place: Place::default(),
+            names: Arc::default(),
+            days: Arc::default(),
+            damaged: Arc::default(),
+        }
+    }
+
+    /// The journal is counted up to here.
+    pub fn index(&self) -> u64 {
+        self.place.index
+    }
+
+    /// Somebody has found the store wrong: its keeper is about to make it anew.
+    pub fn is_damaged(&self) -> bool {
+        self.damaged.load(Ordering::Relaxed)
+    }
+
+    /// Does any fact name this office, service, officer or authority?
+    pub fn knows(&self, name: &str) -> bool {
+        self.names.find(name).is_some()
+    }
+
+    pub(super) fn shelf(&self, day: Date, kind: FactKind) -> Shelf {
+        self.days.get(&day).map(|day| day[kind as usize]).unwrap_or_default()
+    }
+
+    /// The days of a period that have facts.
+    pub(crate) fn days_of(&self, period: Period) -> impl Iterator<Item = Date> {
+        self.days.range(period.from..).map(|(day, _)| *day).take_while(move |day| *day <= period.to)
+    }
+
+    /// Every byte is checked before it is counted.
+    fn read(&self, day: Date, kind: FactKind, bytes: &mut Vec<u8>) -> Result<Shelf, Error> {
+        let shelf = self.shelf(day, kind);
+        bytes.clear();
+        if shelf.bytes == 0 {
+            return Ok(shelf);
+        }
+        let path = path_of(&self.folder, day, kind);
+        bytes.reserve(usize::try_from(shelf.bytes).unwrap_or(0));
+        let fault = match File::open(&path).and_then(|file| file.take(shelf.bytes).read_to_end(bytes)) {
+            Ok(read) if read as u64 == shelf.bytes && crc32c::crc32c(bytes) == shelf.checksum => {
+                return Ok(shelf);
+            }
+            Ok(_) => "its checksum is wrong".to_owned(),
+            // EIO: the medium. Anything else, such as too many open files, says nothing of the store.
+            Err(error) if error.kind() == ErrorKind::NotFound || error.raw_os_error() == Some(5) => {
+                error.to_string()
+            }
+            Err(error) => return Err(error.into()),
+        };
+        self.damaged.store(true, Ordering::Relaxed);
+        Err(Error::Damaged(format!("{}: {fault}", path.display())))
+    }
+
+    /// The records of a day and kind in the journal's order, retractions too, without those that were taken back.
+    pub(crate) fn scan(
+        &self,
+        day: Date,
+        kind: FactKind,
+        bytes: &mut Vec<u8>,
+        mut each: impl FnMut(Record<'_>) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        if !self.read(day, kind, bytes)?.retractions {
+            return record::records(bytes).try_for_each(each);
+        }
+        let (mut last, mut gone) = (HashMap::new(), HashSet::new());
+        for (place, record) in record::records(bytes).enumerate() {
+            if record.retracts() {
+                gone.extend(last.remove(record.subject));
+            } else {
+                last.insert(record.subject, place);
+            }
+        }
+        let mut left = record::records(bytes).enumerate().filter(|(place, _)| !gone.contains(place));
+        left.try_for_each(|(_, record)| each(record))
+    }
+
+    /// The facts that hold, day by day; within a day kind by kind, and then in the journal's order.
+    pub fn each_fact(
+        &self,
+        period: Period,
+        kinds: &[FactKind],
+        mut each: impl FnMut(Fact),
+    ) -> Result<(), Error> {
+        let mut bytes = Vec::new();
+        for day in self.days_of(period) {
+            for kind in kinds {
+                self.scan(day, *kind, &mut bytes, |record| {
+                    if !record.retracts() {
+                        each(record.fact(*kind, day, &self.names));
+                    }
+                    Ok(())
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The same as a list, at some 300 bytes a fact: for short periods.
+    pub fn facts(&self, period: Period, kinds: &[FactKind]) -> Result<Vec<Fact>, Error> {
+        let mut facts = Vec::new();
+        self.each_fact(period, kinds, |fact| facts.push(fact))?;
+        Ok(facts)
+    }
+
+    /// Compares what it holds of a period and a stretch of the journal with what that stretch gives. A difference is damage.
+    pub fn compare(
+        &self,
+        period: Period,
+        stretch: &RangeInclusive<u64>,
+        given: &[Fact],
+    ) -> Result<Vec<Difference>, Error> {
+        let mut packed: BTreeMap<(Date, FactKind), Vec<u8>> = BTreeMap::new();
+        for fact in given.iter().filter(|fact| period.holds(fact.day)) {
+            let bytes = packed.entry((fact.day, fact.kind)).or_default();
+            record::pack(fact, |text| self.names.find(text).unwrap_or(u32::MAX), bytes);
+        }
+        for day in self.days_of(period) {
+            FactKind::ALL.into_iter().for_each(|kind| _ = packed.entry((day, kind)).or_default());
+        }
+        let (mut found, mut bytes) = (BTreeMap::new(), Vec::new());
+        for ((day, kind), given) in &packed {
+            let same = Difference { day: *day, only_kept: 0, only_given: 0 };
+            match self.read(*day, *kind, &mut bytes) {
+                Err(Error::Damaged(_)) => {
+                    bytes.clear();
+                    found.entry(*day).or_insert(same);
+                }
+                other => _ = other?,
+            }
+            let mut surplus: HashMap<Record<'_>, i64, ahash::RandomState> = HashMap::default();
+            let kept = record::records(&bytes).filter(|record| stretch.contains(&record.index()));
+            kept.for_each(|record| *surplus.entry(record).or_default() += 1);
+            record::records(given).for_each(|record| *surplus.entry(record).or_default() -= 1);
+            for more in surplus.into_values().filter(|more| *more != 0) {
+                let of = found.entry(*day).or_insert(same);
+                *if more > 0 { &mut of.only_kept } else { &mut of.only_given } += more.unsigned_abs();
+            }
+        }
+        self.damaged.fetch_or(!found.is_empty(), Ordering::Relaxed);
+        Ok(found.into_values().collect())
+    }
+}

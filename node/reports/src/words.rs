@@ -1,0 +1,118 @@
+//! Keys and periods as people read them.
+
+use crate::{
+    Period,
+    dimension::{Base, Dimension},
+};
+use jiff::civil::Date;
+use okno_domain::{catalogue::Catalogue, directory::Directory, time::plus_days};
+
+const MONTHS: [(&str, &str); 12] = [
+    ("январь", "January"),
+    ("февраль", "February"),
+    ("март", "March"),
+    ("апрель", "April"),
+    ("май", "May"),
+    ("июнь", "June"),
+    ("июль", "July"),
+    ("август", "August"),
+    ("сентябрь", "September"),
+    ("октябрь", "October"),
+    ("ноябрь", "November"),
+    ("декабрь", "December"),
+];
+
+const WEEKDAYS: [(&str, &str); 7] = [
+    ("понедельник", "Monday"),
+    ("вторник", "Tuesday"),
+    ("среда", "Wednesday"),
+    ("четверг", "Thursday"),
+    ("пятница", "Friday"),
+    ("суббота", "Saturday"),
+    ("воскресенье", "Sunday"),
+];
+
+/// Purposes of visits, grounds of complaints, criteria of marks.
+const DETAILS: &[(&str, &str, &str)] = &[
+    ("apply", "Подача документов", "Applying"),
+    ("ask-status", "Справка о ходе дела", "Asking about a case"),
+    ("collect-result", "Получение результата", "Collecting a result"),
+    ("other", "Другое", "Other"),
+    ("registration-late", "Нарушен срок регистрации", "Registered late"),
+    ("service-late", "Нарушен срок услуги", "Service was late"),
+    ("extra-documents", "Требовали лишние документы", "Extra documents demanded"),
+    ("documents-refused", "Отказ в приёме документов", "Documents refused"),
+    ("service-refused", "Отказ в услуге", "Service refused"),
+    ("extra-payment", "Требовали лишнюю плату", "Extra payment demanded"),
+    ("correction-refused", "Не исправлены ошибки", "Errors not corrected"),
+    ("issue-wrong", "Нарушен срок или порядок выдачи", "Issued late or wrongly"),
+    ("suspended", "Необоснованное приостановление", "Suspended without ground"),
+    ("new-demands", "Новые требования после отказа", "New demands after a refusal"),
+    ("time", "Время предоставления услуги", "Time of the service"),
+    ("queue", "Ожидание в очереди", "Waiting in the queue"),
+    ("staff", "Вежливость и компетентность", "Courtesy and competence"),
+    ("comfort", "Комфортность помещения", "Comfort"),
+    ("information", "Доступность информации", "Information"),
+];
+
+#[derive(Clone, Copy)]
+pub struct Words<'a> {
+    pub english: bool,
+    pub catalogue: &'a Catalogue,
+    pub directory: &'a Directory,
+}
+
+impl Words<'_> {
+    pub fn pick<'t>(&self, russian: &'t str, english: &'t str) -> &'t str {
+        if self.english { english } else { russian }
+    }
+
+    pub fn day(&self, day: Date) -> String {
+        if self.english { day.to_string() } else { day.strftime("%d.%m.%Y").to_string() }
+    }
+
+    pub fn period(&self, Period { from, to }: Period) -> String {
+        if from == to { self.day(from) } else { format!("{} – {}", self.day(from), self.day(to)) }
+    }
+
+    pub fn label(&self, dimension: &Dimension, key: &str) -> String {
+        match dimension.plain() {
+            _ if key.is_empty() => self.pick("Не указано", "None").to_owned(),
+            Some(base) => self.name(base, key),
+            None => key.to_owned(),
+        }
+    }
+
+    /// What nobody knows a name for is its own.
+    pub fn name(&self, base: Base, key: &str) -> String {
+        self.known(base, key).unwrap_or_else(|| key.to_owned())
+    }
+
+    fn known(&self, base: Base, key: &str) -> Option<String> {
+        let nth = |names: &[(&'static str, &'static str)], number: &str| {
+            names.get(number.parse::<usize>().ok()?.checked_sub(1)?).map(|(ru, en)| self.pick(ru, en))
+        };
+        Some(match base {
+            Base::Office => self.directory.office(key)?.name.clone(),
+            Base::Officer => self.directory.person(key)?.name.clone(),
+            Base::Service => self.catalogue.service(key)?.name.of(self.english).to_owned(),
+            Base::Authority => self.catalogue.authority(key)?.short.of(self.english).to_owned(),
+            Base::Detail => {
+                DETAILS.iter().find(|one| one.0 == key).map(|(_, ru, en)| self.pick(ru, en))?.to_owned()
+            }
+            Base::Day => self.day(key.parse().ok()?),
+            Base::Week => {
+                key.parse().ok().map(|from| self.period(Period { from, to: plus_days(from, 6) }))?
+            }
+            Base::Month => key
+                .split_once('-')
+                .and_then(|(year, month)| Some(format!("{} {year}", nth(&MONTHS, month)?)))?,
+            Base::Quarter if !self.english => {
+                key.split_once("-Q").map(|(year, nth)| format!("{nth} квартал {year}"))?
+            }
+            Base::Weekday => nth(&WEEKDAYS, key)?.to_owned(),
+            Base::Hour => format!("{key}:00"),
+            Base::Window | Base::Quarter | Base::Year => return None,
+        })
+    }
+}

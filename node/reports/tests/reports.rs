@@ -1,0 +1,471 @@
+//! From events to figures over many days, which no test of a cluster can wait for; the store's faults; the region's files.
+
+#![allow(
+    clippy::unwrap_used,
+    reason = "helpers of tests: a panic is the failure of the test that calls them"
+)]
+
+use jiff::civil::{Date, date};
+use okno_domain::{
+    case::{self, DueDates, Life, Mark, Opened, Opening, Outcome, Stamp, State, Step, StepRecord, Stepped},
+    catalogue::{Catalogue, Deadline, ServiceDeadlines},
+    directory::{self, Directory, Office},
+    entity::{Entity, EntityRef, Kind, Principal},
+    registry::AnyEvent,
+    time::{local_hour_ms, plus_days},
+};
+use okno_reports::{
+    Definition, Error, Fact, FactKind, Period, Question, Sight, Store, Table, View, definition, export,
+    extract::{Entry, Extractor, Past},
+    figure, figures,
+    files::{self, Format},
+    plan::Plan,
+    schedule::Schedule,
+    store::Place,
+    words::Words,
+};
+use std::{fs, process::Command, sync::Arc};
+
+const OFFSET: i32 = 7 * 60;
+const MARCH: Period = Period { from: date(2026, 3, 1), to: date(2026, 3, 31) };
+
+fn march(day: i8) -> Date {
+    date(2026, 3, day)
+}
+
+#[derive(Default)]
+struct Journal(Vec<(i64, EntityRef, Vec<AnyEvent>)>);
+
+impl Past for Journal {
+    fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error> {
+        self.entries().filter(|entry| entry.entity == entity && entry.index < before).for_each(each);
+        Ok(())
+    }
+}
+
+/// A case as its steps tell it.
+struct Case {
+    id: String,
+    due: DueDates,
+    state: State,
+}
+
+fn stamp(at_ms: i64) -> Stamp {
+    Stamp {
+        at_ms,
+        by: Principal { kind: "operator".into(), id: "anna".into() },
+        workstation: String::new(),
+        window: "1".into(),
+    }
+}
+
+/// At one in the morning of the office, which is the day before in UTC.
+fn at(day: i8) -> i64 {
+    local_hour_ms(march(day), 1, OFFSET)
+}
+
+impl Journal {
+    fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
+        (1..).zip(&self.0).map(|(index, (time_ms, entity, events))| Entry {
+            index,
+            time_ms: *time_ms,
+            entity,
+            events,
+        })
+    }
+
+    fn facts_after(&self, after: u64) -> Vec<Fact> {
+        let (mut extractor, mut facts) = (Extractor::new(self, after).unwrap(), Vec::new());
+        self.entries()
+            .filter(|entry| entry.index > after)
+            .for_each(|entry| extractor.take(entry, self, &mut facts).unwrap());
+        facts
+    }
+
+    fn tell(&mut self, case: &Case, day: i8, event: case::Event) {
+        self.0.push((
+            at(day),
+            EntityRef { kind: Kind::Case, id: case.id.clone() },
+            vec![AnyEvent::Case(event)],
+        ));
+    }
+
+    fn step(&mut self, case: &mut Case, day: i8, step: Step, life: Life, cleared: &[Mark]) {
+        let (from, to) = (case.state, life.state());
+        let record =
+            Arc::new(StepRecord { number: 1, step, from, to, stamp: stamp(at(day)), warnings: Vec::new() });
+        let stepped =
+            Stepped { record, life, due: Some(case.due.clone()), request: None, cleared: cleared.to_vec() };
+        case.state = to;
+        self.tell(case, day, case::Event::Stepped(Box::new(stepped)));
+    }
+
+    /// On the second of March, with the twelfth as its last day.
+    fn accept(&mut self, n: u64) -> Case {
+        let last = Deadline { date: march(12), provisional: None };
+        let deadlines = ServiceDeadlines { execution: last.clone(), ready: last };
+        let due = DueDates {
+            accepted_ms: at(2),
+            accepted_on: march(2),
+            catalogue_version: 1,
+            deadlines,
+            verified: true,
+        };
+        let mut case = Case { id: uuid::Uuid::from_u64_pair(7, n).to_string(), due, state: State::Draft };
+        let opened = Opened {
+            opening: Arc::new(Opening::new("c1", "paper", [])),
+            stamp: stamp(at(2)),
+            warnings: Vec::new(),
+        };
+        self.tell(&case, 2, case::Event::Opened(Box::new(opened)));
+        self.step(&mut case, 2, Step::Accept, Life::Accepted, &[]);
+        case
+    }
+
+    fn ready(&mut self, case: &mut Case, day: i8) {
+        let life = Life::ReadyForIssue { since_ms: at(day), outcome: Outcome::Result, keep_until: None };
+        self.step(case, day, Step::MakeReady { note: String::new() }, life, &[]);
+    }
+
+    fn recount(&mut self, case: &mut Case, day: i8, last: i8, cleared: &[Mark]) {
+        case.due.deadlines.ready.date = march(last);
+        self.step(
+            case,
+            day,
+            Step::Recount { catalogue: 2, before: None, after: None },
+            Life::Accepted,
+            cleared,
+        );
+    }
+
+    /// Twelve cases. Ten are done after 1 to 9 and 15 days; three miss their deadline, and a new calendar moves that of two.
+    fn of_march() -> Self {
+        let office = Arc::new(Office { code: "c1".into(), utc_offset_minutes: OFFSET, ..Office::default() });
+        let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() };
+        let mut journal =
+            Self(vec![(at(1), directory, vec![AnyEvent::Directory(directory::Event::OfficePut(office))])]);
+        let mut cases: Vec<_> = (0..12).map(|n| journal.accept(n)).collect();
+        (3..).zip(&mut cases[..9]).for_each(|(day, case)| journal.ready(case, day));
+        cases[9..]
+            .iter()
+            .for_each(|case| journal.tell(case, 13, case::Event::Marked { mark: Mark::DeadlinePassed }));
+        journal.recount(&mut cases[10], 16, 20, &[Mark::DeadlinePassed]);
+        journal.recount(&mut cases[11], 16, 13, &[]);
+        journal.ready(&mut cases[9], 17);
+        journal.tell(&cases[0], 20, case::Event::Marked { mark: Mark::StorageOver });
+        journal.step(
+            &mut cases[0],
+            21,
+            Step::MarkUnclaimed,
+            Life::Unclaimed { since_ms: at(21), outcome: Outcome::Result },
+            &[],
+        );
+        let issued = Life::Issued { at_ms: at(23), outcome: Outcome::Result, received_by: String::new() };
+        journal.step(
+            &mut cases[0],
+            23,
+            Step::Issue { received_by: String::new(), paper_copy: false },
+            issued,
+            &[],
+        );
+        journal
+    }
+}
+
+fn stored(facts: &[Fact]) -> (tempfile::TempDir, Store) {
+    let folder = tempfile::tempdir().unwrap();
+    let mut store = Store::open(&folder.path().join("figures")).unwrap();
+    store.add(facts, Place { index: 1_000, chain: [7; 32] }).unwrap();
+    (folder, store)
+}
+
+fn shipped(code: &str) -> &'static Definition {
+    &definition::shipped().iter().find(|(report, _)| report.code == code).unwrap().0
+}
+
+fn question<'a>(report: &'a Definition, by: &[&str], catalogue: &'a Catalogue) -> Question<'a> {
+    let group = report.grouping(&by.iter().map(|code| (*code).to_owned()).collect::<Vec<_>>()).unwrap();
+    Question { report, period: MARCH, group, filters: Vec::new(), sight: &Sight::All, catalogue, plans: &[] }
+}
+
+fn some(view: &View, period: Period, codes: &[&str]) -> Vec<Option<f64>> {
+    figures(view, &Catalogue::empty(""), period, None, codes).unwrap()
+}
+
+#[test]
+fn terms_and_unclaimed_results_are_counted_on_the_offices_days() {
+    let (_folder, store) = stored(&Journal::of_march().facts_after(0));
+    let view = store.view();
+    assert_eq!(
+        some(&view, Period::day(march(2)), &["accepted", "done", "done_p90"]),
+        [Some(12.0), Some(0.0), None]
+    );
+    let terms = ["done", "done_p50", "done_p90", "done_average", "quick_share", "slow_share", "done_late"];
+    assert_eq!(some(&view, MARCH, &terms), [10.0, 5.0, 9.0, 6.0, 50.0, 10.0, 1.0].map(Some));
+    assert_eq!(
+        some(&view, MARCH, &["storage_over", "unclaimed", "claimed_later", "lay_average"]),
+        [1.0, 1.0, 1.0, 20.0].map(Some)
+    );
+}
+
+#[test]
+fn a_new_calendar_corrects_the_days_on_which_cases_were_overdue_and_says_so() {
+    let ((_folder, store), catalogue) = (stored(&Journal::of_march().facts_after(0)), Catalogue::empty(""));
+    let (report, view) = (shipped("cases"), store.view());
+    let (column, table) =
+        (report.opening("overdue").unwrap(), question(report, &["day"], &catalogue).answer(&view).unwrap());
+    let corrected = table.rows.iter().filter(|row| row.corrections > 0);
+    let corrected: Vec<_> =
+        corrected.map(|row| (row.keys[0].as_str(), row.cells[column], row.corrections)).collect();
+    assert_eq!(corrected, [("2026-03-13", Some(1.0), 2), ("2026-03-14", Some(1.0), 1)]);
+    assert_eq!(Vec::from_iter(table.corrections), [(march(13), (2, at(16))), (march(14), (1, at(16)))]);
+    let opened =
+        question(report, &["day"], &catalogue).open(&view, column, &["2026-03-13".into()], 0, 10).unwrap();
+    assert_eq!((opened.total, &opened.facts[0].0.subject), (1, &uuid::Uuid::from_u64_pair(7, 9).to_string()));
+}
+
+#[test]
+fn facts_are_the_same_wherever_a_node_begins_to_read() {
+    let journal = Journal::of_march();
+    let all = journal.facts_after(0);
+    for after in 0..journal.0.len() as u64 {
+        assert!(
+            journal.facts_after(after).iter().eq(all.iter().filter(|fact| fact.index > after)),
+            "after {after}"
+        );
+    }
+}
+
+#[test]
+fn the_script_and_the_manual_know_every_figure_and_the_script_counts_alike() {
+    let journal = Journal::of_march();
+    let (folder, store) = stored(&journal.facts_after(0));
+    let (file, root) = (folder.path().join("export"), concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
+    fs::write(&file, journal.entries().flat_map(export::lines).collect::<Vec<_>>().join("\n")).unwrap();
+    let manual = fs::read_to_string(format!("{root}/docs/reports.md")).unwrap();
+    for period in [MARCH, Period::day(march(13)), Period::day(march(14))] {
+        let mut script = Command::new("python3");
+        script
+            .arg(format!("{root}/scripts/figures.py"))
+            .arg(&file)
+            .args([period.from, period.to].map(|day| day.to_string()));
+        let output = script.output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let counted: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        for figure in figure::ALL {
+            assert!(manual.contains(&format!("`{}`", figure.code)), "{} is not in the manual", figure.code);
+            if figure.counts() {
+                let theirs =
+                    counted["total"].get(figure.code).unwrap_or_else(|| panic!("no {}", figure.code));
+                assert_eq!(some(&store.view(), period, &[figure.code]), [theirs.as_f64()], "{}", figure.code);
+            }
+        }
+    }
+    let example = manual.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    assert_eq!(Definition::parse(example).err(), None);
+}
+
+#[test]
+fn a_store_goes_on_from_what_was_saved_and_notices_damage() {
+    let facts = Journal::of_march().facts_after(0);
+    let (folder, mut store) = stored(&facts[..5]);
+    let (path, place) = (folder.path().join("figures"), Place { index: 2_000, chain: [8; 32] });
+    store.save().unwrap();
+    let before = store.view();
+    store.add(&facts[5..], place).unwrap();
+    assert_eq!(some(&before, MARCH, &["accepted"]), [Some(5.0)], "a view does not change");
+
+    // The process dies: what was not saved is counted again, and not twice.
+    let mut store = Store::open(&path).unwrap();
+    assert_eq!(store.place().index, 1_000);
+    store.add(&facts[5..], place).unwrap();
+    store.save().unwrap();
+    assert_eq!(store.view().facts(MARCH, &[FactKind::Accepted]).unwrap(), facts[..12]);
+    assert_eq!(store.view().compare(MARCH, &(0..=2_000), &facts).unwrap(), []);
+    assert!(!store.is_damaged());
+
+    let mut other = facts.clone();
+    other[0].officer = "boris".into();
+    let found = store.view().compare(MARCH, &(0..=2_000), &other).unwrap();
+    assert_eq!(
+        Vec::from_iter(found.iter().map(|one| (one.day, one.only_kept, one.only_given))),
+        [(march(2), 1, 1)]
+    );
+    assert!(store.is_damaged());
+
+    let file = path.join("2026-03/02.accepted");
+    let whole = fs::read(&file).unwrap();
+    for broken in
+        [Some(whole[..whole.len() - 1].to_vec()), Some(whole.iter().map(|byte| byte ^ 1).collect()), None]
+    {
+        broken.map_or_else(|| fs::remove_file(&file), |bytes| fs::write(&file, bytes)).unwrap();
+        let store = Store::open(&path).unwrap();
+        assert!(
+            matches!(store.view().facts(MARCH, &FactKind::ALL), Err(Error::Damaged(_))) && store.is_damaged()
+        );
+    }
+    let state = fs::read(path.join("state")).unwrap();
+    fs::write(path.join("state"), &state[..state.len() - 1]).unwrap();
+    assert_eq!(Store::open(&path).unwrap().place(), Place::default());
+    assert_eq!(fs::read_dir(&path).unwrap().count(), 0);
+}
+
+#[test]
+fn marks_are_not_opened_and_those_of_two_visitors_have_no_average() {
+    let marks = |visitors: u64| -> Table {
+        let mark = |n: u64| Fact {
+            index: n / 5,
+            detail: (n % 5).to_string(),
+            value: Some(4),
+            good: true,
+            ..Fact::new(FactKind::Mark, march(2), "c1")
+        };
+        let (_folder, store) = stored(&(0..visitors * 5).map(mark).collect::<Vec<_>>());
+        question(shipped("marks"), &[], &Catalogue::empty("")).answer(&store.view()).unwrap()
+    };
+    assert_eq!(
+        (&marks(2).total.cells, &marks(2).rows[0].cells),
+        (&vec![Some(10.0), None, None], &vec![Some(2.0), None, None])
+    );
+    assert_eq!(marks(3).rows[0].cells, [3.0, 4.0, 100.0].map(Some));
+    assert!(shipped("marks").columns.iter().all(|column| !column.opens()));
+}
+
+const OWN: &str = r#"code = "own"
+title = "Свой"
+group = ["zone"]
+[grouping.zone]
+of = "district"
+groups = { "=Север" = ["Первый", "Второй"] }
+[grouping.district]
+of = "office"
+groups = { "Первый" = "c1", "Второй" = ["c2"] }
+[[column]]
+code = "part"
+formula = "(all - mine) * 100 / all - 2 * 50"
+unit = "percent"
+[[column]]
+code = "all"
+figure = "accepted"
+[[column]]
+code = "mine"
+figure = "accepted"
+filter = { office = "c1" }
+"#;
+
+#[test]
+fn a_regions_report_has_groupings_filters_and_formulas_and_becomes_csv() {
+    let facts = ["c1", "c2", "c2", "c3"].map(|office| Fact::new(FactKind::Accepted, march(2), office));
+    let ((_folder, store), report, catalogue) =
+        (stored(&facts), Definition::parse(OWN).unwrap(), Catalogue::empty(""));
+    let question = question(&report, &["zone", "day"], &catalogue);
+    let (table, directory) = (question.answer(&store.view()).unwrap(), Directory::empty(""));
+    let words = Words { english: false, catalogue: &catalogue, directory: &directory };
+    let text =
+        |format| String::from_utf8(files::write(format, &question, &table, words).unwrap().content).unwrap();
+    assert_eq!(
+        text(Format::Csv),
+        "\u{feff}zone;День;part;Принято;Принято\r\n'=Север;02.03.2026;-33,3;3;1\r\nНе указано;02.03.2026;0,0;1;0\r\nИтого;;-25,0;4;1\r\n"
+    );
+    assert!(
+        text(Format::PlainCsv).ends_with(",3,1,0\r\n,2026-03-02,0,1,0,0\r\n"),
+        "{}",
+        text(Format::PlainCsv)
+    );
+}
+
+#[test]
+fn faults_of_a_file_are_named() {
+    let deep = format!("{}1{}", "(".repeat(200), ")".repeat(200));
+    for (good, bad, told) in [
+        (
+            "of = \"office\"",
+            "of = \"zone\"",
+            "grouping.district: it goes in a loop: district → zone → district",
+        ),
+        ("of = \"office\"", "of = \"ofice\"", "did you mean office?"),
+        (
+            "code = \"all\"\nfigure = \"accepted\"",
+            "code = \"all\"\nformula = \"part\"",
+            "column 1: it goes in a loop: part → all → part",
+        ),
+        ("[\"zone\"]", "[\"zone\", \"zone\"]", "«zone» stands twice"),
+        ("[\"c2\"]", "[\"c1\"]", "«c1» stands in two groups"),
+        ("all - mine)", "all - mine", "column 1: the formula cannot be read"),
+        ("2 * 50", "acepted", "did you mean accepted?"),
+        ("2 * 50", &deep, "formula: at most 300"),
+        ("code = \"mine\"", "code = \"all\"", "there is no «mine»"),
+        ("unit =", "units =", "line 13: unknown field `units`"),
+        ("\"own\"", "\"../own\"", "code: expected"),
+    ] {
+        let refusal = Definition::parse(&OWN.replace(good, bad)).unwrap_err();
+        assert!(
+            refusal.reason == "REPORT_INVALID" && refusal.text_en.contains(told),
+            "{bad}: {}",
+            refusal.text_en
+        );
+    }
+}
+
+#[test]
+fn too_long_a_period_and_too_many_rows_are_refused() {
+    let period = |from, to| Period::typed(from, to, march(31)).map_err(|refusal| refusal.reason);
+    assert_eq!((period("", ""), period("1 марта 2026", "31.03.2026")), (Ok(MARCH), Ok(MARCH)));
+    assert_eq!(period("01.01.2016", ""), Err("REPORT_TOO_LARGE".into()));
+    assert_eq!(
+        (period("2026-04-01", ""), period("вчера", "")),
+        (Err("FIELD_INVALID".into()), Err("FIELD_INVALID".into()))
+    );
+    let facts: Vec<_> =
+        (0..10_001).map(|n| Fact::new(FactKind::Accepted, march(2), &n.to_string())).collect();
+    let answer = question(shipped("cases"), &[], &Catalogue::empty("")).answer(&stored(&facts).1.view());
+    assert!(matches!(answer, Err(Error::Refused(refusal)) if refusal.reason == "REPORT_TOO_LARGE"));
+}
+
+#[test]
+fn a_plan_is_spread_over_its_month() {
+    let plans = [Plan::parse(
+        "Месяц;Офис;Услуга;План\r\n01.03.2026;c1;;31\r\n03.2026;c2;paper;1 000\r\n;;;\r\n2026-04;c1;;7\r\n",
+    )
+    .unwrap()];
+    let ((_folder, store), catalogue) = (stored(&Journal::of_march().facts_after(0)), Catalogue::empty(""));
+    let cells = |period| {
+        let question = Question { period, plans: &plans, ..question(shipped("plan"), &[], &catalogue) };
+        question.answer(&store.view()).unwrap().rows.into_iter().map(|row| row.cells).collect::<Vec<_>>()
+    };
+    assert_eq!(cells(MARCH)[1], [1_000.0, 0.0, 0.0, -1_000.0].map(Some));
+    assert_eq!(cells(Period { to: march(10), ..MARCH })[0], [10.0, 12.0, 120.0, 2.0].map(Some));
+    for (text, told) in [
+        ("2026-03,c1,,1\n2027-03,c1,,1", "line 2: one file"),
+        ("\n2026-13;c1;;1", "line 2: expected a month"),
+        ("2026-03;c1;5", "four"),
+    ] {
+        assert!(Plan::parse(text).unwrap_err().text_en.contains(told), "{text}");
+    }
+}
+
+#[test]
+fn a_schedule_is_due_at_its_hour_after_its_period() {
+    let due = |every: &str, day, hour| {
+        let schedule = Schedule::parse(&format!(
+            "code = 's'\nreport = 'cases'\nevery = '{every}'\nto = 'a@example.test'"
+        ))
+        .unwrap();
+        schedule.due(local_hour_ms(day, hour, OFFSET), OFFSET)
+    };
+    let monday = march(9);
+    assert_eq!(
+        (due("day", monday, 6), due("day", monday, 7)),
+        (Period::day(march(7)), Period::day(march(8)))
+    );
+    assert_eq!(
+        (due("week", monday, 6).to, due("week", monday, 7)),
+        (march(1), Period { from: march(2), to: march(8) })
+    );
+    assert_eq!(due("week", plus_days(monday, 6), 23).to, march(8));
+    assert_eq!(
+        (due("month", date(2026, 4, 1), 6).to, due("month", date(2026, 4, 1), 7)),
+        (date(2026, 2, 28), MARCH)
+    );
+    assert!(Schedule::parse("code = 's'\nreport = 'cases'\nevery = 'day'\nto = 'nobody'").is_err());
+}

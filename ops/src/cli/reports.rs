@@ -1,0 +1,371 @@
+//! `oknoctl report`: reports, what their figures count, and the region's files about them.
+
+use super::{
+    Failure, Session,
+    output::{self, moment, table},
+};
+use clap::{Args, Subcommand, ValueEnum};
+use okno_client::{CallOptions, v1};
+use std::{io::Write, path::PathBuf};
+
+/// The largest that the cluster takes, in any encoding.
+const FILE_MAX: u64 = 256 * 1024;
+
+#[derive(Debug, Subcommand)]
+pub enum ReportCommand {
+    /// The reports that there are
+    List,
+    /// A report as a table
+    Show(Query),
+    /// A report as a file for spreadsheets
+    Save {
+        #[command(flatten)]
+        query: Query,
+        /// A new file; by default named after report and period
+        #[arg(long)]
+        file: Option<PathBuf>,
+        /// By default what the file's name ends in, or xlsx
+        #[arg(long, value_enum)]
+        format: Option<FileFormat>,
+    },
+    /// The cases, tickets or complaints that one figure counts
+    Open {
+        #[command(flatten)]
+        query: Query,
+        /// Code of the column, as `report show` heads it
+        column: String,
+        /// How many at most
+        #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+        limit: u32,
+    },
+    /// Compute a period anew from the journal of every node, and compare with what it keeps; exit code 1 when they differ
+    Verify(Days),
+    /// The journal's events that figures rest on, one JSON object a line, without personal data
+    Export,
+    /// Check a file of the region, and keep it in the cluster
+    Put {
+        #[arg(value_enum)]
+        kind: Sort,
+        file: PathBuf,
+        /// Only check it
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Take a file of the region away
+    Remove {
+        #[arg(value_enum)]
+        kind: Sort,
+        code: String,
+    },
+    /// The files of a kind, and what became of schedules' letters; with a code, that file as it was loaded
+    Files {
+        #[arg(value_enum)]
+        kind: Sort,
+        code: Option<String>,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct Days {
+    /// First day; by default the first of the last day's month
+    #[arg(long)]
+    from: Option<String>,
+    /// Last day; by default today
+    #[arg(long)]
+    to: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct Query {
+    /// Its code
+    report: String,
+    #[command(flatten)]
+    days: Days,
+    /// Group by these instead of the usual ones, such as office,month; or none
+    #[arg(long, value_delimiter = ',')]
+    by: Vec<String>,
+    /// Only these, such as office=c1,c2; may be repeated
+    #[arg(long, value_name = "DIMENSION=KEYS", value_parser = filter)]
+    only: Vec<v1::ReportFilter>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum FileFormat {
+    Xlsx,
+    /// As Russian Excel opens it
+    Csv,
+    /// Commas, points and codes, for programs
+    PlainCsv,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum Sort {
+    Report,
+    Plan,
+    Schedule,
+    Partner,
+}
+
+impl From<Sort> for i32 {
+    fn from(sort: Sort) -> Self {
+        Self::from(match sort {
+            Sort::Report => v1::ReportSettingKind::Report,
+            Sort::Plan => v1::ReportSettingKind::Plan,
+            Sort::Schedule => v1::ReportSettingKind::Schedule,
+            Sort::Partner => v1::ReportSettingKind::Partner,
+        })
+    }
+}
+
+fn filter(text: &str) -> Result<v1::ReportFilter, String> {
+    let (dimension, keys) = text.split_once('=').ok_or("expected something like office=c1,c2")?;
+    Ok(v1::ReportFilter {
+        dimension: dimension.to_owned(),
+        keys: keys.split(',').map(|key| key.trim().to_owned()).collect(),
+    })
+}
+
+impl Query {
+    fn wire(self) -> Option<v1::ReportQuery> {
+        let (from, to) = (self.days.from.unwrap_or_default(), self.days.to.unwrap_or_default());
+        Some(v1::ReportQuery { report: self.report, from, to, group: self.by, filters: self.only })
+    }
+}
+
+pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failure> {
+    let (read, format) = (session.read(), session.format);
+    match command {
+        ReportCommand::List => {
+            output::print(format, &session.call(v1::ListReportsRequest { read }).await?, |all| {
+                let row = |one: &v1::ReportInfo| {
+                    let by: Vec<_> = one.dimensions.iter().map(|one| one.code.as_str()).collect();
+                    [one.code.clone(), one.title.clone(), one.group.join(","), by.join(",")]
+                };
+                table(["REPORT", "TITLE", "BY", "MAY BE BY"], all.reports.iter().map(row))
+            })
+        }
+        ReportCommand::Show(query) => {
+            output::print(
+                format,
+                &session.call(v1::GetReportRequest { read, query: query.wire() }).await?,
+                shown,
+            );
+        }
+        ReportCommand::Save { query, file, format } => save(session, query, file, format).await?,
+        ReportCommand::Open { query, column, limit } => {
+            let request = v1::ListReportFactsRequest {
+                read,
+                query: query.wire(),
+                column,
+                page_size: 500,
+                ..Default::default()
+            };
+            output::print(format, &every_page!(session, request, facts, at_most limit), opened);
+        }
+        ReportCommand::Verify(days) => verify(session, days).await?,
+        ReportCommand::Export => {
+            let mut page_token = String::new();
+            loop {
+                let page =
+                    session.call(v1::ListJournalLinesRequest { read: read.clone(), page_token }).await?;
+                page.lines.iter().for_each(|line| output::line(line));
+                page_token = page.next_page_token;
+                if page_token.is_empty() {
+                    break;
+                }
+            }
+        }
+        ReportCommand::Put { kind, file, dry_run } => {
+            let wrong = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
+            let text = okno_settings::read_text(&file, FILE_MAX).map_err(|error| wrong(error.to_string()))?;
+            if text.trim().is_empty() {
+                return Err(wrong("it is empty".to_owned()));
+            }
+            let request = v1::PutReportSettingRequest {
+                meta: session.meta(),
+                kind: kind.into(),
+                code: String::new(),
+                text,
+                dry_run,
+            };
+            let said = if dry_run { "is good; nothing was loaded" } else { "is loaded" };
+            output::print(format, &session.call(request).await?, |put| format!("{} {said}", put.code));
+        }
+        ReportCommand::Remove { kind, code } => {
+            let request = v1::PutReportSettingRequest {
+                meta: session.meta(),
+                kind: kind.into(),
+                code,
+                ..Default::default()
+            };
+            output::print(format, &session.call(request).await?, |put| format!("{} is removed", put.code));
+        }
+        ReportCommand::Files { kind, code } => {
+            let all = session.call(v1::ListReportSettingsRequest { read, kind: kind.into() }).await?;
+            let Some(code) = code else {
+                output::print(format, &all, |all| {
+                    table(["CODE", "CHANGED", "SENT UNTIL", "LETTERS"], all.settings.iter().map(filed))
+                });
+                return Ok(());
+            };
+            let one = all.settings.iter().find(|one| one.code == code).ok_or_else(|| {
+                let known: Vec<_> = all.settings.iter().map(|one| one.code.as_str()).collect();
+                Failure::Broken(format!("there is no {code}; there are: {}", known.join(", ")))
+            })?;
+            output::print(format, one, |one| one.text.trim_end().to_owned());
+        }
+    }
+    Ok(())
+}
+
+fn filed(one: &v1::ReportSetting) -> [String; 4] {
+    let changed =
+        if one.changed_at.is_some() { moment(one.changed_at.as_ref()) } else { "shipped".to_owned() };
+    [one.code.clone(), changed, one.sent_until.clone(), one.fate.clone()]
+}
+
+fn number(value: Option<f64>, column: &v1::ReportColumn) -> String {
+    let digits = match column.unit() {
+        v1::ReportUnit::Count => 0,
+        v1::ReportUnit::Number => 2,
+        _ => 1,
+    };
+    value.map_or_else(|| "-".to_owned(), |value| format!("{value:.digits$}"))
+}
+
+fn shown(report: &v1::GetReportResponse) -> String {
+    let info = report.report.clone().unwrap_or_default();
+    let mut rows = comfy_table::Table::new();
+    let codes = report.group.iter().map(|one| &one.code).chain(info.columns.iter().map(|one| &one.code));
+    rows.load_preset(comfy_table::presets::NOTHING).set_header(codes);
+    for row in report.rows.iter().chain(&report.total) {
+        let keys = (0..report.group.len()).map(|place| match row.keys.get(place) {
+            Some(key) if key.key.is_empty() => "-",
+            Some(key) => key.key.as_str(),
+            None if place == 0 => "total",
+            None => "",
+        });
+        let cells = row.cells.iter().zip(&info.columns).map(|(cell, column)| number(cell.value, column));
+        rows.add_row(keys.map(str::to_owned).chain(cells));
+    }
+    let notes = report.corrections.iter().map(|one| {
+        format!(
+            "\n{} was corrected after it was over: {} facts, the last at {}",
+            one.day,
+            one.facts,
+            moment(one.last_at.as_ref())
+        )
+    });
+    format!(
+        "{}, {} to {}\n{}{}",
+        info.title,
+        report.from,
+        report.to,
+        rows.trim_fmt(),
+        notes.collect::<String>()
+    )
+}
+
+fn opened(opened: &v1::ListReportFactsResponse) -> String {
+    let column = opened.column.clone().unwrap_or_default();
+    let key = |key: &Option<v1::ReportKey>| key.as_ref().map(|key| key.key.clone()).unwrap_or_default();
+    let rows = opened.facts.iter().map(|fact| {
+        let names = [&fact.case_number, &fact.case_id, &fact.ticket, &fact.complaint_id];
+        [
+            format!("{}{}", fact.day, if fact.late { " (told later)" } else { "" }),
+            names.into_iter().find(|name| !name.is_empty()).cloned().unwrap_or_default(),
+            key(&fact.office),
+            key(&fact.service),
+            key(&fact.officer),
+            number(fact.value, &column),
+        ]
+    });
+    let rows = table(["DAY", "WHAT", "OFFICE", "SERVICE", "OFFICER", "VALUE"], rows);
+    format!("{rows}\n{} of {}", opened.facts.len(), opened.total)
+}
+
+async fn save(
+    session: &Session,
+    query: Query,
+    file: Option<PathBuf>,
+    format: Option<FileFormat>,
+) -> Result<(), Failure> {
+    let ends_in_csv =
+        file.as_ref().and_then(|file| file.extension()).is_some_and(|end| end.eq_ignore_ascii_case("csv"));
+    let format = match format.or(ends_in_csv.then_some(FileFormat::Csv)) {
+        None | Some(FileFormat::Xlsx) => v1::ReportFormat::Xlsx,
+        Some(FileFormat::Csv) => v1::ReportFormat::Csv,
+        Some(FileFormat::PlainCsv) => v1::ReportFormat::PlainCsv,
+    };
+    let request =
+        v1::GetReportFileRequest { read: session.read(), query: query.wire(), format: format.into() };
+    let mut made = session.call(request).await?;
+    let file = file.unwrap_or_else(|| made.name.replace('/', "_").into());
+    let written = std::fs::File::create_new(&file)
+        .and_then(|mut new| new.write_all(&std::mem::take(&mut made.content)));
+    written.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
+    output::print(session.format, &made, |_| format!("saved as {}", file.display()));
+    Ok(())
+}
+
+/// Every node keeps figures of its own, so each is asked, unless one is named.
+async fn verify(session: &Session, days: Days) -> Result<(), Failure> {
+    let (from, to) = (days.from.unwrap_or_default(), days.to.unwrap_or_default());
+    let endpoints = session.endpoint().map_or(0..session.client.endpoints().count(), |one| one..one + 1);
+    let (mut broken, mut unasked) = (false, None);
+    for endpoint in endpoints {
+        let request = v1::CheckFiguresRequest {
+            read: session.read(),
+            from: from.clone(),
+            to: to.clone(),
+            page_token: String::new(),
+        };
+        match verify_at(session, endpoint, request).await {
+            Ok(all) => {
+                broken |= !all.differences.is_empty();
+                output::print_line(session.format, &all, |all| Some(verified(all)));
+            }
+            Err(failure) => unasked = unasked.or(Some(failure)),
+        }
+    }
+    if broken {
+        return Err(Failure::Broken(
+            "figures differ from the journal; the node computes them anew by itself".to_owned(),
+        ));
+    }
+    unasked.map_or(Ok(()), Err)
+}
+
+async fn verify_at(
+    session: &Session,
+    endpoint: usize,
+    mut request: v1::CheckFiguresRequest,
+) -> Result<v1::CheckFiguresResponse, Failure> {
+    let (mut entries, mut facts) = (0, 0);
+    loop {
+        let options = CallOptions { endpoint: Some(endpoint), ..CallOptions::default() };
+        let page = session.client.call_with(request.clone(), options).await?.response;
+        (entries, facts) = (entries + page.entries, facts + page.facts);
+        if page.next_page_token.is_empty() || !page.differences.is_empty() {
+            return Ok(v1::CheckFiguresResponse { entries, facts, ..page });
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+fn verified(all: &v1::CheckFiguresResponse) -> String {
+    let days = all.differences.iter().map(|one| {
+        format!(
+            "\n  {}: {} facts are only kept, {} only in the journal",
+            one.day, one.only_kept, one.only_in_journal
+        )
+    });
+    let verdict = if all.differences.is_empty() { "equal" } else { "different" };
+    let node = all.meta.as_ref().map_or(0, |meta| meta.served_by);
+    format!(
+        "node {node}: {} facts from {} entries of the journal: {verdict}{}",
+        all.facts,
+        all.entries,
+        days.collect::<String>()
+    )
+}
