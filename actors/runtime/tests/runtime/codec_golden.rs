@@ -460,6 +460,7 @@ fn every_record_is_as_it_always_was() {
                 crate::signature_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::mark_samples::all(level).into_iter().for_each(|record| written.add(record));
                 crate::feed_samples::all(level).into_iter().for_each(|record| written.add(record));
+                crate::kinds_samples::add(&mut written);
             }
             written
         });

@@ -16,6 +16,7 @@ mod fold;
 mod form_samples;
 mod forwarding;
 mod mark_samples;
+mod kinds_samples;
 mod node;
 mod notice_samples;
 mod probe;
