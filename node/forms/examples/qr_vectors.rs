@@ -8,7 +8,8 @@ use std::{error::Error, process::ExitCode};
 fn again(expected: &str) -> Option<String> {
     let separator = expected.chars().nth("ST00012".len())?;
     let pairs: Vec<_> = expected.split(separator).filter_map(|pair| pair.split_once('=')).collect();
-    let [(_, name), (_, number), (_, bank), (_, bik), (_, correspondent), further @ ..] = pairs.as_slice() else {
+    let [(_, name), (_, number), (_, bank), (_, bik), (_, correspondent), further @ ..] = pairs.as_slice()
+    else {
         return None;
     };
     Some(line(Account { name, number, bank, bik, correspondent }, further))

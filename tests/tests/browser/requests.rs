@@ -68,7 +68,8 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.see("#answer dd", "УЧЕБНЫЙ ПРИМЕР").await;
     clerk.is_accessible().await;
     picture(&cluster, &clerk, "extract").await;
-    let saved = "return fetch(document.querySelector('[data-role=received] a').href).then((answer) => answer.text())";
+    let saved =
+        "return fetch(document.querySelector('[data-role=received] a').href).then((answer) => answer.text())";
     let saved = clerk.client.execute(saved, Vec::new()).await.expect("a download");
     assert!(saved.as_str().is_some_and(|xml| xml.contains("FNSVipULResponse")), "{saved}");
 
@@ -99,14 +100,20 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.has_printed(1).await;
     assert!(clerk.paper().await.contains(&uin));
     let sheet = picture(&cluster, &clerk, "payment").await;
-    let read = Command::new("zbarimg").args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary"]).arg(sheet).output();
+    let read = Command::new("zbarimg")
+        .args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary"])
+        .arg(sheet)
+        .output();
     let expected = format!(
         "ST00012|Name=УФК по Учебной области (Учебное ведомство)|PersonalAcc=03100643000000019900|BankName=Учебный банк|\
          BIC=019900001|CorrespAcc=40102810000000000099|Sum=200000|Purpose=Учебная пошлина за регистрацию права|\
          PayeeINN=9900000017|KPP=990001001|CBC=18810806000010003110|OKTMO=99701000|UIN={uin}|DrawerStatus=01|PaytReason=0|\
          TaxPeriod=0|DocNo=0|DocDate=0|"
     );
-    assert_eq!(String::from_utf8_lossy(&read.expect("zbarimg, which `make setup` installs").stdout), expected);
+    assert_eq!(
+        String::from_utf8_lossy(&read.expect("zbarimg, which `make setup` installs").stdout),
+        expected
+    );
     clerk.go(&format!("{home}/cases/{case}")).await;
     clerk.see("#prints td", "Платёжный документ").await;
 

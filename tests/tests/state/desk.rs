@@ -93,8 +93,13 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     // The service has a fee, and the case knows the payer: nothing is typed.
     let needed: Vec<_> = work.proposed().await.into_iter().filter(|one| !one.reason.is_empty()).collect();
     let [fee] = needed.as_slice() else { panic!("{needed:?}") };
-    assert_eq!((fee.kind.as_ref().unwrap().code.as_str(), fee.ready, fee.asked), ("gmp.payments-by-payer", true, 0));
-    assert!(oknoctl(&cluster, &format!("ask propose {case}")).unwrap().contains("паспорт 0000 000007, СНИЛС 999"));
+    assert_eq!(
+        (fee.kind.as_ref().unwrap().code.as_str(), fee.ready, fee.asked),
+        ("gmp.payments-by-payer", true, 0)
+    );
+    assert!(
+        oknoctl(&cluster, &format!("ask propose {case}")).unwrap().contains("паспорт 0000 000007, СНИЛС 999")
+    );
     assert!(oknoctl(&cluster, &format!("ask send {case} --needed")).unwrap().contains("requests 1;"));
     let paid = work.answer(1).await;
     let [payment] = paid.payments.as_slice() else { panic!("{paid:?}") };
@@ -103,7 +108,10 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     assert!(payment.date.parse::<jiff::civil::Date>().is_ok() && !paid.signed_by.is_empty(), "{paid:?}");
     let sent = rig.received().await[0]["xml"].as_str().unwrap().to_owned();
     let snils: String = people::snils(7).chars().filter(char::is_ascii_digit).collect();
-    assert!(sent.contains(">1010000000000000000007<") && sent.contains(&format!(">11400000000{snils}<")), "{sent}");
+    assert!(
+        sent.contains(">1010000000000000000007<") && sent.contains(&format!(">11400000000{snils}<")),
+        "{sent}"
+    );
     assert!(oknoctl(&cluster, &format!("ask send {case} --needed")).unwrap().contains("nothing is left"));
 
     // A slip stops all of a click.
@@ -123,28 +131,44 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     ];
     assert_eq!(work.send(others, false).await.unwrap(), [2, 3, 4, 5, 6, 7]);
     let charges = work.answer(2).await.charges;
-    assert_eq!(charges.iter().map(|one| one.standing.as_str()).collect::<Vec<_>>(), ["due", "paid", "annulled"]);
+    assert_eq!(
+        charges.iter().map(|one| one.standing.as_str()).collect::<Vec<_>>(),
+        ["due", "paid", "annulled"]
+    );
     assert_eq!(work.answer(3).await.charges.iter().map(|one| one.reconciled).collect::<Vec<_>>(), [3, 1, 3]);
     assert_eq!(work.answer(4).await.charges[0].to_pay, 250_000);
     assert_eq!(work.answer(5).await.payments[0].amount, 150_000);
     assert!(values(&work.answer(6).await).contains("Состояние: сквитировано"));
     let nothing = work.ended(7).await;
-    assert_eq!((nothing.request.unwrap().state.as_str(), nothing.answer.unwrap().outcome.as_str()), ("answered", "no-data"));
+    assert_eq!(
+        (nothing.request.unwrap().state.as_str(), nothing.answer.unwrap().outcome.as_str()),
+        ("answered", "no-data")
+    );
     let shown = oknoctl(&cluster, &format!("ask show {case} 4")).unwrap().replace('\u{a0}', " ");
-    assert!(shown.contains("4 000,00 руб., to pay 2 500,00 руб.") && shown.contains("Учебное ведомство"), "{shown}");
+    assert!(
+        shown.contains("4 000,00 руб., to pay 2 500,00 руб.") && shown.contains("Учебное ведомство"),
+        "{shown}"
+    );
 
     // Only what is owed is printed, and the sheet stays with the case.
     let printed = work.pay(4, PARTLY_PAID).await.unwrap();
-    for words in ["2\u{a0}500,00", PARTLY_PAID, "03100643000000019900", "18810806000010003110", "class=\"qr\""] {
+    for words in
+        ["2\u{a0}500,00", PARTLY_PAID, "03100643000000019900", "18810806000010003110", "class=\"qr\""]
+    {
         assert!(printed.sheet.contains(words), "{words}: {}", printed.sheet);
     }
     let file = printed.print.unwrap().file.unwrap().id;
-    assert_eq!(work.officer.call(v1::GetSheetRequest { read: None, file }).await.unwrap().sheet, printed.sheet);
+    assert_eq!(
+        work.officer.call(v1::GetSheetRequest { read: None, file }).await.unwrap().sheet,
+        printed.sheet
+    );
     for charge in &charges[1..] {
         assert_eq!(reason(work.pay(2, &charge.uin).await), "FORM_NOT_DUE", "{charge:?}");
     }
     assert_eq!(reason(work.pay(2, PARTLY_PAID).await), "FIELD_INVALID");
-    assert!(oknoctl(&cluster, &format!("ask payment {case} 2 {}", charges[0].uin)).unwrap().contains("Извещение"));
+    assert!(
+        oknoctl(&cluster, &format!("ask payment {case} 2 {}", charges[0].uin)).unwrap().contains("Извещение")
+    );
 
     // A hundred charges are more than a body holds, and there is a next page.
     rig.order(json!({ "do": "charges", "count": 130 })).await;
@@ -168,8 +192,10 @@ fn import_addresses(rig: &Rig) {
     let live = "ISACTUAL='1' ISACTIVE='1'";
     let ids = |n: u32| format!("ID='{n}' OBJECTID='{n}' OBJECTGUID='00000000-0000-4000-8000-{n:012}'");
     let places = [(1, "обл", "Примерная"), (2, "г", "Примерск"), (3, "ул", "Тихая")];
-    let places = places.map(|(n, kind, name)| format!("<OBJECT {} NAME='{name}' TYPENAME='{kind}' {live}/>", ids(n)));
-    let within = [1, 2, 3, 4].map(|n| format!("<ITEM ID='{n}' OBJECTID='{n}' PARENTOBJID='{}' ISACTIVE='1'/>", n - 1));
+    let places =
+        places.map(|(n, kind, name)| format!("<OBJECT {} NAME='{name}' TYPENAME='{kind}' {live}/>", ids(n)));
+    let within =
+        [1, 2, 3, 4].map(|n| format!("<ITEM ID='{n}' OBJECTID='{n}' PARENTOBJID='{}' ISACTIVE='1'/>", n - 1));
     let tables = [
         ("AS_HOUSE_TYPES", "<T ID='2' SHORTNAME='д.'/>".to_owned()),
         ("AS_ADDHOUSE_TYPES", String::new()),
@@ -177,7 +203,8 @@ fn import_addresses(rig: &Rig) {
         ("42/AS_HOUSES", format!("<HOUSE {} HOUSENUM='5' HOUSETYPE='2' {live}/>", ids(4))),
         ("42/AS_ADM_HIERARCHY", within.concat()),
     ];
-    let tables = tables.map(|(name, records)| (format!("{name}_20261201_0a.XML"), format!("<ALL>{records}</ALL>")));
+    let tables =
+        tables.map(|(name, records)| (format!("{name}_20261201_0a.XML"), format!("<ALL>{records}</ALL>")));
     let mut zip = zip::ZipWriter::new(std::fs::File::create(rig.keys.join("gar_xml.zip")).unwrap());
     for (name, text) in [("version.txt".to_owned(), "2026.12.01".to_owned())].into_iter().chain(tables) {
         zip.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
@@ -185,7 +212,9 @@ fn import_addresses(rig: &Rig) {
     }
     zip.finish().unwrap();
     let mut import = bare(&std::path::absolute(sibling("okno-smev")).unwrap());
-    import.current_dir(&rig.keys).args("--config smev.toml addresses import gar_xml.zip --region 42".split(' '));
+    import
+        .current_dir(&rig.keys)
+        .args("--config smev.toml addresses import gar_xml.zip --region 42".split(' '));
     let output = import.output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
@@ -206,7 +235,8 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
 
     // In order: the second waits for the first, and goes on after "no data".
     rig.order(json!({ "do": "hold" })).await;
-    let extracts = vec![request("fns.egrul", &[("inn", "7799990000")]), request("fns.egrul", &[("inn", "9900000017")])];
+    let extracts =
+        vec![request("fns.egrul", &[("inn", "7799990000")]), request("fns.egrul", &[("inn", "9900000017")])];
     work.send(extracts.clone(), true).await.unwrap();
     rig.counted("requests", 1).await;
     assert_eq!(work.officer.call(work.wanted(2)).await.unwrap().request.unwrap().state, "planned");
@@ -234,7 +264,10 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     assert_eq!(work.asks(request("esia.confirm", &own)).await.summary, "Учётная запись подтверждена");
     assert_eq!(work.asks(request("esia.restore", &own)).await.summary, "Доступ восстановлен");
     let refused = work.asks(request("esia.restore", &[own[0], own[1], ("number", "009999")])).await;
-    assert_eq!((refused.outcome.as_str(), refused.summary.as_str()), ("refused", "ЕСИА отказала: Документ не прошёл проверку"));
+    assert_eq!(
+        (refused.outcome.as_str(), refused.summary.as_str()),
+        ("refused", "ЕСИА отказала: Документ не прошёл проверку")
+    );
 
     let address = work.asks(request("gar.address", &[("text", "примерск тихая 5")])).await;
     assert!(values(&address).contains("00000000-0000-4000-8000-000000000004"), "{address:?}");
@@ -247,7 +280,10 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     let page = include_bytes!("../../samples/page.jpg");
     let scan = work.officer.client.upload_file(people::QUIET_OFFICE, "результат.jpg", page).await.unwrap();
     let files = vec![v1::NamedFile { id: scan.id, name: scan.name }];
-    work.officer.call(v1::AddScanRequest { meta: None, case_id: case.clone(), document, files }).await.unwrap();
+    work.officer
+        .call(v1::AddScanRequest { meta: None, case_id: case.clone(), document, files })
+        .await
+        .unwrap();
     let typed = [("to", "MFC99"), ("outcome", "result"), ("document", &document.to_string())];
     assert_eq!(work.asks(request("mfc.result", &typed)).await.summary, "Другой МФЦ принял результат");
     let (sent, number) = (rig.received().await.pop().unwrap(), work.officer.case(case).await.unwrap().number);
@@ -256,7 +292,8 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     assert_eq!(sent["files"].as_array().map(Vec::len), Some(1), "{}", sent["files"]);
     rig.order(json!({ "do": "send-result", "number": number })).await;
     let letter = v1::GetAnswerRequest { letter: true, ..work.wanted(1) };
-    let came = eventually("a letter", ANSWERED_WITHIN, async || work.officer.call(letter.clone()).await).await;
+    let came =
+        eventually("a letter", ANSWERED_WITHIN, async || work.officer.call(letter.clone()).await).await;
     assert!(values(&came.answer.unwrap()).contains("Учебная справка выдана"));
     assert!(oknoctl(&cluster, &format!("ask list {case}")).unwrap().contains("letter 1"));
 
@@ -273,6 +310,7 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     assert!(install(&module.replace("'smev'", "'smew'")).unwrap_err().contains("CHANNEL_UNKNOWN"));
     assert!(install(&module.replace("zags.birth", "fns.egrul")).unwrap_err().contains("of the module fns"));
     assert!(install(module).unwrap().contains("zags: 1 kinds of data are installed"));
-    let (own, shipped): (Vec<_>, Vec<_>) = work.proposed().await.into_iter().partition(|one| one.reason == "Нужно всегда");
+    let (own, shipped): (Vec<_>, Vec<_>) =
+        work.proposed().await.into_iter().partition(|one| one.reason == "Нужно всегда");
     assert_eq!((own.len(), shipped), (1, before));
 }

@@ -55,7 +55,7 @@ fn company() -> Applicant {
         name: "ООО «Образец»".into(),
         inn: "9900000017".into(),
         kpp: "990001001".into(),
-        ogrn: "1020000000002".into(),
+        ogrn: "1159900000028".into(),
         head: name(),
         ..Default::default()
     })
@@ -238,13 +238,13 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
     assert_eq!(days("2.2.2026", "1.2.2026"), json!(["to: не раньше, чем «С»"]));
     assert_eq!(days("30.02.2026", "1.3.2026"), json!(["from: нужна дата, например 25.12.2026"]));
 
-    assert_eq!(scene.sent("fns.egrul", &[]), json!({ "ogrn": "1020000000002" }));
+    assert_eq!(scene.sent("fns.egrul", &[]), json!({ "ogrn": "1159900000028" }));
     assert_eq!(scene.sent("fns.egrul", &[("inn", "99 00 000017")]), json!({ "inn": "9900000017" }));
     assert_eq!(
         scene.sent("fns.egrul", &[("inn", "500100732259")]),
         json!(["inn: в ИНН должно быть 10 цифр"])
     );
-    let both = [("inn", "9900000017"), ("ogrn", "1020000000002")];
+    let both = [("inn", "9900000017"), ("ogrn", "1159900000028")];
     assert_eq!(scene.sent("fns.egrul", &both), json!(["inn: укажите что-то одно: ОГРН или ИНН"]));
     // A company's numbers are not a trader's.
     assert_eq!(scene.sent("fns.egrip", &[]), json!(["ogrn: укажите что-то одно: ОГРНИП или ИНН"]));
