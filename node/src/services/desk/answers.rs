@@ -7,7 +7,7 @@ use crate::{
     front::CallContext,
     services::{backend::Backend, cases::case_ref},
 };
-use okno_client::state::Answer;
+use okno_client::state::{Answer, Raw};
 use okno_domain::{
     case::{Case, Exchange},
     channel::{Breaker, Mode},
@@ -64,13 +64,20 @@ impl Backend {
     /// A body as a file to be saved; none if it is gone.
     fn body_file(&self, role: &str, name: &str, body: &BodyRef) -> Result<Option<v1::AnswerFile>, Failure> {
         Ok(self.body_bytes(body)?.map(|content| {
+            let role = role.to_owned();
+            // A message that is larger than a body lies in a file, which the body names.
+            if let Some(raw) = serde_json::from_slice::<Raw>(&content).ok().filter(|raw| !raw.file.is_empty())
+            {
+                let name = format!("{name}.xml");
+                return v1::AnswerFile { role, name, size: raw.size, file: raw.file, ..Default::default() };
+            }
             let ending = match content.trim_ascii_start().first() {
                 Some(b'<') => "xml",
                 Some(b'{') => "json",
                 _ => "txt",
             };
             v1::AnswerFile {
-                role: role.to_owned(),
+                role,
                 name: format!("{name}.{ending}"),
                 size: content.len() as u64,
                 content,
@@ -133,6 +140,10 @@ pub(super) async fn get(
     if let Some(body) = body {
         match backend.read_answer(&context, body).await? {
             Some(answer) => {
+                // Of a request that has left, the channel names first what left.
+                if let Some(left) = told.files.first_mut().filter(|_| !answer.message_id.is_empty()) {
+                    (left.role, left.name) = ("sent".to_owned(), left.name.replace("message-1", "request"));
+                }
                 told.files.extend(wire::files(&answer));
                 told.answer = Some(wire::answer(answer));
             }
