@@ -18,7 +18,7 @@ use okno_tests::{
     members::{Said, oknoctl},
     people::{BUSY_OFFICE, QUIET_OFFICE},
     pki::{self, Leaf},
-    queue,
+    queue, receipts,
 };
 use serde_json::Value;
 use std::{collections::BTreeMap, fs, path::Path, process::Command, time::Duration};
@@ -183,7 +183,6 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
         );
     }
     assert!(!cluster.log(follower).contains("counting anew"), "it went on from what it had saved");
-    assert_as_the_script_counts(&cluster).await;
     assert_as_the_queue_counts(&officer).await;
 
     // What is told later changes its own day, and says so.
@@ -219,6 +218,19 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
         let case = officer.case(&fact.case_id).await.unwrap();
         assert_eq!((case.state(), &case.number), (proto::CaseState::Issued, &fact.case_number));
     }
+
+    // Marks count, and do not open.
+    admin.call(receipts::mark_rules()).await.unwrap();
+    for (mark, fact) in (3..=5).zip(&first.facts) {
+        let request = receipts::mark(&officer.case(&fact.case_id).await.unwrap(), [mark; 5], "");
+        cluster.desk("kiosk", "hall-tikhaya").call(request).await.unwrap();
+    }
+    assert_eq!(cells(&officer, query("marks", "")).await["queue"]["mark_average"], Some(4.0));
+    assert_eq!(
+        officer.call(open(query("marks", ""), "marks", "queue")).await.unwrap_err().reason(),
+        "FIELD_INVALID"
+    );
+    assert_as_the_script_counts(&cluster).await;
 
     // Every node agrees with its journal. One whose file is damaged says so, and mends itself.
     let good = verify(&cluster).await;

@@ -214,7 +214,7 @@ fn since(what: What) -> u32 {
         What::Root(kind) | What::Part(kind) | What::Event(kind) | What::Reply(kind) => match kind {
             Kind::Account | Kind::Draft => 4,
             Kind::Case | Kind::Queue | Kind::Catalogue | Kind::Directory | Kind::Channel => BASE,
-            Kind::Mark => 7,
+            Kind::Mark | Kind::Feed | Kind::Reporting | Kind::Signatory => 7,
             _ => 6,
         },
         _ => BASE,
@@ -460,6 +460,7 @@ fn every_record_is_as_it_always_was() {
                 crate::signature_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::mark_samples::all(level).into_iter().for_each(|record| written.add(record));
                 crate::feed_samples::all(level).into_iter().for_each(|record| written.add(record));
+                crate::reporting_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::kinds_samples::add(&mut written);
             }
             written

@@ -21,6 +21,7 @@ mod node;
 mod notice_samples;
 mod probe;
 mod register_samples;
+mod reporting_samples;
 mod scan_samples;
 mod shard_scripts;
 mod signature_samples;
