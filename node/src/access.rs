@@ -259,6 +259,8 @@ const OTHERS: &[Rule] = &[
 const PERSONAL_COMMANDS: &[&str] = &[
     "/okno.v1.FormService/PrintCaseForm",
     "/okno.v1.DeskService/AskKinds",
+    "/okno.v1.SignatureService/SignStatement",
+    "/okno.v1.SignatureService/AskSigned",
     "/okno.v1.DeskService/PrintPaymentDocument",
 ];
 

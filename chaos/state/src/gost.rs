@@ -141,6 +141,16 @@ impl Keys {
         })
     }
 
+    /// Whether somebody with a certificate of the authority, in date, made this detached PKCS#7.
+    pub fn vouches_for(&self, bytes: &[u8], der: &[u8]) -> bool {
+        let check = || {
+            let mut store = X509StoreBuilder::new()?;
+            store.add_cert(self.authority.x509.clone())?;
+            CmsContentInfo::from_der(der)?.verify(None, Some(&store.build()), Some(bytes), None, CMSOptions::BINARY)
+        };
+        check().is_ok()
+    }
+
     pub fn standing(&self, certificate: &Certificate) -> Standing {
         let x509 = &certificate.x509;
         let current =

@@ -15,7 +15,8 @@ use okno_domain::{
     },
     catalogue::Catalogue,
     directory::Directory,
-    exchange::hex,
+    exchange::{hex, sha256},
+    kinds::DataKind,
 };
 use okno_proto::v1;
 
@@ -199,14 +200,7 @@ impl Named<'_> {
     /// The text that is signed for a decision or a request: it says all without the system, and nothing that the hour of asking
     /// changes. `body` is what the request sent, if it is kept. `None`: the case has no such subject.
     pub fn statement(&self, subject: Subject, body: Option<&[u8]>) -> Option<String> {
-        let (case, office) = (self.case, &self.case.head().office);
-        let filled = sheets::case(case, self.catalogue, self.directory);
-        let mut text = Text(String::new());
-        text.line("Многофункциональный центр", &format!("{} ({office})", filled.office.name));
-        text.line("Дело", format!("{} ({})", filled.number, case.id()).trim_start());
-        text.line("Услуга", &format!("{} ({})", filled.service.name, filled.service.code));
-        filled.applicants.iter().for_each(|applicant| text.line("Заявитель", &applicant.party.name));
-        text.0.push_str("\r\n");
+        let (case, office, mut text) = (self.case, &self.case.head().office, self.heading());
         match subject {
             Subject::Decision(number) => self.tell_decision(self.decision(number)?, &mut text),
             Subject::Request(number) => {
@@ -218,7 +212,7 @@ impl Named<'_> {
                     text.line("Вид сведений", &exchange.kind);
                     let fields =
                         body.and_then(|body| serde_json::from_slice::<serde_json::Map<_, _>>(body).ok());
-                    for (name, value) in fields.iter().flatten() {
+                    for (name, value) in fields.iter().flatten().filter(|(name, _)| *name != okno_client::state::EXTRAS) {
                         text.line(
                             &format!("Поле {name}"),
                             &value.as_str().map_or_else(|| value.to_string(), str::to_owned),
@@ -230,6 +224,29 @@ impl Named<'_> {
             Subject::Scan(_) | Subject::Document(_) => return None,
         }
         Some(text.0)
+    }
+
+    /// The same for a request that has not left yet: `rows` are its fields in words, `body` what the channel will get.
+    pub fn unsent(&self, kind: &DataKind, rows: &[v1::AnswerRow], body: &[u8], officer: &str) -> String {
+        let mut text = self.heading();
+        text.line("Межведомственный запрос", &kind.title.ru);
+        text.line("Вид сведений", &kind.code);
+        rows.iter().for_each(|row| text.line(&row.label, &row.value));
+        text.line("Кто запрашивает", &format!("{} ({officer})", self.directory.person(officer).map_or("", |person| &person.name)));
+        text.line("SHA-256 полей запроса", &hex(&sha256(body)));
+        text.0
+    }
+
+    fn heading(&self) -> Text {
+        let (case, office) = (self.case, &self.case.head().office);
+        let filled = sheets::case(case, self.catalogue, self.directory);
+        let mut text = Text(String::new());
+        text.line("Многофункциональный центр", &format!("{} ({office})", filled.office.name));
+        text.line("Дело", format!("{} ({})", filled.number, case.id()).trim_start());
+        text.line("Услуга", &format!("{} ({})", filled.service.name, filled.service.code));
+        filled.applicants.iter().for_each(|applicant| text.line("Заявитель", &applicant.party.name));
+        text.0.push_str("\r\n");
+        text
     }
 
     fn tell_decision(&self, record: &StepRecord, text: &mut Text) {

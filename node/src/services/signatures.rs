@@ -3,8 +3,9 @@
 //! Order of signing: make the text anew, ask the signer, put the text on a quorum, record both files in the case.
 
 use super::{
-    backend::{Backend, WriteRequest, not_applied},
+    backend::{Backend, WriteRequest, not_applied, wrong_reply},
     cases::case_ref,
+    desk::filling,
 };
 use crate::{
     convert::{
@@ -18,11 +19,14 @@ use crate::{
     identity::Kind as Caller,
     signer::{Against, Checked},
 };
+use okno_client::state::{EXTRAS, Enclosure, Extras};
 use okno_domain::{
     case::{
-        Case, Command,
-        signatures::{Check, Fault, Found, Signing, Subject},
+        Case, Command, Reply,
+        kinds::KindsAsk,
+        signatures::{Check, Fault, Found, SignedAsk, Signing, Subject},
     },
+    catalogue::AskOrder,
     directory::Role,
     entity::{EntityRef, Kind},
     exchange::sha256,
@@ -53,6 +57,9 @@ fn file_name(subject: Subject) -> String {
     )
 }
 
+/// The name under which the statement of a request goes with it.
+const UNSENT_NAME: &str = "запрос.txt";
+
 fn person_id(typed: &str) -> Result<String, Failure> {
     expect_code("person_id", typed.trim(), 64).map_err(Failure::Refused)?;
     Ok(typed.trim().to_owned())
@@ -68,6 +75,16 @@ impl Backend {
         let exchange = case.exchanges().find(|exchange| subject == Subject::Request(exchange.number));
         let body = exchange.map(|exchange| self.body_bytes(&exchange.body)).transpose()?.flatten();
         self.named(case, |named| named.statement(subject, body.as_deref())).ok_or_else(|| unknown(subject))
+    }
+
+    /// A request as it would be sent, and its statement.
+    fn unsent(&self, context: &CallContext, case: &Case, told: &v1::KindRequest) -> Result<(KindsAsk, String), Failure> {
+        let world = self.query.world();
+        let (kind, fields) = self.kind_request(filling(context, (case.id(), case), &world.catalogue, &world.directory), told)?;
+        let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
+        let (rows, body) = (crate::convert::desk::told(kind, &fields, false), kind.body(&fields));
+        let text = self.named(case, |named| named.unsent(kind, &rows, &body.body.0, &context.caller().id));
+        Ok((KindsAsk { kinds: vec![kind.code.clone()], bodies: vec![body], order: AskOrder::Parallel }, text))
     }
 
     /// The caller's role, if they are a person of the directory.
@@ -194,6 +211,75 @@ async fn sign(
     Ok(v1::SignStatementResponse { meta, check: check.into() })
 }
 
+async fn statement(backend: Arc<Backend>, context: CallContext, message: v1::GetStatementRequest) -> Result<v1::GetStatementResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &target.id)?;
+    let case = &read.value;
+    let (text, name, title) = match &message.unsent {
+        Some(told) => {
+            let (ask, text) = backend.unsent(&context, case, told)?;
+            (text, UNSENT_NAME.to_owned(), ask.bodies.into_iter().map(|body| body.subject).collect())
+        }
+        None => {
+            let subject = subject_from(message.subject.as_ref())?;
+            (backend.statement(case, subject)?, file_name(subject), backend.named(case, |named| named.title(subject, context.language)))
+        }
+    };
+    let id = FileId(sha256(text.as_bytes())).to_string();
+    Ok(v1::GetStatementResponse { meta: backend.read_meta_at(read.applied_index), text, id, name, title })
+}
+
+/// A request's body with one more attachment.
+fn enclosed(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<u8>> {
+    let mut fields: serde_json::Map<_, _> = serde_json::from_slice(body)?;
+    let mut extras: Extras = fields.remove(EXTRAS).map(serde_json::from_value).transpose()?.unwrap_or_default();
+    extras.attachments.push(enclosure);
+    fields.insert(EXTRAS.to_owned(), serde_json::to_value(extras)?);
+    serde_json::to_vec(&fields)
+}
+
+async fn ask(backend: Arc<Backend>, context: CallContext, mut message: v1::AskSignedRequest) -> Result<v1::AskSignedResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let (target, signs) = (case_ref(&message.case_id)?, file_id("signs", &message.signs)?);
+    backend.needs_level(&context, level::STATE).await?;
+    backend.read_point(&context, None).await?;
+    let case = backend.readable_case(&context, &target.id)?.value;
+    if backend.scope(&context)?.is_all() {
+        return Err(backend.denied(&context));
+    }
+    let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
+    // One signature sends one request. An attempt that got through stands, even if the signer has gone since.
+    let sent = |case: &Case| {
+        let mut all = case.signatures().into_iter();
+        let found = all.find(|(one, _)| (one.content.id, one.signature.id) == (signs, signature.id));
+        found.map(|(one, _)| one.subject.parts().1)
+    };
+    if let Some(number) = sent(&case) {
+        return Ok(v1::AskSignedResponse { meta: backend.write_meta(backend.cluster.applied_index()), request: number });
+    }
+    let (mut ask, text) = backend.unsent(&context, &case, &message.request.unwrap_or_default())?;
+    if sha256(text.as_bytes()) != signs.0 {
+        return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
+    }
+    let against = Against { content: Checked::Text(text.clone()), officer: Some(&request.principal.id), at_ms: None };
+    let check = backend.check_signature(&context, &signature, against).await?;
+    check.expect_not_bad().map_err(Failure::Refused)?;
+    let Check::Valid(holder) = check else { return Err(wrong_reply()) };
+    let content = backend.keep_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes()).await?;
+    for body in &mut ask.bodies {
+        let enclosure = Enclosure { file: content.id.to_string(), name: content.name.clone(), signature: signature.id.to_string() };
+        body.body.0 = enclosed(&body.body.0, enclosure).map_err(|error| Failure::Internal { detail: error.to_string() })?;
+    }
+    let command = Command::AskSigned(Box::new(SignedAsk { ask, content, signature: signature.clone(), holder: *holder }));
+    let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
+    let Reply::Asked { asking, .. } = reply else { return Err(wrong_reply()) };
+    backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let after = backend.query.case(&target.id).map_err(|error| backend.unreadable(error))?;
+    let made = after.iter().flat_map(|case| case.value.askings()).find(|one| one.number == asking);
+    Ok(v1::AskSignedResponse { meta, request: made.and_then(|one| one.requests.first().copied()).unwrap_or_default() })
+}
+
 async fn check(
     backend: Arc<Backend>,
     context: CallContext,
@@ -257,20 +343,11 @@ impl SignatureService for Signatures {
         &self,
         request: Request<v1::GetStatementRequest>,
     ) -> Result<Response<v1::GetStatementResponse>, Status> {
-        let handler = |backend: Arc<Backend>, context: CallContext, message: v1::GetStatementRequest| async move {
-            let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
-            backend.read_point(&context, message.read.as_ref()).await?;
-            let case = backend.readable_case(&context, &target.id)?;
-            let text = backend.statement(&case.value, subject)?;
-            Ok(v1::GetStatementResponse {
-                meta: backend.read_meta_at(case.applied_index),
-                id: FileId(sha256(text.as_bytes())).to_string(),
-                name: file_name(subject),
-                title: backend.named(&case.value, |named| named.title(subject, context.language)),
-                text,
-            })
-        };
-        self.0.handle(request, handler).await
+        self.0.handle(request, statement).await
+    }
+
+    async fn ask_signed(&self, request: Request<v1::AskSignedRequest>) -> Result<Response<v1::AskSignedResponse>, Status> {
+        self.0.handle(request, ask).await
     }
 
     async fn sign_statement(

@@ -101,11 +101,13 @@ function chooseCertificate(form, button, usable) {
 
 /** The very bytes that the page names, or nothing. */
 async function bytesToSign(form) {
-  const answer = await fetch(form.dataset.signs, { headers: quiet }).catch(() => {});
+  const { href } = $('#to-sign');
+  // A text stands in its link, which the page's policy lets nobody fetch.
+  const answer = href.startsWith('data:') ? new Response(decodeURIComponent(href.split(',')[1])) : await fetch(href, { headers: quiet }).catch(() => {});
   if (!answer?.ok) throw new Error(words('Файл для подписи не загрузился. Обновите страницу и попробуйте ещё раз.', 'The file to sign did not come. Reload the page and try again.'));
   const bytes = new Uint8Array(await answer.arrayBuffer());
   const id = [...new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
-  if (id !== form.elements.signs.value) throw new Error(words('Текст изменился. Обновите страницу и прочтите его заново.', 'The text has changed. Reload the page and read it again.'));
+  if (id !== form.elements.signs.value) throw new Error(words('Пришёл не тот файл, что на странице. Обновите её.', 'Another file came than the page shows. Reload it.'));
   return bytes;
 }
 

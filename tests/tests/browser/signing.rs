@@ -11,7 +11,7 @@ use okno_tests::{
     browser::Browser,
     cluster::Cluster,
     people, queue,
-    rig::Rig,
+    rig::{self, Rig},
     signer::{OFFICER_SNILS, sign},
 };
 use serde_json::json;
@@ -180,7 +180,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     let text = browser
         .client
         .execute(
-            "return fetch(document.querySelector('main [download]').href).then((answer) => answer.text())",
+            "return decodeURIComponent(document.querySelector('#to-sign').href.split(',')[1])",
             Vec::new(),
         )
         .await;
@@ -203,4 +203,18 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.see(".note.good", "Проверено заново: подпись верна").await;
     browser.see_not("main .unchecked").await;
     look(&browser, "list").await;
+
+    // A request that is signed before it leaves.
+    rig::install(&cluster).await;
+    browser.go(&format!("{home}/cases/{case}/ask/gmp.charges-by-uin/1")).await;
+    browser.client.execute(STAND_IN, Vec::new()).await.expect("the stand-in");
+    browser.fill("f.uin", "1881 0000 0000 0000 0001").await;
+    browser.press("Подписать и отправить").await;
+    browser.see("#statement", "УИН: 18810000000000000001").await;
+    look(&browser, "unsent").await;
+    browser.click(PLUG_IN).await;
+    ask(&browser, "officer").await;
+    answer(&browser, &rig).await;
+    browser.click("#question [href$='/signatures']").await;
+    browser.see("#signatures", "Запрос № 2: Начисление по УИН").await;
 }

@@ -12,7 +12,7 @@ use okno_tests::{
     members::oknoctl,
     people::{self, QUIET_OFFICE},
     queue,
-    rig::Rig,
+    rig::{ANSWERED_WITHIN, Rig},
     signer::{OFFICER_SNILS, enter_head, revoke, sign},
 };
 use std::{path::Path, time::Duration};
@@ -37,7 +37,7 @@ struct Case(String);
 impl Case {
     async fn text(&self, desk: &Desk, kind: &str) -> proto::GetStatementResponse {
         let subject = self.subject(desk, kind).await;
-        desk.call(proto::GetStatementRequest { read: None, case_id: self.0.clone(), subject }).await.unwrap()
+        desk.call(proto::GetStatementRequest { unsent: None, read: None, case_id: self.0.clone(), subject }).await.unwrap()
     }
 
     /// The first of its kind.
@@ -283,4 +283,47 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
         .events;
     let count = |kind: &str| events.iter().filter(|event| event.kind == kind).count();
     assert_eq!((count("signed"), count("signature_checked")), (4, 4));
+}
+
+#[tokio::test]
+async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
+    let (cluster, mut rig) = Rig::start(3).await;
+    oknoctl(&cluster, &["signature", "owner", people::OFFICER, "--snils", OFFICER_SNILS]).await.done();
+    let officer = cluster.officer();
+    let case = Case(officer.open(1).await.unwrap());
+    let charge = |uin: &str| {
+        let values = [("uin".to_owned(), uin.to_owned())].into();
+        Some(proto::KindRequest { kind: "gmp.charges-by-uin".into(), values, ..Default::default() })
+    };
+    let (uin, other) = ("18810000000000000001", "18810000000000000060");
+    let asked = proto::GetStatementRequest { case_id: case.0.clone(), unsent: charge(uin), ..Default::default() };
+    let stated = officer.call(asked).await.unwrap();
+    assert!(stated.text.contains(&format!("УИН: {uin}")), "{}", stated.text);
+    let send = async |uin: &str, signature: &[u8]| {
+        let signature = Some(upload(&officer, "own.sig", signature).await);
+        officer.call(proto::AskSignedRequest { meta: None, case_id: case.0.clone(), request: charge(uin), signs: stated.id.clone(), signature }).await
+    };
+    let own = sign(&rig, "officer", stated.text.as_bytes()).await;
+    assert_eq!(fault(send(other, &own).await), "STATEMENT_CHANGED");
+    assert_eq!(fault(send(uin, &sign(&rig, "colleague", stated.text.as_bytes()).await).await), "not-own");
+    rig.kill_signer();
+    assert_eq!(fault(send(uin, &own).await), "SIGNER_AWAY");
+    assert_eq!(case.list(&officer).await.unwrap().signable, []);
+    rig.start_signer().await;
+    for _ in 0..2 {
+        assert_eq!(send(uin, &own).await.unwrap().request, 1);
+    }
+
+    eventually("the answer", ANSWERED_WITHIN, async || {
+        let asked = proto::GetAnswerRequest { case_id: case.0.clone(), number: 1, ..Default::default() };
+        let request = officer.call(asked).await.unwrap().request.unwrap();
+        if request.state == "answered" { Ok(()) } else { Err(request) }
+    })
+    .await;
+    let received = rig.received().await;
+    let [sent] = received.iter().filter(|one| one["operation"] == "SendRequest").collect::<Vec<_>>()[..] else { panic!("{received:?}") };
+    assert_eq!((sent["files"][0]["sha256"].as_str(), sent["files"][0]["personal"].as_bool()), (Some(&*stated.id), Some(true)));
+    let all = case.list(&officer).await.unwrap();
+    assert_eq!((all.signatures.len(), all.signable[0].open), (1, false));
+    assert_eq!(case.check(&officer, &all.signatures[0]).await.unwrap().check(), SignatureCheck::Valid);
 }

@@ -328,6 +328,7 @@ impl Entity for Case {
             Command::AttachSigned { print, scan } => self.attach_signed(*print, scan),
             Command::Scan(change) => self.change_scan(change, context),
             Command::SignStatement(signing) => self.sign_statement(signing, context),
+            Command::AskSigned(asked) => self.ask_signed(asked, context),
             Command::NoteCheck(found) => self.note_check(found),
         };
         decided.map(|decision| self.with_notices(decision, context))
@@ -533,6 +534,7 @@ impl Entity for Case {
                     let bodies = match command {
                         Command::Ask { bodies, .. } => bodies,
                         Command::SendSet(dispatch) => &dispatch.bodies,
+                        Command::AskSigned(asked) => &asked.ask.bodies,
                         Command::AskKinds(asked) => &asked.bodies,
                         _ => continue,
                     };

@@ -10,13 +10,14 @@ use super::{
     Case, Event, Reply, Stamp, Step, StepRecord,
     decide::{done, stamp},
     get, put,
+    kinds::KindsAsk,
     scans::{self, Scan},
 };
 use crate::{
     access,
     entity::{Context, Decision, Refusal},
     file::{self, FileId, FileRef, Media},
-    refusal::{CASE_LIMIT, SIGNATURE_EXPECTED, SIGNATURE_INVALID, SIGNATURE_UNKNOWN, refuse},
+    refusal::{CASE_LIMIT, FIELD_INVALID, SIGNATURE_EXPECTED, SIGNATURE_INVALID, SIGNATURE_UNKNOWN, refuse},
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -183,6 +184,15 @@ pub struct Signed {
     pub stamp: Stamp,
 }
 
+/// One request that leaves with a good signature of its statement.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignedAsk {
+    pub ask: KindsAsk,
+    pub content: FileRef,
+    pub signature: FileRef,
+    pub holder: Holder,
+}
+
 /// What a node has found when it checked a signature again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
@@ -237,12 +247,11 @@ impl Case {
         signing: &Signing,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let office = &self.root.office;
         match signing.subject {
             Subject::Decision(number) => {
                 let record = get(&self.steps, number).filter(|record| record.is_decision());
                 if record.ok_or_else(|| unknown(signing.subject))?.stamp.by != context.origin.principal {
-                    access::head_of(context, office)?;
+                    access::head_of(context, &self.root.office)?;
                 }
             }
             Subject::Request(number) if get(&self.requests, number).is_some() => {}
@@ -259,14 +268,27 @@ impl Case {
         if self.signed.iter().any(|(_, known)| same(known)) {
             return Ok(done(Vec::new(), Reply::None));
         }
+        self.with_signed(done(Vec::new(), Reply::None), signing.clone(), context)
+    }
+
+    pub(super) fn ask_signed(&self, asked: &SignedAsk, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let SignedAsk { ask, content, signature, holder } = asked.clone();
+        if ask.kinds.len() != 1 {
+            return Err(refuse(FIELD_INVALID).with("requests", "one for each signature"));
+        }
+        let (subject, check) = (Subject::Request(self.root.requests_last + 1), Check::Valid(Box::new(holder)));
+        self.with_signed(self.ask_kinds(&ask, context)?, Signing { subject, content, signature, check }, context)
+    }
+
+    fn with_signed(&self, mut decision: Decision<Self>, signing: Signing, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let office = &self.root.office;
         if self.signed.len() >= SIGNED_MAX {
             return Err(refuse(CASE_LIMIT)
                 .with("signatures", format!("at most {SIGNED_MAX} of decisions and requests")));
         }
         let number = self.signed.last().map_or(1, |(number, _)| number + 1);
-        let signed = Signed { number, signing: signing.clone(), stamp: stamp(office, context) };
-        let mut decision = done(vec![Event::Signed(Arc::new(signed))], Reply::None);
         decision.sends.extend([&signing.content, &signing.signature].map(|file| file::held(file.id, office)));
+        decision.events.push(Event::Signed(Arc::new(Signed { number, signing, stamp: stamp(office, context) })));
         Ok(decision)
     }
 

@@ -111,6 +111,8 @@ pub enum Command {
     SignStatement(Box<super::signatures::Signing>),
     /// A signature was checked again. Given by nodes.
     NoteCheck(Box<super::signatures::Found>),
+    /// Asks for one kind of data, with the officer's signature of what is asked.
+    AskSigned(Box<super::signatures::SignedAsk>),
 }
 
 // Which documents and steps are a portal's or a connector's to change, the case decides.
@@ -158,6 +160,7 @@ rows! { Command {
     Self::AttachSigned { .. } =>
         completes(&["/okno.v1.FormService/AttachSignedSheet"], OPERATOR).since(level::PAPERS),
     Self::SignStatement(_) => completes(&["/okno.v1.SignatureService/SignStatement"], OPERATOR).since(level::STATE),
+    Self::AskSigned(_) => completes(&["/okno.v1.SignatureService/AskSigned"], OPERATOR).since(level::STATE),
     Self::NoteCheck(_) => completes(&[], NODE).since(level::STATE),
     Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::PAPERS),
 } }

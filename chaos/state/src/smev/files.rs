@@ -1,4 +1,4 @@
-//! Files that come with our messages: that each is there, whole, and signed by us if it says so.
+//! Files that come with our messages: that each is there, whole, and signed by us or an officer if it says so.
 
 use crate::control::Way;
 use crate::gost;
@@ -32,11 +32,12 @@ pub fn check(
         let signature = text(header, "SignaturePKCS7");
         let der = gost::unbase(signature).unwrap_or_default();
         let signed = !signature.is_empty();
-        if signed && !emulator.keys.system.signed_detached(bytes, &der) {
+        let personal = signed && !emulator.keys.system.signed_detached(bytes, &der);
+        if personal && !emulator.keys.vouches_for(bytes, &der) {
             return Err(Fault::new("SignatureIsInvalid", format!("подпись вложения {name} неверна")));
         }
         let sha256 = hex::encode(openssl::sha::sha256(bytes));
-        Ok(ReceivedFile { name: name.into(), way, bytes: bytes.len(), sha256, signed })
+        Ok(ReceivedFile { name: name.into(), way, bytes: bytes.len(), sha256, signed, personal })
     };
     let (headers, contents) = (list(data, "AttachmentHeaderList"), list(call, "AttachmentContentList"));
     if headers.len() != contents.len() {

@@ -42,6 +42,8 @@ pub struct ReceivedFile {
     pub bytes: usize,
     pub sha256: String,
     pub signed: bool,
+    /// By somebody's own certificate, not the system's.
+    pub personal: bool,
 }
 
 /// One delivery to us.

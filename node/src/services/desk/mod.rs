@@ -50,7 +50,7 @@ fn asked(case: &Case) -> impl Iterator<Item = &Exchange> {
     case.exchanges().filter(move |exchange| own(exchange.asking))
 }
 
-fn filling<'a>(
+pub(super) fn filling<'a>(
     context: &'a CallContext,
     (case_id, case): (&'a str, &'a Case),
     catalogue: &'a Catalogue,
@@ -67,7 +67,7 @@ impl Backend {
     }
 
     /// The kind that is meant, and its checked fields.
-    fn kind_request<'a>(
+    pub(super) fn kind_request<'a>(
         &self,
         filling: Filling<'a>,
         told: &v1::KindRequest,

@@ -24,7 +24,6 @@ use axum::{
     response::{IntoResponse, Redirect},
     routing::{get, post},
 };
-use http::header;
 use maud::{Markup, html};
 use okno_client::{
     CallOptions,
@@ -43,7 +42,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/cases/{id}/signatures", get(list))
         .route("/cases/{id}/signatures/{kind}/{number}", get(statement))
-        .route("/files/signatures/{id}/{kind}/{number}", get(text).merge(files::receives(sign)))
+        .route("/files/signatures/{id}/{kind}/{number}", files::receives(sign))
         .route("/files/signatures/{id}/{kind}/{number}/check", post(check))
 }
 
@@ -65,11 +64,25 @@ pub fn found(l: Language, check: SignatureCheck, finding: Option<&SignatureFindi
     html! { (tag(l, check)) @if let Some(finding) = finding { " " (finding.name) (finding.why) } }
 }
 
-/// Signs the bytes at the address `content`, whose id is `signs`. The signature comes in the field `certificate`.
-pub fn form(l: Language, id: &str, action: &str, (signs, content): (&str, &str), words: &str) -> Markup {
+/// A text, and the form that signs it. The file to sign is in the page itself: what is read is what is signed.
+pub fn statement_form(l: Language, stated: &v1::GetStatementResponse, action: &str, words: &str, fields: Markup) -> Markup {
+    let bytes: String = stated.text.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let file = format!("data:application/octet-stream,{bytes}");
     html! {
-        form.signing id=(id) method="post" action=(action) enctype="multipart/form-data" data-signs=(content) {
-            (request())
+        section.panel {
+            h2 { (l.t("Вы подписываете этот текст", "You sign this text")) }
+            pre #statement lang="ru" { (stated.text) }
+            p { (l.t("Файл для подписи: ", "The file to sign: ")) a #to-sign href=(file) download=(stated.name) { (stated.name) } }
+            (form(l, "sign", action, &stated.id, words, fields))
+        }
+    }
+}
+
+/// Signs the file to which the page's link `#to-sign` leads, and whose id is `signs`. The signature comes in the field `certificate`.
+pub fn form(l: Language, id: &str, action: &str, signs: &str, words: &str, fields: Markup) -> Markup {
+    html! {
+        form.signing id=(id) method="post" action=(action) enctype="multipart/form-data" {
+            (request()) (fields)
             input type="hidden" name="signs" value=(signs);
             div.plug-in {
                 p { button type="button" data-plug-in { (l.t("Подписать через КриптоПро", "Sign by CryptoPro")) } }
@@ -173,8 +186,7 @@ async fn stated(
     (case_id, kind, number): (String, String, u32),
 ) -> Shown<v1::GetStatementResponse> {
     signed
-        .call(v1::GetStatementRequest {
-            read: None,
+        .call(v1::GetStatementRequest { unsent: None, read: None,
             case_id,
             subject: Some(v1::SignedSubject { kind, number }),
         })
@@ -189,24 +201,9 @@ async fn statement(signed: Signed, Path(about): About) -> Shown<Markup> {
     let content = html! {
         p { a href=(path(&id)) { "← " (l.t("К подписям", "To the signatures")) } }
         h1 { (stated.title) }
-        section.panel {
-            h2 { (l.t("Вы подписываете этот текст", "You sign this text")) }
-            pre #statement lang="ru" { (stated.text) }
-            p { (l.t("Файл для подписи: ", "The file to sign: ")) a href=(action) download { (stated.name) } }
-            (form(l, "sign", &action, (&stated.id, &action), l.t("Приложить подпись", "Attach the signature")))
-        }
+        (statement_form(l, &stated, &action, l.t("Приложить подпись", "Attach the signature"), html! {}))
     };
     Ok(page::full(&signed, &stated.title, content))
-}
-
-async fn text(signed: Signed, Path(about): About) -> Shown {
-    let stated = stated(&signed, about).await?;
-    let name: String = stated.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let headers = [
-        (header::CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()),
-        (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")),
-    ];
-    Ok((headers, stated.text).into_response())
 }
 
 fn back(case: &str, done: &str) -> Shown {

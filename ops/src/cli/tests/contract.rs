@@ -73,6 +73,7 @@ const LINES: &[(&str, &str)] = &[
     ("SignatureService/ListSignatures", "signature list CASE"),
     ("SignatureService/GetStatement", "signature text CASE decision 1 --out NEW"),
     ("SignatureService/SignStatement", "call SignatureService/SignStatement"),
+    ("SignatureService/AskSigned", "call SignatureService/AskSigned"),
     ("SignatureService/CheckSignature", "call SignatureService/CheckSignature"),
     ("SignatureService/PutSignatory", "signature owner p --snils 1"),
     ("SignatureService/GetSignatory", "signature owner p"),

@@ -50,6 +50,7 @@ pub(super) async fn show(
                     dt { (l.t("Отправлен", "Sent")) } dd { (time::moment(request.asked_at.as_ref(), offset)) }
                     @if let Some(by) = &request.by { dt { (l.t("Кем", "By")) } dd { (people.get(&by.id).unwrap_or(&by.id)) } }
                 }
+                p.unprinted { a href=(crate::screens::signing::path(&id)) { (l.t("Подписи", "Signatures")) } }
             } }
         }
     };

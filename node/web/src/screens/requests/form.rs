@@ -12,6 +12,7 @@ use crate::{
 use axum::{
     Form,
     extract::{Path, Query},
+    response::IntoResponse,
 };
 use maud::{Markup, html};
 use okno_client::v1;
@@ -80,6 +81,7 @@ pub(super) async fn show(
             } }
             div.onward {
                 button data-next { (l.t("Отправить запрос", "Send the request")) }
+                button.second name="signed" value="1" { (l.t("Подписать и отправить", "Sign and send")) }
                 a href=(format!("/cases/{id}")) { (l.t("К делу", "To the case")) }
             }
         }
@@ -179,6 +181,9 @@ pub(super) async fn send(
         return Err(faults
             .into_iter()
             .fold(trouble, |trouble, (name, fault)| trouble.at(&format!("{OWN}{name}"), fault)));
+    }
+    if fields.contains_key("signed") {
+        return Ok(super::signed::show(&signed, &id, request).await?.into_response());
     }
     super::send(&signed, &id, fields.get("request").map_or("", String::as_str), vec![request], false).await
 }

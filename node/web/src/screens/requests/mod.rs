@@ -7,6 +7,7 @@ mod answer;
 mod case;
 mod form;
 mod money;
+mod signed;
 
 pub use case::{Requests, load, section};
 
@@ -36,6 +37,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/asks/give-up", post(give_up))
         .route("/cases/{id}/ask/{kind}/{applicant}", get(form::show).post(form::send))
         .route("/cases/{id}/ask/{kind}/{applicant}/check", get(form::check))
+        .route("/files/asks/{id}/{kind}/{applicant}", super::files::receives(signed::send))
         .route("/cases/{id}/answers/{number}", get(answer::show))
         .route("/cases/{id}/answers/{number}/part", get(answer::follow))
         .route("/cases/{id}/answers/{number}/files/{place}", get(answer::file))

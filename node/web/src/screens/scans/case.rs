@@ -162,10 +162,10 @@ async fn show(
 fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Markup {
     html! {
         @if let Some(whole) = &scan.whole {
-            p { (l.t("Документ одним файлом: ", "The document as one file: ")) a href=(files::link(whole)) download autofocus[focus] { (whole.name) } }
+            p { (l.t("Документ одним файлом: ", "The document as one file: ")) a #to-sign href=(files::link(whole)) download autofocus[focus] { (whole.name) } }
             @if signs && !is_certified(scan) {
                 p { (l.t("Сверьте страницы с бумагой и подпишите этот файл своей электронной подписью: так вы заверяете, что скан ей соответствует.", "Compare the pages with the paper and sign this file: that is your word that the scan matches it.")) }
-                (signing::form(l, "certify", &format!("{action}/certify"), (&whole.id, &files::link(whole)), l.t("Скан соответствует бумаге", "The scan matches the paper")))
+                (signing::form(l, "certify", &format!("{action}/certify"), &whole.id, l.t("Скан соответствует бумаге", "The scan matches the paper"), html! {}))
             }
         } @else if scan.pages.is_empty() {
             p { (l.t("Сначала добавьте страницы.", "Add pages first.")) }

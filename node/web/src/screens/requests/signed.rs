@@ -1,0 +1,46 @@
+//! A request that leaves with the officer's signature (docs/signatures.md): its text is shown, signed, and sent with it.
+
+use crate::{
+    forms,
+    screens::{cases::WORKERS, files::Brought, signing},
+    trouble::Shown,
+    ui::page,
+    visit::Signed,
+};
+use axum::{
+    extract::Path,
+    response::{IntoResponse, Redirect},
+};
+use maud::{Markup, html};
+use okno_client::v1;
+
+/// The fields travel in the form, not in an address: there are people in them.
+pub(super) async fn show(signed: &Signed, id: &str, request: v1::KindRequest) -> Shown<Markup> {
+    let l = signed.l;
+    let action = format!("/files/asks/{id}/{}/{}", request.kind, request.applicant);
+    let values = html! { input type="hidden" name="values" value=(serde_urlencoded::to_string(&request.values).unwrap_or_default()); };
+    let asked = v1::GetStatementRequest { case_id: id.to_owned(), unsent: Some(request), ..Default::default() };
+    let stated = signed.call(asked).await?;
+    let content = html! {
+        p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу, не отправляя", "To the case, without sending")) } }
+        h1 { (stated.title) }
+        p { (l.t("Этот текст с вашей подписью уйдёт вложением к запросу и останется в деле.", "This text, with your signature, goes with the request as an attachment and stays in the case.")) }
+        (signing::statement_form(l, &stated, &action, l.t("Отправить с этой подписью", "Send with this signature"), values))
+    };
+    Ok(page::full(signed, &stated.title, content))
+}
+
+pub(super) async fn send(Path((id, kind, applicant)): Path<(String, String, u32)>, form: Brought) -> Shown {
+    form.signed.needs(WORKERS)?;
+    // Other fields than those that were signed make another text, which the cluster refuses.
+    let values = serde_urlencoded::from_str(form.text("values")).unwrap_or_default();
+    let request = v1::AskSignedRequest {
+        meta: forms::meta(form.text("request"), 0),
+        case_id: id.clone(),
+        request: Some(v1::KindRequest { kind, applicant, values, ..Default::default() }),
+        signs: form.text("signs").to_owned(),
+        signature: Some(signing::brought(&form)?),
+    };
+    let number = form.signed.call(request).await?.request;
+    Ok(Redirect::to(&format!("/cases/{id}/answers/{number}")).into_response())
+}
