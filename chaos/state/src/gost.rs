@@ -146,7 +146,13 @@ impl Keys {
         let check = || {
             let mut store = X509StoreBuilder::new()?;
             store.add_cert(self.authority.x509.clone())?;
-            CmsContentInfo::from_der(der)?.verify(None, Some(&store.build()), Some(bytes), None, CMSOptions::BINARY)
+            CmsContentInfo::from_der(der)?.verify(
+                None,
+                Some(&store.build()),
+                Some(bytes),
+                None,
+                CMSOptions::BINARY,
+            )
         };
         check().is_ok()
     }

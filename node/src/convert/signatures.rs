@@ -212,7 +212,9 @@ impl Named<'_> {
                     text.line("Вид сведений", &exchange.kind);
                     let fields =
                         body.and_then(|body| serde_json::from_slice::<serde_json::Map<_, _>>(body).ok());
-                    for (name, value) in fields.iter().flatten().filter(|(name, _)| *name != okno_client::state::EXTRAS) {
+                    for (name, value) in
+                        fields.iter().flatten().filter(|(name, _)| *name != okno_client::state::EXTRAS)
+                    {
                         text.line(
                             &format!("Поле {name}"),
                             &value.as_str().map_or_else(|| value.to_string(), str::to_owned),
@@ -232,7 +234,10 @@ impl Named<'_> {
         text.line("Межведомственный запрос", &kind.title.ru);
         text.line("Вид сведений", &kind.code);
         rows.iter().for_each(|row| text.line(&row.label, &row.value));
-        text.line("Кто запрашивает", &format!("{} ({officer})", self.directory.person(officer).map_or("", |person| &person.name)));
+        text.line(
+            "Кто запрашивает",
+            &format!("{} ({officer})", self.directory.person(officer).map_or("", |person| &person.name)),
+        );
         text.line("SHA-256 полей запроса", &hex(&sha256(body)));
         text.0
     }

@@ -78,9 +78,15 @@ impl Backend {
     }
 
     /// A request as it would be sent, and its statement.
-    fn unsent(&self, context: &CallContext, case: &Case, told: &v1::KindRequest) -> Result<(KindsAsk, String), Failure> {
+    fn unsent(
+        &self,
+        context: &CallContext,
+        case: &Case,
+        told: &v1::KindRequest,
+    ) -> Result<(KindsAsk, String), Failure> {
         let world = self.query.world();
-        let (kind, fields) = self.kind_request(filling(context, (case.id(), case), &world.catalogue, &world.directory), told)?;
+        let (kind, fields) =
+            self.kind_request(filling(context, (case.id(), case), &world.catalogue, &world.directory), told)?;
         let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
         let (rows, body) = (crate::convert::desk::told(kind, &fields, false), kind.body(&fields));
         let text = self.named(case, |named| named.unsent(kind, &rows, &body.body.0, &context.caller().id));
@@ -211,7 +217,11 @@ async fn sign(
     Ok(v1::SignStatementResponse { meta, check: check.into() })
 }
 
-async fn statement(backend: Arc<Backend>, context: CallContext, message: v1::GetStatementRequest) -> Result<v1::GetStatementResponse, Failure> {
+async fn statement(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetStatementRequest,
+) -> Result<v1::GetStatementResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     backend.read_point(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &target.id)?;
@@ -223,7 +233,11 @@ async fn statement(backend: Arc<Backend>, context: CallContext, message: v1::Get
         }
         None => {
             let subject = subject_from(message.subject.as_ref())?;
-            (backend.statement(case, subject)?, file_name(subject), backend.named(case, |named| named.title(subject, context.language)))
+            (
+                backend.statement(case, subject)?,
+                file_name(subject),
+                backend.named(case, |named| named.title(subject, context.language)),
+            )
         }
     };
     let id = FileId(sha256(text.as_bytes())).to_string();
@@ -233,13 +247,18 @@ async fn statement(backend: Arc<Backend>, context: CallContext, message: v1::Get
 /// A request's body with one more attachment.
 fn enclosed(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<u8>> {
     let mut fields: serde_json::Map<_, _> = serde_json::from_slice(body)?;
-    let mut extras: Extras = fields.remove(EXTRAS).map(serde_json::from_value).transpose()?.unwrap_or_default();
+    let mut extras: Extras =
+        fields.remove(EXTRAS).map(serde_json::from_value).transpose()?.unwrap_or_default();
     extras.attachments.push(enclosure);
     fields.insert(EXTRAS.to_owned(), serde_json::to_value(extras)?);
     serde_json::to_vec(&fields)
 }
 
-async fn ask(backend: Arc<Backend>, context: CallContext, mut message: v1::AskSignedRequest) -> Result<v1::AskSignedResponse, Failure> {
+async fn ask(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::AskSignedRequest,
+) -> Result<v1::AskSignedResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let (target, signs) = (case_ref(&message.case_id)?, file_id("signs", &message.signs)?);
     backend.needs_level(&context, level::STATE).await?;
@@ -256,28 +275,47 @@ async fn ask(backend: Arc<Backend>, context: CallContext, mut message: v1::AskSi
         found.map(|(one, _)| one.subject.parts().1)
     };
     if let Some(number) = sent(&case) {
-        return Ok(v1::AskSignedResponse { meta: backend.write_meta(backend.cluster.applied_index()), request: number });
+        return Ok(v1::AskSignedResponse {
+            meta: backend.write_meta(backend.query.applied().0),
+            request: number,
+        });
     }
     let (mut ask, text) = backend.unsent(&context, &case, &message.request.unwrap_or_default())?;
     if sha256(text.as_bytes()) != signs.0 {
         return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
     }
-    let against = Against { content: Checked::Text(text.clone()), officer: Some(&request.principal.id), at_ms: None };
+    let against =
+        Against { content: Checked::Text(text.clone()), officer: Some(&request.principal.id), at_ms: None };
     let check = backend.check_signature(&context, &signature, against).await?;
     check.expect_not_bad().map_err(Failure::Refused)?;
     let Check::Valid(holder) = check else { return Err(wrong_reply()) };
-    let content = backend.keep_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes()).await?;
+    let content = backend
+        .keep_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes())
+        .await?;
     for body in &mut ask.bodies {
-        let enclosure = Enclosure { file: content.id.to_string(), name: content.name.clone(), signature: signature.id.to_string() };
-        body.body.0 = enclosed(&body.body.0, enclosure).map_err(|error| Failure::Internal { detail: error.to_string() })?;
+        let enclosure = Enclosure {
+            file: content.id.to_string(),
+            name: content.name.clone(),
+            signature: signature.id.to_string(),
+        };
+        body.body.0 = enclosed(&body.body.0, enclosure)
+            .map_err(|error| Failure::Internal { detail: error.to_string() })?;
     }
-    let command = Command::AskSigned(Box::new(SignedAsk { ask, content, signature: signature.clone(), holder: *holder }));
+    let command = Command::AskSigned(Box::new(SignedAsk {
+        ask,
+        content,
+        signature: signature.clone(),
+        holder: *holder,
+    }));
     let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
     let Reply::Asked { asking, .. } = reply else { return Err(wrong_reply()) };
     backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
     let after = backend.query.case(&target.id).map_err(|error| backend.unreadable(error))?;
     let made = after.iter().flat_map(|case| case.value.askings()).find(|one| one.number == asking);
-    Ok(v1::AskSignedResponse { meta, request: made.and_then(|one| one.requests.first().copied()).unwrap_or_default() })
+    Ok(v1::AskSignedResponse {
+        meta,
+        request: made.and_then(|one| one.requests.first().copied()).unwrap_or_default(),
+    })
 }
 
 async fn check(
@@ -346,7 +384,10 @@ impl SignatureService for Signatures {
         self.0.handle(request, statement).await
     }
 
-    async fn ask_signed(&self, request: Request<v1::AskSignedRequest>) -> Result<Response<v1::AskSignedResponse>, Status> {
+    async fn ask_signed(
+        &self,
+        request: Request<v1::AskSignedRequest>,
+    ) -> Result<Response<v1::AskSignedResponse>, Status> {
         self.0.handle(request, ask).await
     }
 

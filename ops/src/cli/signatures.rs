@@ -141,8 +141,12 @@ async fn statement(
     About { case, kind, number }: About,
 ) -> Result<(String, Option<v1::SignedSubject>, v1::GetStatementResponse), Failure> {
     let (case_id, subject) = (cases::by_id(session, case).await?, Some(v1::SignedSubject { kind, number }));
-    let request =
-        v1::GetStatementRequest { unsent: None, read: session.read(), case_id: case_id.clone(), subject: subject.clone() };
+    let request = v1::GetStatementRequest {
+        unsent: None,
+        read: session.read(),
+        case_id: case_id.clone(),
+        subject: subject.clone(),
+    };
     Ok((case_id, subject, session.call(request).await?))
 }
 

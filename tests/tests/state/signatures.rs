@@ -6,6 +6,7 @@ use okno_client::{
     v1::{self as proto, SignatureCheck, advance_case_request::Step},
 };
 use okno_tests::{
+    accounts,
     cluster::Cluster,
     desk::Desk,
     eventually,
@@ -37,7 +38,9 @@ struct Case(String);
 impl Case {
     async fn text(&self, desk: &Desk, kind: &str) -> proto::GetStatementResponse {
         let subject = self.subject(desk, kind).await;
-        desk.call(proto::GetStatementRequest { unsent: None, read: None, case_id: self.0.clone(), subject }).await.unwrap()
+        desk.call(proto::GetStatementRequest { unsent: None, read: None, case_id: self.0.clone(), subject })
+            .await
+            .unwrap()
     }
 
     /// The first of its kind.
@@ -101,7 +104,11 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
     cluster.wait_ready().await;
     cluster.fill().await;
     queue::levelled(&cluster).await;
-    let (officer, head) = (cluster.officer(), cluster.desk("operator", people::HEAD));
+    accounts::open(&cluster, people::HEAD).await;
+    let (officer, pages) = (cluster.officer(), cluster.desk("web", "pages"));
+    let head = accounts::sign_in(&pages, proto::AccountKind::Operator, people::HEAD, accounts::PASSWORD)
+        .await
+        .unwrap();
     let case = Case(officer.open(1).await.unwrap());
 
     // A scan that matches its paper.
@@ -296,12 +303,21 @@ async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
         Some(proto::KindRequest { kind: "gmp.charges-by-uin".into(), values, ..Default::default() })
     };
     let (uin, other) = ("18810000000000000001", "18810000000000000060");
-    let asked = proto::GetStatementRequest { case_id: case.0.clone(), unsent: charge(uin), ..Default::default() };
+    let asked =
+        proto::GetStatementRequest { case_id: case.0.clone(), unsent: charge(uin), ..Default::default() };
     let stated = officer.call(asked).await.unwrap();
     assert!(stated.text.contains(&format!("УИН: {uin}")), "{}", stated.text);
     let send = async |uin: &str, signature: &[u8]| {
         let signature = Some(upload(&officer, "own.sig", signature).await);
-        officer.call(proto::AskSignedRequest { meta: None, case_id: case.0.clone(), request: charge(uin), signs: stated.id.clone(), signature }).await
+        officer
+            .call(proto::AskSignedRequest {
+                meta: None,
+                case_id: case.0.clone(),
+                request: charge(uin),
+                signs: stated.id.clone(),
+                signature,
+            })
+            .await
     };
     let own = sign(&rig, "officer", stated.text.as_bytes()).await;
     assert_eq!(fault(send(other, &own).await), "STATEMENT_CHANGED");
@@ -321,8 +337,14 @@ async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
     })
     .await;
     let received = rig.received().await;
-    let [sent] = received.iter().filter(|one| one["operation"] == "SendRequest").collect::<Vec<_>>()[..] else { panic!("{received:?}") };
-    assert_eq!((sent["files"][0]["sha256"].as_str(), sent["files"][0]["personal"].as_bool()), (Some(&*stated.id), Some(true)));
+    let [sent] = received.iter().filter(|one| one["operation"] == "SendRequest").collect::<Vec<_>>()[..]
+    else {
+        panic!("{received:?}")
+    };
+    assert_eq!(
+        (sent["files"][0]["sha256"].as_str(), sent["files"][0]["personal"].as_bool()),
+        (Some(&*stated.id), Some(true))
+    );
     let all = case.list(&officer).await.unwrap();
     assert_eq!((all.signatures.len(), all.signable[0].open), (1, false));
     assert_eq!(case.check(&officer, &all.signatures[0]).await.unwrap().check(), SignatureCheck::Valid);

@@ -9,8 +9,9 @@
 use super::{
     Case, Event, Reply, Stamp, Step, StepRecord,
     decide::{done, stamp},
-    get, put,
+    get,
     kinds::KindsAsk,
+    put,
     scans::{self, Scan},
 };
 use crate::{
@@ -271,16 +272,30 @@ impl Case {
         self.with_signed(done(Vec::new(), Reply::None), signing.clone(), context)
     }
 
-    pub(super) fn ask_signed(&self, asked: &SignedAsk, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn ask_signed(
+        &self,
+        asked: &SignedAsk,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let SignedAsk { ask, content, signature, holder } = asked.clone();
         if ask.kinds.len() != 1 {
             return Err(refuse(FIELD_INVALID).with("requests", "one for each signature"));
         }
-        let (subject, check) = (Subject::Request(self.root.requests_last + 1), Check::Valid(Box::new(holder)));
-        self.with_signed(self.ask_kinds(&ask, context)?, Signing { subject, content, signature, check }, context)
+        let (subject, check) =
+            (Subject::Request(self.root.requests_last + 1), Check::Valid(Box::new(holder)));
+        self.with_signed(
+            self.ask_kinds(&ask, context)?,
+            Signing { subject, content, signature, check },
+            context,
+        )
     }
 
-    fn with_signed(&self, mut decision: Decision<Self>, signing: Signing, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    fn with_signed(
+        &self,
+        mut decision: Decision<Self>,
+        signing: Signing,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let office = &self.root.office;
         if self.signed.len() >= SIGNED_MAX {
             return Err(refuse(CASE_LIMIT)
@@ -288,7 +303,11 @@ impl Case {
         }
         let number = self.signed.last().map_or(1, |(number, _)| number + 1);
         decision.sends.extend([&signing.content, &signing.signature].map(|file| file::held(file.id, office)));
-        decision.events.push(Event::Signed(Arc::new(Signed { number, signing, stamp: stamp(office, context) })));
+        decision.events.push(Event::Signed(Arc::new(Signed {
+            number,
+            signing,
+            stamp: stamp(office, context),
+        })));
         Ok(decision)
     }
 

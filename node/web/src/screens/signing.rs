@@ -65,7 +65,13 @@ pub fn found(l: Language, check: SignatureCheck, finding: Option<&SignatureFindi
 }
 
 /// A text, and the form that signs it. The file to sign is in the page itself: what is read is what is signed.
-pub fn statement_form(l: Language, stated: &v1::GetStatementResponse, action: &str, words: &str, fields: Markup) -> Markup {
+pub fn statement_form(
+    l: Language,
+    stated: &v1::GetStatementResponse,
+    action: &str,
+    words: &str,
+    fields: Markup,
+) -> Markup {
     let bytes: String = stated.text.bytes().map(|byte| format!("%{byte:02X}")).collect();
     let file = format!("data:application/octet-stream,{bytes}");
     html! {
@@ -186,7 +192,9 @@ async fn stated(
     (case_id, kind, number): (String, String, u32),
 ) -> Shown<v1::GetStatementResponse> {
     signed
-        .call(v1::GetStatementRequest { unsent: None, read: None,
+        .call(v1::GetStatementRequest {
+            unsent: None,
+            read: None,
             case_id,
             subject: Some(v1::SignedSubject { kind, number }),
         })

@@ -19,7 +19,8 @@ pub(super) async fn show(signed: &Signed, id: &str, request: v1::KindRequest) ->
     let l = signed.l;
     let action = format!("/files/asks/{id}/{}/{}", request.kind, request.applicant);
     let values = html! { input type="hidden" name="values" value=(serde_urlencoded::to_string(&request.values).unwrap_or_default()); };
-    let asked = v1::GetStatementRequest { case_id: id.to_owned(), unsent: Some(request), ..Default::default() };
+    let asked =
+        v1::GetStatementRequest { case_id: id.to_owned(), unsent: Some(request), ..Default::default() };
     let stated = signed.call(asked).await?;
     let content = html! {
         p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу, не отправляя", "To the case, without sending")) } }
