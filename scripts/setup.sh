@@ -17,6 +17,8 @@ python3 -c 'import ensurepip, venv' >/dev/null 2>&1 || missing="$missing python3
 have chromium || missing="$missing chromium"
 have chromedriver || missing="$missing chromium-driver"
 have npm || missing="$missing npm"
+# They have a spreadsheet open the files of reports.
+[ -e /usr/lib/libreoffice/program/libsclo.so ] || have localc || missing="$missing libreoffice-calc-nogui"
 # Nodes draw pages of scans with poppler. Tests have libtiff and OpenSSL make samples, as scanners and signers do.
 have pdftoppm || missing="$missing poppler-utils"
 have tiffcp || missing="$missing libtiff-tools"

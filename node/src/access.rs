@@ -141,6 +141,7 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.DirectoryService/GetOffice", INFORMED),
     rule("/okno.v1.DirectoryService/ListOffices", INFORMED),
     rule("/okno.v1.DirectoryService/ListWindows", CLIENTS),
+    rule("/okno.v1.TroubleService/ListSigns", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/GetPerson", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/ListPeople", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/GetQueueSettings", CLIENTS),

@@ -30,6 +30,10 @@ fn the_story_ends_well_and_leaves_nothing_behind() {
         "хранятся байт в байт",
         "Ответ ГИС ГМП",
         "к оплате 2000,00",
+        "Картина дня",
+        "  Принято: ",
+        "█",
+        "/head/reports",
     ] {
         assert!(out.contains(text), "{text:?} was not told:\n{out}");
     }

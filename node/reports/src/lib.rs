@@ -19,6 +19,7 @@ mod formula;
 pub mod plan;
 pub mod schedule;
 pub mod sight;
+pub mod signs;
 pub mod store;
 pub mod words;
 

@@ -19,6 +19,7 @@
 //! | `state` | signer, emulator of the state and connector to it, and a request that travels there |
 //! | `writers` | the clients that work beside it |
 //! | `verdict` | every acknowledged step read back from every node's own store |
+//! | `picture` | the day's figures, from the reports |
 //!
 //! Everything goes through the public interface, as any client's calls would; the one liberty taken is SIGKILL.
 
@@ -31,6 +32,7 @@ mod desk;
 mod fixtures;
 mod hall;
 mod ledger;
+mod picture;
 mod ports;
 mod prepare;
 mod processes;

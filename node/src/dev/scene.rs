@@ -188,7 +188,7 @@ async fn play(
         "Итог: ведущий узел потерян и возвращён, перерыв в записи {} с, не потеряно и не удвоено ничего",
         decimal(gap.as_secs_f64(), 2)
     ));
-    Ok(())
+    super::picture::show(cluster, terminal).await.context("the picture of the day")
 }
 
 /// The catalogue as shipped and a small directory, through the public interface.

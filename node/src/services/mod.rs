@@ -43,6 +43,7 @@ mod returns;
 mod scans;
 mod scope;
 mod signatures;
+mod signs;
 mod telephone;
 mod transfers;
 mod tries;
@@ -142,6 +143,10 @@ pub fn services(
         .add_service(server!(
             picture_service_server::PictureServiceServer,
             pictures::Pictures(backend.clone())
+        ))
+        .add_service(server!(
+            trouble_service_server::TroubleServiceServer,
+            signs::Troubles::new(backend.clone())
         ))
         .add_service(server!(file_service_server::FileServiceServer, files::FileCalls(backend.clone())))
         .add_service(server!(form_service_server::FormServiceServer, forms::Forms(backend.clone())))

@@ -390,11 +390,11 @@ document.addEventListener('input', (event) => event.target.classList.remove('fil
 
 /** `data-refresh="/path"`: the element's content is asked for every ten seconds. */
 async function refresh() {
-  const part = document.visibilityState === 'visible' && $('[data-refresh]');
-  if (part) {
+  if (document.visibilityState !== 'visible') return;
+  for (const part of document.querySelectorAll('[data-refresh]')) {
     const answer = await fetch(part.dataset.refresh, { headers: quiet }).catch(() => {});
     if (answer?.ok && part.isConnected) put(part.id, await answer.text());
-    if (answer?.status === 401) signIn(refresh);
+    if (answer?.status === 401) return signIn(refresh);
   }
 }
 setInterval(refresh, 10000);

@@ -39,6 +39,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/applicant.css"),
     include_str!("../assets/style/head.css"),
     include_str!("../assets/style/public.css"),
+    include_str!("../assets/style/reports.css"),
     include_str!("../assets/style/admin.css"),
     include_str!("../assets/style/registers.css"),
 );

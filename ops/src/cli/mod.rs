@@ -74,6 +74,7 @@ mod restore;
 mod restore_files;
 mod scans;
 mod signatures;
+mod signs;
 mod support;
 mod top;
 mod typed;
@@ -174,6 +175,8 @@ pub enum Command {
     /// Reports: figures of cases and queues, as tables and files; plans, schedules, partners
     #[command(subcommand)]
     Report(reports::ReportCommand),
+    /// Signs of coming trouble, each with what it rests on
+    Signs(signs::SignsArgs),
     /// Services with their terms, and production calendars
     #[command(subcommand)]
     Catalogue(catalogue::CatalogueCommand),
@@ -225,6 +228,7 @@ impl Command {
             Self::Form(command) => command.is_of_case().then_some("operator"),
             Self::Queue(command) if command.is_keepers() => None,
             Self::File(files::FileCommand::Status) => None,
+            Self::Signs(_) => None,
             Self::File(_) => Some("operator"),
             Self::Ask(_) | Self::Request(_) | Self::Complaint(_) => Some("operator"),
             Self::Register(_) | Self::Guide(_) => None,
@@ -479,6 +483,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
         Command::Report(command) => reports::run(session, command).await,
+        Command::Signs(args) => signs::run(session, args).await,
         Command::Guide(command) => registers::guide(session, command).await,
         Command::Transfer(command) => handover::transfer(session, command).await,
         Command::Inbox(command) => handover::inbox(session, command).await,

@@ -111,6 +111,10 @@ impl Walk<'_> {
 /// A page's path without what tells one case from another, and the names of what it is asked.
 fn kind(path: &str) -> String {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
+    // Reports open into each other without end; `reports.rs` looks at each of them.
+    if path.starts_with("/head/reports/") {
+        return "/head/reports/*".to_owned();
+    }
     let path = path.split('/').map(|part| if part.len() == 36 { "*" } else { part });
     let asks = query.split('&').map(|ask| ask.split('=').next().unwrap_or_default());
     format!("{}?{}", path.collect::<Vec<_>>().join("/"), asks.collect::<Vec<_>>().join("&"))

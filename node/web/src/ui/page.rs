@@ -30,6 +30,7 @@ const PLACES: &[Place] = &[
     ("/admin/registers", "Реестры", "Registers", KEEPERS),
     ("/admin/forms", "Бланки", "Forms", KEEPERS),
     ("/admin/devices", "Устройства", "Devices", KEEPERS),
+    ("/head/reports", "Отчёты", "Reports", &["administrator", "auditor"]),
     ("/admin/cluster", "Система", "System", KEEPERS),
 ];
 

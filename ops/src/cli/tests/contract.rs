@@ -53,6 +53,7 @@ const LINES: &[(&str, &str)] = &[
     ("ScanService/CertifyScan", "scan certify CASE 1 --signs 0a --signature 0b"),
     ("ScanService/ListScans", "scan list CASE"),
     ("CatalogueService/LoadCatalogue", "call CatalogueService/LoadCatalogue"),
+    ("TroubleService/ListSigns", "signs --office c1"),
     ("CatalogueService/GetService", "catalogue show sfr.snils"),
     ("CatalogueService/ListServices", "catalogue show"),
     ("CatalogueService/GetCalendar", "catalogue calendar 2026"),

@@ -56,7 +56,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
         }
         (list)
     };
-    Ok(frame(&signed, office, l.t("Консультации", "Consultations"), content))
+    Ok(frame(&signed, office, l.t("Консультации", "Consultations"), content).await)
 }
 
 async fn table(signed: &Signed, office: &v1::Office, found: &[v1::Consultation]) -> Shown<Markup> {

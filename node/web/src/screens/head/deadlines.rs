@@ -56,7 +56,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
             @if !found.next_page_token.is_empty() { p { (l.t("Показаны первые ", "These are the first ")) (SHOWN) (l.t(", самые срочные", ", the most urgent")) } }
         }
     };
-    Ok(frame(&signed, office, l.t("Сроки дел", "Deadlines"), content))
+    Ok(frame(&signed, office, l.t("Сроки дел", "Deadlines"), content).await)
 }
 
 fn choice(l: Language, days: i64) -> String {

@@ -181,7 +181,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
         (choices(l, office, &ask))
         (figures)
     };
-    Ok(frame(&signed, office, l.t("За период", "Of a period"), content))
+    Ok(frame(&signed, office, l.t("За период", "Of a period"), content).await)
 }
 
 fn choices(l: Language, office: &v1::Office, ask: &Ask) -> Markup {

@@ -105,5 +105,5 @@ pub async fn show(signed: Signed, Query(mut ask): Query<Ask>) -> Shown<Markup> {
             @if summary.services.iter().any(|service| service.criteria.is_empty()) { p { small { (few) } } }
         }
     };
-    Ok(frame(&signed, office, l.t("Оценки качества", "Quality marks"), content))
+    Ok(frame(&signed, office, l.t("Оценки качества", "Quality marks"), content).await)
 }

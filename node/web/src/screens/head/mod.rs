@@ -1,4 +1,4 @@
-//! Figures for the head of an office (R-Q11): now, a period, deadlines, consultations.
+//! Figures for heads (R-Q11, R-P1 to R-P4): now, a period, deadlines, consultations, reports, signs of trouble.
 
 mod chart;
 mod consultations;
@@ -8,6 +8,8 @@ mod figures;
 mod marks;
 mod now;
 mod period;
+mod reports;
+mod signs;
 
 use crate::{
     screens::address,
@@ -31,6 +33,9 @@ pub fn routes() -> Router<Arc<App>> {
         .route(marks::PATH, get(marks::show))
         .route("/head/deadlines", get(deadlines::show))
         .route("/head/consultations", get(consultations::show))
+        .route("/head/signs", get(signs::show))
+        .route("/head/signs/top", get(signs::part))
+        .merge(reports::routes())
 }
 
 /// What a page of figures is asked for.
@@ -57,31 +62,56 @@ fn office<'a>(signed: &'a Signed, ask: &Ask) -> Shown<&'a v1::Office> {
     }
 }
 
-/// A page with the way to the others, and to other offices of the same head.
-fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Markup) -> Markup {
+/// A page of one office, with the way to other offices of the same head.
+async fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Markup) -> Markup {
     let l = signed.l;
-    let pages = [
-        ("/head", l.t("Сейчас", "Now")),
-        ("/head/period", l.t("За период", "Of a period")),
-        ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
-        ("/head/consultations", l.t("Консультации", "Consultations")),
-        (marks::PATH, l.t("Оценки", "Marks")),
-    ];
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let offices = signed.me.works_in.iter().map(|own| (own.code.as_str(), own.name.as_str()));
     let content = html! {
-        h1 { (title) " · " (office.name) }
-        nav.tabs aria-label=(l.t("Показатели", "Figures")) {
-            @for (own, words) in pages {
-                a href=(address(own, &[("office", &office.code)])) aria-current=[(own == path).then_some("page")] { (words) }
-            }
-        }
         @if signed.me.works_in.len() > 1 {
             form.inline method="get" action=(path) {
                 (choice("office", l.t("Офис", "Office"), &office.code, offices))
                 button.second { (l.t("Показать", "Show")) }
             }
         }
+        (content)
+    };
+    let signs = signs::top(&signed.visit, &office.code).await;
+    surround(signed, &office.code, title, html! { (title) " · " (office.name) }, signs, content)
+}
+
+/// Heading, the way to the other pages of figures, and signs of trouble. Whoever heads no office has the region's pages only.
+fn surround(
+    signed: &Signed,
+    office: &str,
+    title: &str,
+    heading: Markup,
+    signs: Markup,
+    content: Markup,
+) -> Markup {
+    let l = signed.l;
+    let own = [
+        ("/head", l.t("Сейчас", "Now")),
+        ("/head/period", l.t("За период", "Of a period")),
+        ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
+        ("/head/consultations", l.t("Консультации", "Consultations")),
+        (marks::PATH, l.t("Оценки", "Marks")),
+    ];
+    let common = [
+        ("/head/reports", l.t("Отчёты", "Reports")),
+        ("/head/signs", l.t("Признаки проблем", "Signs of trouble")),
+    ];
+    let pages = own.into_iter().filter(|_| signed.is("head")).chain(common);
+    let path = signed.visit.path.split('?').next().unwrap_or_default();
+    let here = |page: &str| page == path || (page == "/head/reports" && path.starts_with(page));
+    let content = html! {
+        h1.figures { (heading) }
+        nav.tabs.unprinted aria-label=(l.t("Показатели", "Figures")) {
+            @for (page, words) in pages {
+                a href=(address(page, &[("office", office)])) aria-current=[here(page).then_some("page")] { (words) }
+            }
+        }
+        (signs)
         (content)
     };
     page::full(signed, title, content)

@@ -20,7 +20,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     let now = draw(&signed.visit, office).await?;
     let again = address("/head/now", &[("office", &office.code)]);
     let content = html! { div #now data-refresh=(again) { (now) } };
-    Ok(frame(&signed, office, signed.l.t("Сейчас", "Now"), content))
+    Ok(frame(&signed, office, signed.l.t("Сейчас", "Now"), content).await)
 }
 
 /// The same without the page around it, for a page that stays open: an idle session ends all the same.

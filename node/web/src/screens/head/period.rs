@@ -43,6 +43,9 @@ impl Period {
             "last-week" => (monday - 7.days(), monday - 1.day()),
             "month" => (first, today),
             "last-month" => (first - 1.month(), first - 1.day()),
+            "weeks" => (monday - 8.weeks(), today),
+            "year" => (today.first_of_year(), today),
+            "last-year" => (today.first_of_year() - 1.year(), today.first_of_year() - 1.day()),
             _ => {
                 let from = time::typed(&ask.from)?;
                 (from, if ask.to.trim().is_empty() { from } else { time::typed(&ask.to)? })
@@ -83,6 +86,7 @@ mod tests {
         assert_eq!(of("week", "", ""), days("2026-12-21", "2026-12-23"));
         assert_eq!(of("last-week", "", ""), days("2026-12-14", "2026-12-20"));
         assert_eq!(of("last-month", "", ""), days("2026-11-01", "2026-11-30"));
+        assert_eq!(of("last-year", "", ""), days("2025-01-01", "2025-12-31"));
         assert_eq!(of("own", "1.12.2026", "05.12.2026"), days("2026-12-01", "2026-12-05"));
         assert_eq!(of("", "1.12.2026", ""), days("2026-12-01", "2026-12-01"));
         assert_eq!(of("own", "5.12.2026", "1.12.2026"), None);

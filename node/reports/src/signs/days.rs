@@ -1,0 +1,61 @@
+//! Time that counts working days only, so that a weekend or the holidays of January make nobody slow.
+
+use jiff::civil::Date;
+use okno_domain::time::{DAY_MS, HOUR_MS, local_date, local_hour_ms, plus_days};
+
+/// How far the signs look back, in days of the calendar: a week, and eight to compare it with.
+pub const BEHIND: i32 = 63;
+/// How far they look ahead: some working days, across the longest holidays.
+pub const AHEAD: i32 = 21;
+/// A working day is taken to run between these hours.
+const HOURS: (i8, i8) = (9, 18);
+
+/// The working days around a moment.
+#[derive(Debug, Clone)]
+pub struct Days {
+    pub now_ms: i64,
+    pub today: Date,
+    pub offset_minutes: i32,
+    /// The first midnight that is known.
+    first_ms: i64,
+    /// For each day from then on: working days before it, and whether it is one.
+    known: Vec<(u32, bool)>,
+}
+
+impl Days {
+    pub fn new(now_ms: i64, offset_minutes: i32, works: impl Fn(Date) -> bool) -> Self {
+        let today = local_date(now_ms, offset_minutes);
+        let mut before = 0;
+        let day = |days| {
+            let works = works(plus_days(today, days));
+            before += u32::from(works);
+            (before - u32::from(works), works)
+        };
+        let known = (-BEHIND..=AHEAD).map(day).collect();
+        let first_ms = local_hour_ms(plus_days(today, -BEHIND), 0, offset_minutes);
+        Self { now_ms, today, offset_minutes, first_ms, known }
+    }
+
+    /// A moment in working days since the first that is known; moments outside are at the ends.
+    pub fn at(&self, at_ms: i64) -> f64 {
+        let since_ms = (at_ms - self.first_ms).clamp(0, self.known.len() as i64 * DAY_MS - 1);
+        let (before, works) = self.known[(since_ms / DAY_MS) as usize];
+        let hour = (since_ms % DAY_MS) as f64 / HOUR_MS as f64;
+        let part = (hour - f64::from(HOURS.0)) / f64::from(HOURS.1 - HOURS.0);
+        f64::from(before) + if works { part.clamp(0.0, 1.0) } else { 0.0 }
+    }
+
+    pub fn now(&self) -> f64 {
+        self.at(self.now_ms)
+    }
+
+    /// The end of a day.
+    pub fn end_of(&self, day: Date) -> f64 {
+        self.at(local_hour_ms(day, 23, self.offset_minutes))
+    }
+
+    /// Working days as hours of work.
+    pub fn hours(days: f64) -> f64 {
+        days * f64::from(HOURS.1 - HOURS.0)
+    }
+}

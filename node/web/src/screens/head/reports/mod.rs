@@ -1,0 +1,144 @@
+//! Reports (R-P1 to R-P3) as charts and tables. The pages know no report by name: they draw what the cluster lists, so a region's
+//! own appear by themselves.
+//!
+//! | module | does |
+//! |---|---|
+//! | `wish` | what a page is asked for, and what a click on a row leads to |
+//! | `choose` | period, grouping and filters |
+//! | `shown` | a report's page |
+//! | `drawn` | which charts suit its rows |
+//! | `chart` | the pictures |
+//! | `facts` | what one figure counts |
+
+mod chart;
+mod choose;
+mod drawn;
+mod facts;
+mod shown;
+mod wish;
+
+use super::{Ask, signs, surround};
+use crate::{screens::address, server::App, trouble::Shown, ui::Language, visit::Signed};
+use axum::{
+    Router,
+    extract::{Path, Query},
+    response::{IntoResponse, Response},
+    routing::get,
+};
+use http::header;
+use maud::{Markup, html};
+use okno_client::v1::{self, ReportChart, ReportFormat, ReportUnit};
+use std::sync::Arc;
+
+/// Heads read of their offices, the others of the region.
+pub const READERS: &[&str] = &["head", "administrator", "auditor"];
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route("/head/reports", get(list))
+        .route("/head/reports/{report}", get(shown::show))
+        .route("/head/reports/{report}/facts", get(facts::show))
+        .route(
+            "/head/reports/{report}/xlsx",
+            get(|signed, report, asks| download(signed, report, asks, ReportFormat::Xlsx)),
+        )
+        .route(
+            "/head/reports/{report}/csv",
+            get(|signed, report, asks| download(signed, report, asks, ReportFormat::Csv)),
+        )
+}
+
+/// What an address asks for, in its order.
+type Asks = Query<Vec<(String, String)>>;
+
+async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+    signed.needs(READERS)?;
+    let l = signed.l;
+    let (found, signs) =
+        tokio::join!(signed.call(v1::ListReportsRequest::default()), signs::top(&signed.visit, &ask.office));
+    let (shipped, own): (Vec<_>, Vec<_>) = found?.reports.into_iter().partition(|report| report.shipped);
+    let cards = |reports: &[v1::ReportInfo]| {
+        html! { ul.reports { @for report in reports { li {
+            a href=(address(&format!("/head/reports/{}", report.code), &[("office", &ask.office)])) {
+                (icon(report.chart())) strong { (report.title) } " " span { (report.about) }
+            }
+        } } } }
+    };
+    let content = html! {
+        (cards(&shipped))
+        @if !own.is_empty() { h2 { (l.t("Отчёты региона", "The region's own reports")) } (cards(&own)) }
+    };
+    let title = l.t("Отчёты", "Reports");
+    Ok(surround(&signed, &ask.office, title, html! { (title) }, signs, content))
+}
+
+fn icon(chart: ReportChart) -> Markup {
+    let path = match chart {
+        ReportChart::Bars => "M4 6h16M4 12h11M4 18h6",
+        ReportChart::Lines => "M3 18l6-8 5 5 7-9",
+        ReportChart::Heat => "M5 7h1M11.5 7h1M18 7h1M5 12h1M11.5 12h1M18 12h1M5 17h1M11.5 17h1M18 17h1",
+        ReportChart::Unspecified => "M4 5h16v14H4zM4 11h16M11 5v14",
+    };
+    html! { svg aria-hidden="true" viewBox="0 0 24 24" { path d=(path) {} } }
+}
+
+async fn download(
+    signed: Signed,
+    Path(report): Path<String>,
+    Query(asks): Asks,
+    format: ReportFormat,
+) -> Shown<Response> {
+    let page = choose::Page::read(signed, &report, asks).await?;
+    let request = v1::GetReportFileRequest { read: None, query: Some(page.query()?), format: format.into() };
+    let file = page.signed.call(request).await?;
+    // The contract keeps names to Latin letters, digits, dashes and a dot.
+    let headers = [
+        (header::CONTENT_TYPE, file.media_type),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{}\"", file.name)),
+    ];
+    Ok((headers, file.content).into_response())
+}
+
+/// A figure as people read it, without its unit; a dash: there is nothing to compute it from.
+fn number(l: Language, unit: ReportUnit, value: Option<f64>) -> String {
+    let Some(value) = value.filter(|value| value.is_finite()) else { return "—".to_owned() };
+    let places = match unit {
+        ReportUnit::Count => 0,
+        ReportUnit::Percent | ReportUnit::Minutes | ReportUnit::Days => 1,
+        ReportUnit::Number | ReportUnit::Unspecified => 2,
+    };
+    let text = format!("{:.places$}", value.abs());
+    let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+    let sign = if value < 0.0 && text.contains(|digit| ('1'..='9').contains(&digit)) { "−" } else { "" };
+    let comma = if fraction.is_empty() { "" } else { l.t(",", ".") };
+    format!("{sign}{}{comma}{fraction}", chart::grouped(whole.parse().unwrap_or(u64::MAX)))
+}
+
+/// A column's title with its unit, unless it has it.
+fn titled(l: Language, column: &v1::ReportColumn) -> String {
+    let unit = match column.unit() {
+        ReportUnit::Percent => "%",
+        ReportUnit::Minutes => l.t("мин", "min"),
+        ReportUnit::Days => l.t("дн.", "days"),
+        _ => return column.title.clone(),
+    };
+    let last = column.title.rsplit_once(", ").map_or("", |(_, last)| last);
+    let named = ["%", "мин", "min", "дн", "day"].iter().any(|unit| last.starts_with(unit));
+    if named { column.title.clone() } else { format!("{},\u{a0}{unit}", column.title) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_are_read_in_their_units() {
+        let russian = |unit, value| number(Language::Russian, unit, value);
+        assert_eq!(russian(ReportUnit::Count, Some(12_345.0)), "12\u{a0}345");
+        assert_eq!(russian(ReportUnit::Count, Some(-3.0)), "−3");
+        assert_eq!(russian(ReportUnit::Percent, Some(66.666)), "66,7");
+        assert_eq!(russian(ReportUnit::Minutes, Some(-0.01)), "0,0");
+        assert_eq!(russian(ReportUnit::Days, None), "—");
+        assert_eq!(number(Language::English, ReportUnit::Number, Some(4.5)), "4.50");
+    }
+}

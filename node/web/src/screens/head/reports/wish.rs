@@ -1,0 +1,202 @@
+//! What a report's page is asked for. All of it stands in the address, so that a page can be kept or sent to a colleague.
+
+use crate::screens::{address, head::period::Period};
+use jiff::{ToSpan, civil::Date};
+use okno_client::v1;
+use std::collections::BTreeMap;
+
+/// In an address, the key of facts that have none: an empty value is a filter that is not set.
+pub const NONE: &str = "-";
+/// Groupings whose rows are stretches of days.
+pub const PERIODS: [&str; 5] = ["day", "week", "month", "quarter", "year"];
+/// What a row is opened by: the first of these that the report has and that is not fixed yet.
+const FINER: [&str; 5] = ["office", "authority", "service", "officer", "detail"];
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Wish {
+    pub report: String,
+    /// Name of a period; empty: the dates, as they were typed.
+    pub period: String,
+    pub from: String,
+    pub to: String,
+    /// Codes of dimensions.
+    pub by: Vec<String>,
+    /// Dimension → key, or [`NONE`]. The office's is `office=`, as on a head's other pages; the others are `f.service=`.
+    pub filters: BTreeMap<String, String>,
+    /// That is drawn, sorted by or opened; empty: as the report says.
+    pub column: String,
+    /// Of the table, from 1, or the token of a list's page; empty: the first.
+    pub page: String,
+}
+
+impl Wish {
+    pub fn of(report: &str, asks: Vec<(String, String)>) -> Self {
+        let mut wish = Self { report: report.to_owned(), ..Self::default() };
+        for (name, value) in asks.into_iter().filter(|(_, value)| !value.trim().is_empty()) {
+            match (name.as_str(), name.strip_prefix("f.")) {
+                ("period", _) => wish.period = value,
+                ("from", _) => wish.from = value,
+                ("to", _) => wish.to = value,
+                ("by", _) => wish.by = value.split(',').map(str::to_owned).collect(),
+                ("column", _) => wish.column = value,
+                ("page", _) => wish.page = value,
+                (dimension @ "office", _) | (_, Some(dimension)) => {
+                    drop(wish.filters.insert(dimension.to_owned(), value))
+                }
+                _ => {}
+            }
+        }
+        if wish.period.is_empty() && wish.from.is_empty() && wish.to.is_empty() {
+            wish.period = "month".to_owned();
+        }
+        wish
+    }
+
+    pub fn field(dimension: &str) -> String {
+        if dimension == "office" { dimension.to_owned() } else { format!("f.{dimension}") }
+    }
+
+    /// The key of a filter; empty: it is not set.
+    pub fn filter(&self, dimension: &str) -> &str {
+        self.filters.get(dimension).map_or("", String::as_str)
+    }
+
+    /// `below`: `/facts`, `/xlsx`; empty: the report itself.
+    pub fn address(&self, below: &str) -> String {
+        let by = self.by.join(",");
+        let fields: Vec<_> =
+            self.filters.iter().map(|(dimension, key)| (Self::field(dimension), key)).collect();
+        let own = [
+            ("period", &self.period),
+            ("from", &self.from),
+            ("to", &self.to),
+            ("by", &by),
+            ("column", &self.column),
+            ("page", &self.page),
+        ];
+        let asks = own.into_iter().chain(fields.iter().map(|(field, key)| (field.as_str(), *key)));
+        let asks: Vec<_> = asks.map(|(name, value)| (name, value.as_str())).collect();
+        address(&format!("/head/reports/{}{below}", self.report), &asks)
+    }
+
+    /// The same with a change, from its first page.
+    pub fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
+        let mut wish = Self { page: String::new(), ..self.clone() };
+        change(&mut wish);
+        wish
+    }
+
+    pub fn query(&self, period: Period) -> v1::ReportQuery {
+        let filter = |(dimension, key): (&String, &String)| v1::ReportFilter {
+            dimension: dimension.clone(),
+            keys: vec![if key == NONE { String::new() } else { key.clone() }],
+        };
+        v1::ReportQuery {
+            report: self.report.clone(),
+            from: period.from.to_string(),
+            to: period.to.to_string(),
+            group: self.by.clone(),
+            filters: self.filters.iter().map(filter).collect(),
+        }
+    }
+
+    /// Narrowed to one row: its days become the period, its other keys filters.
+    pub fn within(&self, mut period: Period, keys: &[v1::ReportKey]) -> Self {
+        self.with(|wish| {
+            for (dimension, key) in self.by.iter().zip(keys) {
+                let Some(days) = days_of(dimension, &key.key) else {
+                    wish.filters.insert(
+                        dimension.clone(),
+                        if key.key.is_empty() { NONE } else { &key.key }.to_owned(),
+                    );
+                    continue;
+                };
+                period = Period { from: days.from.max(period.from), to: days.to.min(period.to) };
+                let typed = |day: Date| day.strftime("%d.%m.%Y").to_string();
+                (wish.period, wish.from, wish.to) = (String::new(), typed(period.from), typed(period.to));
+            }
+        })
+    }
+
+    /// What this wish, narrowed to a row, is grouped by next; `None`: by nothing, its facts follow. `offices`: how many are in sight.
+    pub fn finer(&self, report: &v1::ReportInfo, offices: usize) -> Option<String> {
+        let in_time = match self.by.last().map(String::as_str) {
+            Some("year" | "quarter") => Some("month"),
+            Some("month" | "week" | "weekday") => Some("day"),
+            _ => None,
+        };
+        let fixed = |code: &str| match code {
+            "office" if offices < 2 => true,
+            // Between an office and its services, authorities are a step only in the report that is about them.
+            "authority" if !report.group.iter().any(|usual| usual == code) => true,
+            _ => self.filters.contains_key(code),
+        };
+        let has = |code: &&str| report.dimensions.iter().any(|dimension| dimension.code == *code);
+        in_time.into_iter().chain(FINER).filter(has).find(|code| !fixed(code)).map(str::to_owned)
+    }
+}
+
+/// The days of a key such as `2026-Q4`; `None`: the dimension is not one of [`PERIODS`].
+pub fn days_of(dimension: &str, key: &str) -> Option<Period> {
+    let (from, span): (Date, _) = match dimension {
+        "day" => (key.parse().ok()?, 1.day()),
+        "week" => (key.parse().ok()?, 1.week()),
+        "month" => (format!("{key}-01").parse().ok()?, 1.month()),
+        "quarter" => {
+            let (year, quarter) = key.split_once("-Q")?;
+            let month = quarter.parse::<i8>().ok()?.checked_mul(3)?.checked_sub(2)?;
+            (Date::new(year.parse().ok()?, month, 1).ok()?, 3.months())
+        }
+        "year" => (Date::new(key.parse().ok()?, 1, 1).ok()?, 1.year()),
+        _ => return None,
+    };
+    Some(Period { from, to: from.checked_add(span).ok()?.yesterday().ok()? })
+}
+
+/// The key that a day has in one of [`PERIODS`].
+pub fn key_of(dimension: &str, day: Date) -> String {
+    match dimension {
+        "week" => day.saturating_sub(i64::from(day.weekday().to_monday_zero_offset()).days()).to_string(),
+        "month" => day.strftime("%Y-%m").to_string(),
+        "quarter" => format!("{}-Q{}", day.year(), (day.month() + 2) / 3),
+        "year" => day.year().to_string(),
+        _ => day.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use jiff::civil::date;
+
+    #[test]
+    fn a_row_opens_to_its_own_days_and_keys() {
+        let asks = [("by", "month,service"), ("office", "tikhaya"), ("f.officer", ""), ("page", "2")];
+        let wish = Wish::of("cases", asks.map(|(name, value)| (name.to_owned(), value.to_owned())).into());
+        let period = Period { from: date(2026, 11, 20), to: date(2026, 12, 23) };
+        let row = wish.within(
+            period,
+            &["2026-11", ""].map(|key| v1::ReportKey { key: key.into(), ..Default::default() }),
+        );
+        assert_eq!(
+            row.address("/facts"),
+            "/head/reports/cases/facts?from=20.11.2026&to=30.11.2026&by=month%2Cservice&office=tikhaya&f.service=-"
+        );
+        assert_eq!(row.query(period).filters[1].keys, [""]);
+        let dimensions = ["office", "service", "officer"]
+            .map(|code| v1::ReportDimension { code: code.into(), title: String::new() });
+        let report = v1::ReportInfo { dimensions: dimensions.into(), ..Default::default() };
+        assert_eq!(row.finer(&report, 2).as_deref(), Some("officer"));
+    }
+
+    #[test]
+    fn every_day_lies_in_the_days_of_its_key() {
+        for day in date(2024, 1, 1).series(1.day()).take(370) {
+            for dimension in PERIODS {
+                let days = days_of(dimension, &key_of(dimension, day)).expect("days");
+                assert!(days.from <= day && day <= days.to, "{day} {dimension}");
+                assert_ne!(key_of(dimension, days.to + 1.day()), key_of(dimension, day));
+            }
+        }
+    }
+}

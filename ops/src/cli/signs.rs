@@ -1,0 +1,40 @@
+//! `oknoctl signs`: signs of coming trouble, each with what it rests on.
+
+use super::{Failure, Session, output};
+use okno_client::v1;
+use std::fmt::Write;
+
+#[derive(Debug, clap::Args)]
+pub struct SignsArgs {
+    /// Of this office only; otherwise of all that you see
+    #[arg(long)]
+    office: Option<String>,
+    /// List the cases on which each rests
+    #[arg(long)]
+    cases: bool,
+}
+
+pub async fn run(session: &Session, args: SignsArgs) -> Result<(), Failure> {
+    let request =
+        v1::ListSignsRequest { read: session.read(), office: args.office.unwrap_or_default(), fresh: true };
+    output::print(session.format, &session.call(request).await?, |found| {
+        let mut text = String::new();
+        for sign in &found.signs {
+            let office = if sign.office.is_empty() { "all offices" } else { &sign.office };
+            let _ = writeln!(text, "{office}: {}\n  {}", sign.title, sign.grounds);
+            for case in sign.cases.iter().filter(|_| args.cases) {
+                let _ = writeln!(
+                    text,
+                    "    {}  {}  {:<11}  {}",
+                    case.day, case.case_id, case.case_number, case.service
+                );
+            }
+        }
+        match found.total as usize {
+            0 => "no signs of trouble".to_owned(),
+            total if total > found.signs.len() => format!("{text}these are the most urgent of {total}"),
+            _ => text,
+        }
+    });
+    Ok(())
+}
