@@ -17,6 +17,8 @@
       <organization><ogrn_inn_IP><ogrn>{{ who.ogrn }}</ogrn></ogrn_inn_IP></organization>
     {% elif who.snils %}
       <user><userDocSnils><snils>{{ who.snils | snils }}</snils>{{ name() }}</userDocSnils></user>
+    {% elif who.inn %}
+      <user><userDocInn><INN>{{ who.inn }}</INN>{{ name() }}</userDocInn></user>
     {% else %}
       <user><userPersonalDoc>
         <PersonalDocType>1</PersonalDocType>

@@ -68,12 +68,13 @@ pub(super) fn add<J: Journal>(
 
 /// What the portal finds its user by, and no more. `None`: the case has nothing of the kind.
 fn known_as(applicant: &Applicant) -> Option<Value> {
-    let person = |name: &PersonName, snils: &str, passport: Option<&IdentityDocument>, citizenship: &str| {
+    let person = |name: &PersonName, (snils, inn): (&str, &str), passport: Option<&IdentityDocument>, citizenship: &str| {
         let mut known = match passport.filter(|document| document.kind == "passport") {
             _ if !snils.is_empty() => json!({ "snils": digits(snils) }),
             Some(passport) => {
                 json!({ "series": digits(&passport.series), "number": digits(&passport.number) })
             }
+            None if !inn.is_empty() => json!({ "inn": digits(inn) }),
             None => return None,
         };
         known["last_name"] = name.last_name.as_str().into();
@@ -86,8 +87,8 @@ fn known_as(applicant: &Applicant) -> Option<Value> {
         (!ogrn.is_empty()).then(|| json!({ "ogrn": digits(ogrn), "inn": digits(inn) }))
     };
     match applicant {
-        Applicant::Person(one) => person(&one.name, &one.snils, one.identity.as_ref(), "RUS"),
-        Applicant::ForeignPerson(one) => person(&one.name, &one.snils, None, &one.citizenship),
+        Applicant::Person(one) => person(&one.name, (&one.snils, &one.inn), one.identity.as_ref(), "RUS"),
+        Applicant::ForeignPerson(one) => person(&one.name, (&one.snils, ""), None, &one.citizenship),
         Applicant::SoleTrader(one) => business(&one.ogrnip, &one.inn),
         Applicant::LegalEntity(one) => business(&one.ogrn, &one.inn),
         Applicant::AuthorisedRepresentative(one) => known_as(&one.principal),

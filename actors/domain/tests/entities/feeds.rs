@@ -14,7 +14,7 @@ use okno_domain::{
         self, Batch, Feed, Gathering, HELD_MAX, Item, Journal, OUT_MAX, Part, REST_MS, Root, Source, Visit,
     },
     level,
-    people::Applicant,
+    people::{Applicant, IdentityDocument},
     queue::{self, Destination, Purpose, TicketRef, VisitOutcome},
     registry::AnyEvent,
     time::{DAY_MS, MINUTE_MS},
@@ -305,7 +305,6 @@ fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
         to: Destination::Service("paper".into()),
     });
     scene.receive(&ticket);
-    scene.hall(queue::Command::CloseDay);
     scene.world.advance_to(scene.world.now_ms + DAY_MS);
     let told = story(&scene.told(Source::Facts));
     assert_eq!(
@@ -365,6 +364,7 @@ fn the_portal_is_told_each_state_once_and_the_applicant_only_with_the_first() {
     scene.install(STATUSES, true);
     let Applicant::Person(mut unknown) = person() else { panic!("a person") };
     unknown.snils.clear();
+    unknown.identity = Some(IdentityDocument { kind: "other".into(), number: "1".into(), ..Default::default() });
     let (new, unknown) = (scene.open(person(), None), scene.open(Applicant::Person(unknown), None));
     scene.steps(&unknown, [Step::Accept]);
     scene.steps(&new, [Step::Accept]);

@@ -96,6 +96,17 @@ fn versions_and_code_lists_are_settings() {
     let update = status.request(&json!({ "number": "1", "state": "issued", "at": "x" }), &about()).unwrap();
     assert!(update.contains("<UpdateOrdersRequest>") && update.contains("<status>223</status>"), "{update}");
     assert!(status.request(&status.sample(), &about()).unwrap().contains("<status>6</status>"));
+    for (applicant, part) in [
+        (json!({ "ogrn": "1020000000002" }), "<ogrn_inn_UL><ogrn>1020000000002<"),
+        (json!({ "ogrn": "304000000000001" }), "<ogrn_inn_IP>"),
+        (json!({ "inn": "1", "last_name": "<", "first_name": "А", "citizenship": "KAZ" }), "&lt;</lastName><firstName>А</firstName></userDocInn>"),
+        (json!({ "series": "0", "number": "1", "last_name": "О", "first_name": "А", "citizenship": "RUS" }), "643</citizenship></userPersonalDoc>"),
+    ] {
+        let mut fields = status.sample();
+        fields["applicant"] = applicant;
+        let xml = status.request(&fields, &about()).unwrap();
+        assert!(xml.contains(part), "{part} in {xml}");
+    }
 
     setup.settings = toml::from_str("gmp.verison = '2'").unwrap();
     assert!(Kinds::open(&setup).unwrap_err().to_string().contains("no setting verison; there are: "));
