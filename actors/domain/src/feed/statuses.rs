@@ -68,7 +68,10 @@ pub(super) fn add<J: Journal>(
 
 /// What the portal finds its user by, and no more. `None`: the case has nothing of the kind.
 fn known_as(applicant: &Applicant) -> Option<Value> {
-    let person = |name: &PersonName, (snils, inn): (&str, &str), passport: Option<&IdentityDocument>, citizenship: &str| {
+    let person = |name: &PersonName,
+                  (snils, inn): (&str, &str),
+                  passport: Option<&IdentityDocument>,
+                  citizenship: &str| {
         let mut known = match passport.filter(|document| document.kind == "passport") {
             _ if !snils.is_empty() => json!({ "snils": digits(snils) }),
             Some(passport) => {

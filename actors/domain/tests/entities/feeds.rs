@@ -364,7 +364,8 @@ fn the_portal_is_told_each_state_once_and_the_applicant_only_with_the_first() {
     scene.install(STATUSES, true);
     let Applicant::Person(mut unknown) = person() else { panic!("a person") };
     unknown.snils.clear();
-    unknown.identity = Some(IdentityDocument { kind: "other".into(), number: "1".into(), ..Default::default() });
+    unknown.identity =
+        Some(IdentityDocument { kind: "other".into(), number: "1".into(), ..Default::default() });
     let (new, unknown) = (scene.open(person(), None), scene.open(Applicant::Person(unknown), None));
     scene.steps(&unknown, [Step::Accept]);
     scene.steps(&new, [Step::Accept]);

@@ -99,8 +99,14 @@ fn versions_and_code_lists_are_settings() {
     for (applicant, part) in [
         (json!({ "ogrn": "1020000000002" }), "<ogrn_inn_UL><ogrn>1020000000002<"),
         (json!({ "ogrn": "304000000000001" }), "<ogrn_inn_IP>"),
-        (json!({ "inn": "1", "last_name": "<", "first_name": "А", "citizenship": "KAZ" }), "&lt;</lastName><firstName>А</firstName></userDocInn>"),
-        (json!({ "series": "0", "number": "1", "last_name": "О", "first_name": "А", "citizenship": "RUS" }), "643</citizenship></userPersonalDoc>"),
+        (
+            json!({ "inn": "1", "last_name": "<", "first_name": "А", "citizenship": "KAZ" }),
+            "&lt;</lastName><firstName>А</firstName></userDocInn>",
+        ),
+        (
+            json!({ "series": "0", "number": "1", "last_name": "О", "first_name": "А", "citizenship": "RUS" }),
+            "643</citizenship></userPersonalDoc>",
+        ),
     ] {
         let mut fields = status.sample();
         fields["applicant"] = applicant;
