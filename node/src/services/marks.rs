@@ -30,7 +30,7 @@ use tonic::{Request, Response, Status};
 /// Days of a summary.
 const DAYS_MAX: i32 = 366;
 /// Fewer marks than these are counted, and not shown: the head knows who was there.
-pub(super) const SHOWN_FROM: u64 = 3;
+const SHOWN_FROM: u64 = 3;
 /// Bytes of a telephone number, a question or an answer as they come.
 const TYPED_MAX: usize = 200;
 /// Warnings about one file of rules.
@@ -173,6 +173,7 @@ impl MarkService for Marks {
     ) -> Result<Response<v1::CheckMarkResponse>, Status> {
         let tries = self.tries.clone();
         let handler = |backend: Arc<Backend>, context: CallContext, message: v1::CheckMarkRequest| async move {
+            backend.needs_level(&context, okno_domain::level::STATE).await?;
             backend.read_point(&context, message.read.as_ref()).await?;
             let (meta, world) = (backend.read_meta(), backend.query.world());
             let (case, number) = backend.rated_by(&context, &tries, message.receipt.as_ref())?;

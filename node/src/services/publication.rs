@@ -3,13 +3,27 @@
 
 use super::backend::Backend;
 use crate::{convert, failure::Failure, front::CallContext, sessions::now_ms};
+use jiff::civil::Date;
 use okno_domain::{
     queue::{Queue, Share, TicketState},
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 use okno_proto::v1::{self, PublicationPart, publication_service_server::PublicationService};
+use okno_reports::{Period, compute::figures_by_office, figure};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
+
+/// The reports' figures that are published, in words that need no report around them.
+const FIGURES: [(&str, &str, &str); 8] = [
+    ("accepted", "Принято заявлений", "Applications accepted"),
+    ("issued", "Выдано результатов", "Results handed over"),
+    ("done_in_time_share", "Исполнено в срок, %", "Done in time, %"),
+    ("visits", "Посетителей", "Visitors"),
+    ("consultations", "Консультаций", "Consultations"),
+    ("wait_average", "Среднее ожидание, мин", "Mean wait, min"),
+    ("wait_in_norm_share", "Ждали не дольше нормы, %", "Waited within the norm, %"),
+    ("mark_average", "Средняя оценка", "Mean mark"),
+];
 
 pub struct Publication(pub Arc<Backend>);
 
@@ -66,6 +80,39 @@ fn offices(backend: &Backend) -> Result<Vec<v1::PublishedOffice>, Failure> {
     })
 }
 
+/// `cells` in the order of [`FIGURES`]; none: nothing happened there.
+fn published(office: &str, name: &str, cells: &[Option<f64>]) -> v1::PublishedFigures {
+    let one = |(at, (code, ru, en)): (usize, (&str, &str, &str))| {
+        let figure = figure::find(code)?;
+        let value = cells.get(at).copied().flatten().or((figure.unit == figure::Unit::Count).then_some(0.0));
+        let scale = (0..figure.unit.digits()).fold(1.0, |scale, _| scale * 10.0);
+        Some(v1::PublishedFigure {
+            code: code.to_owned(),
+            name: Some(v1::Text { ru: ru.to_owned(), en: en.to_owned() }),
+            value: value.map(|value| (value * scale).round() / scale),
+        })
+    };
+    let figures = FIGURES.into_iter().enumerate().filter_map(one).collect();
+    v1::PublishedFigures { office: office.to_owned(), name: name.to_owned(), figures }
+}
+
+async fn figures(backend: &Backend, month: &str) -> Result<Vec<v1::PublishedFigures>, Failure> {
+    let from: Date = format!("{month}-01")
+        .parse()
+        .map_err(|_| Failure::field("month", "нужен месяц, например 2026-12", "expected a month such as 2026-12"))?;
+    let (world, period) = (backend.query.world(), Period { from, to: from.last_of_month() });
+    let view = backend.figures().view(backend.cluster.applied_index()).await?;
+    let count = move || {
+        let table = figures_by_office(&view, &world.catalogue, period, &FIGURES.map(|(code, ..)| code))?;
+        let offices = world.directory.offices().map(|office| {
+            let row = table.rows.iter().find(|row| row.keys.first() == Some(&office.code));
+            published(&office.code, &office.name, row.map_or(&[], |row| &row.cells))
+        });
+        Ok([published("", "", &table.total.cells)].into_iter().chain(offices).collect())
+    };
+    backend.figures().run(count).await
+}
+
 #[tonic::async_trait]
 impl PublicationService for Publication {
     async fn get_publication(
@@ -82,7 +129,8 @@ impl PublicationService for Publication {
                         active.map(|service| convert::catalogue::service(service, &catalogue)).collect();
                 }
                 PublicationPart::Offices => answer.offices = offices(&backend)?,
-                PublicationPart::Figures | PublicationPart::Unspecified => {
+                PublicationPart::Figures => answer.figures = figures(&backend, &message.month).await?,
+                PublicationPart::Unspecified => {
                     return Err(Failure::field(
                         "part",
                         "что опубликовать",

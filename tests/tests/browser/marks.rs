@@ -4,9 +4,10 @@ use super::{centre, home};
 use okno_client::v1 as proto;
 use okno_tests::{
     browser::{Browser, key},
-    people, queue,
+    channel, eventually, people, queue,
     receipts::{issued, mark, mark_rules},
 };
+use std::time::Duration;
 
 /// The page passes `axe-core` and needs no scrolling sideways. With `OKNO_PICTURES`, its picture goes into that folder.
 async fn look(browser: &Browser, name: &str) {
@@ -113,4 +114,24 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     phone.see("#criteria tbody tr:first-child", "4,67").await;
     phone.see("#criteria tbody tr:last-child", "3,00").await;
     look(&phone, "summary").await;
+
+    // A call to the applicant stands on the case's page, with its number, its time and how it goes.
+    let admin = cluster.admin();
+    admin.call(channel::install(include_str!("../../../ops/telephone/calls-channel.toml"))).await.expect("a channel");
+    let text = "format = 1\n[call]\nchannel = 'calls'\n[on.issued]\ncall = true".to_owned();
+    admin.call(proto::LoadNoticeRulesRequest { text, ..Default::default() }).await.expect("good rules");
+    let page = format!("{home}/cases/{}", third.case_id);
+    phone.go(&page).await;
+    phone.press("Изменить или отправить ещё раз").await;
+    phone.click("[name=calls]").await;
+    phone.fill("call", "8 (384) 200-00-00").await;
+    phone.press("Сохранить выбор").await;
+    phone.see("#told .chosen", "Звонки: +73842000000").await;
+    eventually("the call on the page", Duration::from_secs(60), async || {
+        phone.go(&page).await;
+        let row = phone.text("#told [data-way=call]").await;
+        if row.contains("звонок: +73842000000") && row.contains("дозваниваемся") { Ok(()) } else { Err(row) }
+    })
+    .await;
+    phone.is_accessible().await;
 }
