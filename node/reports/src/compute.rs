@@ -121,10 +121,16 @@ pub fn figures(
 }
 
 /// The same of every office that has anything to count, and their total, in one pass.
-pub fn figures_by_office(view: &View, catalogue: &Catalogue, period: Period, codes: &[&str]) -> Result<Table, Error> {
+pub fn figures_by_office(
+    view: &View,
+    catalogue: &Catalogue,
+    period: Period,
+    codes: &[&str],
+) -> Result<Table, Error> {
     let report = Definition::of_figures(codes)?;
     let (group, filters) = (vec![Dimension::of(Base::Office)], Vec::new());
-    Question { report: &report, period, group, filters, sight: &Sight::All, catalogue, plans: &[] }.answer(view)
+    Question { report: &report, period, group, filters, sight: &Sight::All, catalogue, plans: &[] }
+        .answer(view)
 }
 
 /// What is summed up of one measure in one row.

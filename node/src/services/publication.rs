@@ -97,9 +97,9 @@ fn published(office: &str, name: &str, cells: &[Option<f64>]) -> v1::PublishedFi
 }
 
 async fn figures(backend: &Backend, month: &str) -> Result<Vec<v1::PublishedFigures>, Failure> {
-    let from: Date = format!("{month}-01")
-        .parse()
-        .map_err(|_| Failure::field("month", "нужен месяц, например 2026-12", "expected a month such as 2026-12"))?;
+    let from: Date = format!("{month}-01").parse().map_err(|_| {
+        Failure::field("month", "нужен месяц, например 2026-12", "expected a month such as 2026-12")
+    })?;
     let (world, period) = (backend.query.world(), Period { from, to: from.last_of_month() });
     let view = backend.figures().view(backend.cluster.applied_index()).await?;
     let count = move || {

@@ -117,7 +117,10 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
 
     // A call to the applicant stands on the case's page, with its number, its time and how it goes.
     let admin = cluster.admin();
-    admin.call(channel::install(include_str!("../../../ops/telephone/calls-channel.toml"))).await.expect("a channel");
+    admin
+        .call(channel::install(include_str!("../../../ops/telephone/calls-channel.toml")))
+        .await
+        .expect("a channel");
     let text = "format = 1\n[call]\nchannel = 'calls'\n[on.issued]\ncall = true".to_owned();
     admin.call(proto::LoadNoticeRulesRequest { text, ..Default::default() }).await.expect("good rules");
     let page = format!("{home}/cases/{}", third.case_id);
@@ -130,7 +133,11 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     eventually("the call on the page", Duration::from_secs(60), async || {
         phone.go(&page).await;
         let row = phone.text("#told [data-way=call]").await;
-        if row.contains("звонок: +73842000000") && row.contains("дозваниваемся") { Ok(()) } else { Err(row) }
+        if row.contains("звонок: +73842000000") && row.contains("дозваниваемся") {
+            Ok(())
+        } else {
+            Err(row)
+        }
     })
     .await;
     phone.is_accessible().await;
