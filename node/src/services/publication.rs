@@ -106,7 +106,7 @@ async fn figures(backend: &Backend, month: &str) -> Result<Vec<v1::PublishedFigu
         let table = figures_by_office(&view, &world.catalogue, period, &FIGURES.map(|(code, ..)| code))?;
         let offices = world.directory.offices().map(|office| {
             let row = table.rows.iter().find(|row| row.keys.first() == Some(&office.code));
-            published(&office.code, &office.name, row.map_or(&[], |row| &row.cells))
+            published(&office.code, &office.name, row.map_or(&[][..], |row| &row.cells[..]))
         });
         Ok([published("", "", &table.total.cells)].into_iter().chain(offices).collect())
     };
