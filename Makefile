@@ -28,7 +28,7 @@ FAULTS := --features okno-node/test-faults,okno-chaos/mutants
 DRILLS_CI := leader-lost kill-all leader-paused
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench measure-operations measure-queues \
-	lint fmt deny contracts axe record deb check-deb
+	lint fmt deny contracts axe record deb check-deb vectors
 
 help: ## this list
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
@@ -46,7 +46,7 @@ build: setup ## build every program, for developing
 	cargo build --locked --workspace --bins
 
 dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer --bins
+	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-smev --bins
 
 # Without assertions, which development builds have, and nothing but the programs that it starts. The small test beside it makes
 # cargo give the dependencies the features that tests need, so that `make test` does not compile them again.
@@ -63,6 +63,10 @@ test: setup $(AXE) ## every test: units, scripts, properties, whole clusters, br
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
+vectors: setup ## hold what we send against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
+	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
+	cargo run --locked -p okno-smev --example vectors -- "$(DIR)"
+
 setup-drills: setup ## install what the drills that need root call
 	@sh scripts/setup.sh drills
 
@@ -77,7 +81,7 @@ bench: dist ## durable writes and linearizable reads at 1, 16, 64 and 256 client
 
 dist-measure: setup ## build the same programs and those that measure them
 	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-tests -p okno-runtime \
-		--bins --example call_next
+		-p okno-smev -p okno-state --bins --example call_next
 
 measure-operations: dist-measure ## what planned work, backups and restores cost: half an hour on a quiet machine
 	sh scripts/measure-operations.sh $(DIST)

@@ -45,6 +45,7 @@ for file in /usr/bin/okno /usr/bin/oknoctl /usr/share/man/man1/okno.1.gz /usr/sh
     /usr/bin/okno-notify /usr/share/man/man1/okno-notify.1.gz /usr/share/okno/notices/rules.toml \
     /usr/share/okno/notices/mail-channel.toml /usr/share/okno/notices/sms.toml \
     /usr/bin/okno-signer /lib/systemd/system/okno-signer.service /usr/share/doc/okno/examples/signer.toml /etc/okno-signer/lists \
+    /usr/bin/okno-smev /usr/share/man/man1/okno-smev.1.gz /usr/share/doc/okno/examples/smev.toml \
     /usr/bin/okno-https /usr/share/man/man1/okno-https.1.gz /usr/share/doc/okno/channels.md /usr/share/doc/okno/queue.md; do
     [ -e "$root$file" ] || fail "$file is missing"
 done
@@ -59,6 +60,7 @@ inside okno --version
 inside oknoctl --version
 inside okno-https --version
 inside okno-notify --version
+inside okno-smev --version
 inside okno-phone --version
 zcat "$root/usr/share/man/man1/okno-https.1.gz" | grep -q '^\.TH okno-https 1' || fail "okno-https(1) is no manual page"
 # The connector's example, as packaged, is good up to its certificates: the first of them is what is missing.

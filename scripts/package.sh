@@ -9,6 +9,6 @@ rm -rf "$paper"
 mkdir -p "$paper/man" "$paper/completion"
 "$bin/okno" paper "$paper"
 "$bin/oknoctl" paper "$paper"
-cp ops/packaging/okno-https.1 ops/packaging/okno-notify.1 ops/packaging/okno-phone.1 ops/packaging/okno-signer.1 "$paper/man/"
+cp ops/packaging/okno-https.1 ops/packaging/okno-notify.1 ops/packaging/okno-phone.1 ops/packaging/okno-signer.1 ops/packaging/okno-smev.1 "$paper/man/"
 gzip -9n "$paper"/man/*.1
 "$cargo_deb" --no-build --manifest-path node/Cargo.toml

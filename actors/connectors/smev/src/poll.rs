@@ -4,11 +4,11 @@
 use crate::{Connector, Later, envelope::Queue};
 use okno_client::v1::{self, message_note::Said};
 use sha2::{Digest, Sha256};
-use std::{sync::Arc, time::Duration};
+use std::{sync::{Arc, Mutex, PoisonError}, time::Duration};
 use tokio::{
     sync::{Notify, watch},
     task::JoinSet,
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep, sleep_until, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +29,8 @@ struct Line {
     right: watch::Receiver<Instant>,
     /// A message came: there may be more.
     busy: Notify,
+    /// When the next call may be made.
+    paced: Mutex<Instant>,
     stop: CancellationToken,
 }
 
@@ -48,7 +50,7 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
             connector: connector.clone(),
             queue,
             right: right.clone(),
-            busy: Notify::new(),
+            busy: Notify::new(), paced: Mutex::new(Instant::now()),
             stop: stop.clone(),
         });
         for place in 0..count {
@@ -101,6 +103,14 @@ async fn hold(connector: &Connector, asked: &mut v1::HoldPolling, granted: &watc
 }
 
 impl Line {
+    /// Gives out moments at even distances.
+    fn moment(&self) -> Instant {
+        let mut paced = self.paced.lock().unwrap_or_else(PoisonError::into_inner);
+        let moment = Instant::now().max(*paced);
+        *paced = moment + Duration::from_secs(1) / self.connector.smev.answers_a_second;
+        moment
+    }
+
     /// The scout asks from time to time; the others join in while messages come.
     async fn work(self: Arc<Self>, scout: bool) {
         let usual = Duration::from_millis(self.connector.smev.poll_ms);
@@ -112,6 +122,7 @@ impl Line {
                 } else if rests {
                     self.busy.notified().await;
                 }
+                sleep_until(self.moment()).await;
                 right.wait_for(|until| *until > Instant::now()).await.is_ok()
             };
             if self.stop.is_cancelled() || self.stop.run_until_cancelled(turn).await != Some(true) {

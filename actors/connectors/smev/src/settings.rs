@@ -71,6 +71,8 @@ pub struct Smev {
     pub statuses: Option<bool>,
     /// Calls that empty the queue of answers at once.
     pub pollers: u64,
+    /// Messages taken from one queue at most, so that a backlog leaves room for officers.
+    pub answers_a_second: u32,
     pub poll_ms: u64,
     pub lease_ms: u64,
     pub connect_ms: u64,
@@ -102,6 +104,7 @@ impl Default for Smev {
             provider: true,
             statuses: None,
             pollers: 16,
+            answers_a_second: 250,
             poll_ms: 3_000,
             lease_ms: 30_000,
             connect_ms: 5_000,
@@ -183,7 +186,8 @@ pub fn kinds(path: &Path) -> Result<okno_kinds::Setup> {
 fn parse(text: &str, folder: &Path) -> Result<(Attachment, Own)> {
     let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = toml::from_str(text)?;
     ensure!(format == FORMAT, "format: expected {FORMAT}");
-    let bounds: [(&str, u64, RangeInclusive<u64>); 8] = [
+    let bounds: [(&str, u64, RangeInclusive<u64>); 9] = [
+        ("answers_a_second", smev.answers_a_second.into(), 1..=100_000),
         ("pollers", smev.pollers, 1..=64),
         ("poll_ms", smev.poll_ms, 10..=TIME_MAX_MS),
         ("lease_ms", smev.lease_ms, 1_000..=TIME_MAX_MS),

@@ -141,8 +141,8 @@ impl Connector {
             answer_id: id.to_owned(),
             ..Answer::default()
         };
-        // Never under the id that it claims: the true message may still come.
-        let known_as = format!("refused:{}", fingerprint(&reply.body));
+        // Never under the bare id that it claims: the true message may still come.
+        let known_as = format!("refused:{id}:{}", fingerprint(&reply.body));
         patiently(|| self.park(&known_as, reason, answer.clone(), reply)).await?;
         if !original.is_empty() {
             let effect = v1::AnswerEffect::Progress.into();

@@ -15,6 +15,8 @@
 //! - `measure calendar [CASES]`: another production calendar moves the deadline of so many open cases (100,000).
 //! - `measure reports [SECONDS]`: commands at half load while nodes keep figures and while they do not, in eight phases of so long (15).
 //! - `measure scans [OFFICERS]`: commands without scans, and while so many officers each add one of 2 MB a minute (50).
+//! - `measure smev [MESSAGES] [BACKLOG]`: signed requests there and back through one connector (6,000); commands without and
+//!   while so many answers are taken in that have waited in SMEV (100,000).
 //!
 //! `residency`, `restart` and `timers` write through the public interface and take as long as that takes: see `docs/performance.md`.
 
@@ -26,6 +28,7 @@ mod pages;
 mod reports;
 mod scans;
 mod service;
+mod smev;
 mod timers;
 
 use okno_client::{Call, Client};
@@ -74,6 +77,10 @@ fn main() -> ExitCode {
         "calendar" => runtime.block_on(calendar::calendar(number.unwrap_or(100_000))),
         "reports" => runtime.block_on(reports::reports(u32::try_from(small(number, 15)).unwrap_or(15))),
         "scans" => runtime.block_on(scans::scans(u32::try_from(small(number, 50)).unwrap_or(50))),
+        "smev" => match std::env::args().nth(3).map_or(Ok(100_000), |text| text.parse()) {
+            Ok(backlog) => runtime.block_on(smev::smev(number.unwrap_or(6_000), backlog)),
+            Err(error) => return usage(&format!("BACKLOG: {error}")),
+        },
         _ => return usage(&format!("{what:?} is no measurement")),
     };
     println!("{measured:#}");
@@ -88,7 +95,7 @@ fn usage(problem: &str) -> ExitCode {
     eprintln!(
         "measure: {problem}\nusage: measure failover [N] | transfer [N] | rolling [N] | replace [N] | mains [N] | \
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
-         calendar [CASES] | scans [OFFICERS] | reports [SECONDS]"
+         calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG]"
     );
     ExitCode::from(2)
 }
