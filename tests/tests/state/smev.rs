@@ -41,7 +41,8 @@ async fn ended(officer: &Desk, asked: &Asked) -> (v1::CaseExchange, Answer) {
     }
     let bytes = body(officer, &asked.case, exchange.received.as_ref()).await;
     // The case's hold on a file follows its answer by a commit.
-    let answer = eventually("an answer", ANSWERED_WITHIN, async || Answer::read(&officer.client, &bytes).await).await;
+    let answer =
+        eventually("an answer", ANSWERED_WITHIN, async || Answer::read(&officer.client, &bytes).await).await;
     (exchange, answer)
 }
 
@@ -52,7 +53,9 @@ async fn file(officer: &Desk, id: &str) -> Vec<u8> {
 /// The calls of `SendRequest` that the emulator has seen with this text, the refused ones too.
 async fn calls(rig: &Rig, text: &str) -> Vec<Value> {
     let mut calls = rig.received().await;
-    calls.retain(|call| call["operation"] == "SendRequest" && call["xml"].as_str().is_some_and(|xml| xml.contains(text)));
+    calls.retain(|call| {
+        call["operation"] == "SendRequest" && call["xml"].as_str().is_some_and(|xml| xml.contains(text))
+    });
     calls
 }
 
@@ -110,8 +113,14 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
         assert!(calls.iter().all(|call| call["id"] == answer.message_id), "{calls:?}");
         assert_eq!(calls.iter().filter(|call| call["fault"].is_null()).count(), 1, "{calls:?}");
         let sent = String::from_utf8(body(&officer, &one.case, exchange.others.first()).await).unwrap();
-        assert!([&answer.message_id, mark, "SignatureValue"].iter().all(|text| sent.contains(*text)), "{sent}");
-        assert!(answer.received.text.contains("SMEVSignature") && answer.received.text.contains(&answer.answer_id));
+        assert!(
+            [&answer.message_id, mark, "SignatureValue"].iter().all(|text| sent.contains(*text)),
+            "{sent}"
+        );
+        assert!(
+            answer.received.text.contains("SMEVSignature")
+                && answer.received.text.contains(&answer.answer_id)
+        );
         assert!(!answer.signed_by.is_empty() && !answer.test, "{answer:?}");
     }
     cluster.start_node(leader);
@@ -141,7 +150,8 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     says("this process polls SMEV").await;
     Asked::charge(&officer, 4).await.truly_answered(&officer).await.unwrap();
     rig.drained().await;
-    figures(&admin, "an empty channel", |figures| (figures.live, figures.dead, figures.letters) == (0, 0, 0)).await;
+    figures(&admin, "an empty channel", |figures| (figures.live, figures.dead, figures.letters) == (0, 0, 0))
+        .await;
     assert_eq!(rig.counts().await["requests"], 4);
 }
 
@@ -167,11 +177,19 @@ async fn every_fault_and_status_has_its_reaction() {
         ("SenderIsNotRegistered CertificateIsNotFound CertificateIsExpired", Then::Answered(2)),
         ("MessageIsAlreadySent", Then::Waits),
         ("AttachmentSizeLimitExceeded InvalidContent", Then::Rejected),
-        ("InvalidMessageIdFormat AttachmentContentMiscoordination TransactionCodeInvalid IncorrectResponseContentType", Then::Dead),
-        ("AccessDenied PersonalAccessDenied RecipientIsNotFound BusinessDataTypeIsNotSupported UnknownMessageType", Then::Dead),
+        (
+            "InvalidMessageIdFormat AttachmentContentMiscoordination TransactionCodeInvalid IncorrectResponseContentType",
+            Then::Dead,
+        ),
+        (
+            "AccessDenied PersonalAccessDenied RecipientIsNotFound BusinessDataTypeIsNotSupported UnknownMessageType",
+            Then::Dead,
+        ),
         ("PoorSOAPEnvelopeFormat NoSignatureFound IncorrectSignatureTarget SignatureIsInvalid", Then::Dead),
     ];
-    for (fault, on) in [("SMEVFailure", "GetResponse"), ("SMEVFailure", "Ack"), ("TargetMessageIsNotFound", "Ack")] {
+    for (fault, on) in
+        [("SMEVFailure", "GetResponse"), ("SMEVFailure", "Ack"), ("TargetMessageIsNotFound", "Ack")]
+    {
         rig.order(json!({"do": "fault", "fault": fault, "on": on})).await;
     }
     let mut asked = Vec::new();
@@ -199,21 +217,35 @@ async fn every_fault_and_status_has_its_reaction() {
     }
     for (one, state, words) in &told {
         let (exchange, answer) = ended(&officer, one).await;
-        assert!(exchange.state == *state && answer.summary.contains(words), "{words}: {exchange:?} {answer:?}");
+        assert!(
+            exchange.state == *state && answer.summary.contains(words),
+            "{words}: {exchange:?} {answer:?}"
+        );
     }
 
     let dead: Vec<_> = asked.iter().filter(|(_, then, _)| *then == Then::Dead).collect();
     figures(&admin, "dead letters", |figures| figures.dead as usize == dead.len()).await;
-    let letters = admin.call(v1::ListDeadLettersRequest { channel: CHANNEL.into(), ..Default::default() }).await;
+    let letters =
+        admin.call(v1::ListDeadLettersRequest { channel: CHANNEL.into(), ..Default::default() }).await;
     let letters = letters.unwrap().letters;
     for (fault, _, (one, _)) in dead {
-        assert!(letters.iter().any(|letter| letter.case == one.case && letter.reason.contains(fault)), "{fault}: {letters:?}");
+        assert!(
+            letters.iter().any(|letter| letter.case == one.case && letter.reason.contains(fault)),
+            "{fault}: {letters:?}"
+        );
     }
-    admin.call(v1::RedriveDeadLettersRequest { channel: CHANNEL.into(), oldest: 64, ..Default::default() }).await.unwrap();
-    figures(&admin, "one request left", |figures| (figures.live, figures.awaiting, figures.dead) == (1, 1, 0)).await;
+    admin
+        .call(v1::RedriveDeadLettersRequest { channel: CHANNEL.into(), oldest: 64, ..Default::default() })
+        .await
+        .unwrap();
+    figures(&admin, "one request left", |figures| {
+        (figures.live, figures.awaiting, figures.dead) == (1, 1, 0)
+    })
+    .await;
     for (fault, then, (one, mark)) in &asked {
         let calls = calls(&rig, mark).await;
-        let ids = calls.iter().map(|call| call["id"].to_string()).collect::<std::collections::BTreeSet<_>>().len();
+        let ids =
+            calls.iter().map(|call| call["id"].to_string()).collect::<std::collections::BTreeSet<_>>().len();
         let (state, expected) = match then {
             Then::Answered(ids) => ("answered", (2, *ids)),
             Then::Dead => ("answered", (2, 2)),
@@ -223,7 +255,10 @@ async fn every_fault_and_status_has_its_reaction() {
         assert_eq!((calls.len(), ids), expected, "{fault}: {calls:?}");
         if *then != Then::Waits {
             let (exchange, _) = ended(&officer, one).await;
-            assert!(exchange.state == state && (state == "answered" || exchange.reason.contains(fault)), "{fault}: {exchange:?}");
+            assert!(
+                exchange.state == state && (state == "answered" || exchange.reason.contains(fault)),
+                "{fault}: {exchange:?}"
+            );
         }
     }
     rig.drained().await;
@@ -250,7 +285,8 @@ async fn raw(officer: &Desk, visitor: u32, kind: &str, fields: &Value) -> Asked 
 
 /// An XML signature over an element that is written as SMEV's transform would write it.
 async fn signed(signer: &Signer, key: &str, content: &str) -> String {
-    let (exclusive, gost) = ("http://www.w3.org/2001/10/xml-exc-c14n#", "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34");
+    let (exclusive, gost) =
+        ("http://www.w3.org/2001/10/xml-exc-c14n#", "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34");
     let with = |name: &str, algorithm: &str| format!("<{name} Algorithm=\"{algorithm}\"></{name}>");
     let info = format!(
         "<SignedInfo xmlns=\"http://www.w3.org/2000/09/xmldsig#\">{}{}<Reference URI=\"#mine\"><Transforms>{}{}</Transforms>{}\
@@ -288,7 +324,8 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
         let bytes = file(&officer, &attachment.file).await;
         assert_eq!((bytes.len(), attachment.size), (100_000, 100_000), "{way}");
         signer.verify_cms(&bytes, &BASE64_STANDARD.decode(&attachment.signature).unwrap()).await.unwrap();
-        let held = officer.call(v1::GetFileRequest { id: attachment.file.clone(), ..Default::default() }).await;
+        let held =
+            officer.call(v1::GetFileRequest { id: attachment.file.clone(), ..Default::default() }).await;
         assert_eq!(held.unwrap().goes_at, None, "{way}");
         assert_eq!(answer.received.file.is_empty(), way == "ftp", "{way}");
         if way != "ftp" {
@@ -300,10 +337,9 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
     assert!(answer.charges.len() == 100 && answer.more && exchange.received.unwrap().bytes < 2_000);
 
     // From us: within the message, also when that is larger than a body and must be sent twice; and by FTP.
-    let upload = async |bytes: &[u8]| officer.client.upload_file(people::QUIET_OFFICE, "", bytes).await.unwrap().id;
-    let result = |number: &str, extras: Value| {
-        json!({"to": "MFC99", "number": number, "service": "Справка", "applicant": "Образцова Анна", "outcome": "result", "text": "Готово", "smev": extras})
-    };
+    let upload =
+        async |bytes: &[u8]| officer.client.upload_file(people::QUIET_OFFICE, "", bytes).await.unwrap().id;
+    let result = |number: &str, extras: Value| json!({"to": "MFC99", "number": number, "service": "Справка", "applicant": "Образцова Анна", "outcome": "result", "text": "Готово", "smev": extras});
     rig.order(json!({"do": "lose", "what": "request", "matching": "within"})).await;
     for (visitor, (number, size)) in (10..).zip([("within", 100_000), ("by-ftp", 300_000)]) {
         let bytes = vec![b'7'; size];
@@ -312,7 +348,13 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
             {"file": upload(&bytes).await, "name": "справка 1.txt", "signature": own},
             {"file": upload(b"second").await, "name": "b.txt"},
         ]);
-        let asked = raw(&officer, visitor, "mfc.result", &result(number, json!({"attachments": attachments, "test": true}))).await;
+        let asked = raw(
+            &officer,
+            visitor,
+            "mfc.result",
+            &result(number, json!({"attachments": attachments, "test": true})),
+        )
+        .await;
         let (exchange, answer) = ended(&officer, &asked).await;
         assert!(exchange.state == "answered" && answer.test, "{exchange:?}");
         let call = calls(&rig, number).await.pop().unwrap();
@@ -322,15 +364,31 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
             sent = file(&officer, &elsewhere.file).await;
         }
         let sent = String::from_utf8(sent).unwrap();
-        assert_eq!((sent.contains("RefAttachmentHeader"), sent.len() > size), (number == "by-ftp", number == "within"));
+        assert_eq!(
+            (sent.contains("RefAttachmentHeader"), sent.len() > size),
+            (number == "by-ftp", number == "within")
+        );
     }
 
     // An officer's own signature goes along; one that does not hold stops the request here.
-    let fields = [("From", "MFC00"), ("To", "MFC99"), ("SenderCase", "personal"), ("Service", "Справка"), ("Applicant", "Образцова"), ("Outcome", "result"), ("Text", "Готово")];
-    let fields: String = fields.iter().map(|(name, text)| format!("<ns1:{name}>{text}</ns1:{name}>")).collect();
-    let content = format!("<ns1:ResultRequest xmlns:ns1=\"urn://okno/mfc/result/1.0.0\" Id=\"mine\">{fields}</ns1:ResultRequest>");
-    let (good, revoked) = (signed(&signer, "officer", &content).await, signed(&signer, "revoked", &content).await);
-    let asked = raw(&officer, 20, "mfc.result", &json!({"smev": {"content": content, "signature": good}})).await;
+    let fields = [
+        ("From", "MFC00"),
+        ("To", "MFC99"),
+        ("SenderCase", "personal"),
+        ("Service", "Справка"),
+        ("Applicant", "Образцова"),
+        ("Outcome", "result"),
+        ("Text", "Готово"),
+    ];
+    let fields: String =
+        fields.iter().map(|(name, text)| format!("<ns1:{name}>{text}</ns1:{name}>")).collect();
+    let content = format!(
+        "<ns1:ResultRequest xmlns:ns1=\"urn://okno/mfc/result/1.0.0\" Id=\"mine\">{fields}</ns1:ResultRequest>"
+    );
+    let (good, revoked) =
+        (signed(&signer, "officer", &content).await, signed(&signer, "revoked", &content).await);
+    let asked =
+        raw(&officer, 20, "mfc.result", &json!({"smev": {"content": content, "signature": good}})).await;
     let (exchange, _) = ended(&officer, &asked).await;
     assert_eq!(exchange.state, "answered", "{exchange:?}");
     let sent = String::from_utf8(body(&officer, &asked.case, exchange.others.first()).await).unwrap();
@@ -340,7 +398,13 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
     let refused = [
         (json!({"smev": {"content": content.replace("Готово", "Отказ"), "signature": good}}), "изменено"),
         (json!({"smev": {"content": content, "signature": revoked}}), "отозван"),
-        (result("1", json!({"attachments": [{"file": upload(b"one").await, "name": "a", "signature": of_other}]})), "Подпись вложения"),
+        (
+            result(
+                "1",
+                json!({"attachments": [{"file": upload(b"one").await, "name": "a", "signature": of_other}]}),
+            ),
+            "Подпись вложения",
+        ),
         (result("1", json!({"attachments": [{"file": "0".repeat(64), "name": "a"}]})), "у офиса нет"),
         (json!([UIN]), "заполнен неверно"),
     ];
@@ -367,7 +431,10 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
         rig.order(order).await;
         rig.drained().await;
         let mut calls = rig.received().await.split_off(before);
-        assert!(calls.iter().all(|call| call["operation"] == "SendResponse" && call["id"] == calls[0]["id"]), "{calls:?}");
+        assert!(
+            calls.iter().all(|call| call["operation"] == "SendResponse" && call["id"] == calls[0]["id"]),
+            "{calls:?}"
+        );
         calls.retain(|call| call["fault"].is_null());
         let [taken] = &calls[..] else { panic!("{calls:?}") };
         taken["xml"].as_str().unwrap().to_owned()
@@ -388,8 +455,12 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
         if letters.len() >= 2 { Ok(letters) } else { Err(letters) }
     })
     .await;
-    assert_eq!(letters.iter().map(|letter| letter.kind.as_str()).collect::<Vec<_>>(), ["epgu.progress", "mfc.result"]);
-    let result = Answer::read(&officer.client, &body(&officer, &case, letters[1].body.as_ref()).await).await.unwrap();
+    assert_eq!(
+        letters.iter().map(|letter| letter.kind.as_str()).collect::<Vec<_>>(),
+        ["epgu.progress", "mfc.result"]
+    );
+    let result =
+        Answer::read(&officer.client, &body(&officer, &case, letters[1].body.as_ref()).await).await.unwrap();
     assert_eq!(file(&officer, &result.attachments[0].file).await.len(), 1_000);
     assert!(!result.sections.is_empty(), "{result:?}");
     assert!(String::from_utf8(file(&officer, &result.sent.file).await).unwrap().contains("ResultResponse"));

@@ -4,7 +4,10 @@
 use crate::{Connector, Later, envelope::Queue};
 use okno_client::v1::{self, message_note::Said};
 use sha2::{Digest, Sha256};
-use std::{sync::{Arc, Mutex, PoisonError}, time::Duration};
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 use tokio::{
     sync::{Notify, watch},
     task::JoinSet,
@@ -50,7 +53,8 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
             connector: connector.clone(),
             queue,
             right: right.clone(),
-            busy: Notify::new(), paced: Mutex::new(Instant::now()),
+            busy: Notify::new(),
+            paced: Mutex::new(Instant::now()),
             stop: stop.clone(),
         });
         for place in 0..count {

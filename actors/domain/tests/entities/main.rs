@@ -7,6 +7,7 @@
 
 mod accounts;
 mod channel_full;
+mod channel_later;
 mod channel_laws;
 mod channel_texts;
 mod channels;

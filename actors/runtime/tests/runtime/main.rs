@@ -16,6 +16,7 @@ mod fold;
 mod form_samples;
 mod forwarding;
 mod kinds_samples;
+mod later_samples;
 mod mark_samples;
 mod node;
 mod notice_samples;

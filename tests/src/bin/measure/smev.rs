@@ -65,7 +65,10 @@ async fn answered(cluster: &Cluster, cases: &[String]) {
         eventually("a case's answers", WITHIN, async || {
             let request = proto::ListExchangesRequest { case_id: case.clone(), read: None };
             let exchanges = auditor.call(request).await.expect("a case is read").exchanges;
-            assert!(exchanges.iter().all(|one| ["sent", "answered"].contains(&one.state.as_str())), "{exchanges:?}");
+            assert!(
+                exchanges.iter().all(|one| ["sent", "answered"].contains(&one.state.as_str())),
+                "{exchanges:?}"
+            );
             if exchanges.iter().all(|one| one.state == "answered") { Ok(()) } else { Err(case) }
         })
         .await;

@@ -1,0 +1,250 @@
+//! A channel to an outside system that answers later: outside ids, waiting without a slot, answers that are early, late, repeated
+//! or unasked, the files that they name, and the right to poll.
+
+use crate::{
+    laws::person,
+    world::{World, origin},
+};
+use okno_domain::{
+    case::{self, AskBody, Exchange, Step},
+    catalogue::{Ask, AskOrder, AskRequest, Process, Text, Wait},
+    channel::{
+        Channel, Command, LetterState, MessageState, Outgoing, Reply, Retry, Said, Settings, Take, Token,
+        Verdict,
+        notes::{Came, Effect, Note, Noted, Postponed},
+    },
+    exchange::Content,
+    file::{File, FileId},
+    level,
+    time::DAY_MS,
+};
+use std::sync::Arc;
+
+const SMEV: &str = "smev";
+
+struct Run {
+    world: World,
+}
+
+fn answer(outside_id: &str, answer_id: &str, effect: Effect, files: &[FileId]) -> Note {
+    let body = Some(Content(format!("<{answer_id}/>").into_bytes()));
+    let (outside_id, answer_id) = (outside_id.into(), answer_id.into());
+    Note::Answer(Came {
+        outside_id, answer_id, effect, text: "ответ".into(), body, files: files.to_vec()
+    })
+}
+
+fn token(message: &Outgoing) -> Token {
+    let MessageState::Out { token, .. } = message.state else { panic!("{message:?}") };
+    token
+}
+
+fn leaves(message: &Outgoing, outside_id: &str, file: Option<FileId>) -> Note {
+    let body = Content(format!("<{outside_id}/>").into_bytes());
+    Note::Leaves { id: message.id.clone(), token: token(message), outside_id: outside_id.into(), body, file }
+}
+
+impl Run {
+    /// One slot, two attempts, five days.
+    fn new() -> Self {
+        let mut world = World::with_office();
+        (world.origin, world.level) = (origin("admin", "root", ""), level::STATE);
+        let title = Text { ru: "Запрос".into(), en: "Request".into() };
+        let ask = Ask {
+            code: "ask".into(),
+            title: title.clone(),
+            requests: vec![AskRequest { channel: SMEV.into(), kind: "facts".into() }],
+            wait: Wait::All,
+            order: AskOrder::Parallel,
+            blocking: false,
+            mandatory: false,
+            expires_ms: Some(5 * DAY_MS),
+        };
+        let process =
+            Process { module: SMEV.into(), service: "paper".into(), asks: vec![ask], claimed: Vec::new() };
+        world.processes(&[Arc::new(process)]).unwrap();
+        let (connectors, retry) =
+            (vec!["one".into(), "two".into()], Retry { attempts: 2, base_ms: 10, max_ms: 1_000 });
+        let settings =
+            Settings { title, connectors, parallel: 1, retry, breaker: None, ..Settings::default() };
+        world.channel(SMEV, &Command::Configure { settings: Box::new(settings) }).unwrap();
+        Self { world }
+    }
+
+    /// A new case asks, and its message is handed out.
+    fn ask(&mut self) -> Arc<Outgoing> {
+        self.world.origin = origin("operator", "anna", "ws-1");
+        let (id, opened) = self.world.open(&case::Opening::new("tikhaya", "paper", [person()]).into());
+        opened.unwrap();
+        self.world.case(&id, &case::Command::Advance { step: Step::Accept }).unwrap();
+        let bodies =
+            vec![AskBody {
+                subject: "о чём-то".into(), key: String::new(), body: Content(b"{}".to_vec())
+            }];
+        self.world.case(&id, &case::Command::Ask { code: "ask".into(), bodies }).unwrap();
+        self.take()
+    }
+
+    fn take(&mut self) -> Arc<Outgoing> {
+        self.world.advance_to(self.world.now_ms + 1_000);
+        self.world.origin = origin("connector", "one", "");
+        let take = Command::Exchange { verdicts: Vec::new(), take: Take { messages: 1, bytes: 0 } };
+        let Ok(Reply::Exchanged(mut exchanged)) = self.world.channel(SMEV, &take) else { panic!("refused") };
+        exchanged.handed.pop().expect("a slot is free")
+    }
+
+    fn settle(&mut self, message: &Outgoing, said: Said) -> String {
+        self.world.origin = origin("connector", "one", "");
+        let verdicts = vec![Verdict { id: message.id.clone(), token: token(message), said }];
+        let settled = self.world.channel(SMEV, &Command::Exchange { verdicts, take: Take::default() });
+        settled.err().map(|refusal| refusal.reason).unwrap_or_default()
+    }
+
+    fn note(&mut self, connector: &str, notes: &[Note]) -> Vec<Noted> {
+        self.world.origin = origin("connector", connector, "");
+        let Ok(Reply::Noted(noted)) = self.world.channel(SMEV, &Command::Note { notes: notes.to_vec() })
+        else {
+            panic!("refused")
+        };
+        noted
+    }
+
+    fn reasons(&mut self, connector: &str, notes: &[Note]) -> Vec<String> {
+        self.note(connector, notes).into_iter().map(|noted| noted.reason).collect()
+    }
+
+    fn sent(&mut self, outside_id: &str, file: Option<FileId>) -> Arc<Outgoing> {
+        let message = self.ask();
+        assert_eq!(self.reasons("one", &[leaves(&message, outside_id, file)]), [""]);
+        assert_eq!(self.settle(&message, Said::Await), "");
+        message
+    }
+
+    fn channel(&self) -> &Channel {
+        &self.world.channels[SMEV].state
+    }
+
+    fn exchange(&self, message: &Outgoing) -> Exchange {
+        self.world.cases[&message.case].state.exchanges().next().unwrap().clone()
+    }
+
+    fn holds(&mut self, file: FileId) -> u64 {
+        self.world.held::<File>(&file.to_string()).state.head().references
+    }
+}
+
+#[test]
+fn what_was_sent_waits_without_a_slot_and_any_connector_brings_its_answer_once() {
+    let mut run = Run::new();
+    let (envelope, attachment) = (FileId([1; 32]), FileId([2; 32]));
+    let (first, second) = (run.sent("a", Some(envelope)), run.sent("b", None));
+    let counts = run.channel().head().counts;
+    assert_eq!(
+        (counts.live, counts.awaiting, counts.out, counts.oldest_ms, run.holds(envelope)),
+        (2, 2, 0, None, 1)
+    );
+
+    let done = answer("a", "a2", Effect::Complete, &[attachment]);
+    let noted = run.note("two", &[answer("a", "a1", Effect::Progress, &[]), done.clone(), done.clone()]);
+    assert_eq!(noted.iter().map(|noted| noted.duplicate).collect::<Vec<_>>(), [false, false, true]);
+    assert!(run.note("one", &[done])[0].duplicate);
+    let exchange = run.exchange(&first);
+    let bodies = exchange.answer.iter().chain(&exchange.others).map(|body| run.world.body(body).unwrap());
+    assert_eq!(bodies.collect::<Vec<_>>(), [&b"<a2/>"[..], b"<a/>", b"<a1/>"]);
+    assert_eq!((exchange.state.name(), run.holds(envelope), run.holds(attachment)), ("answered", 1, 1));
+
+    // Too late, and for nobody.
+    run.world.advance_to(run.world.now_ms + 6 * DAY_MS);
+    assert_eq!(run.exchange(&second).state.name(), "expired");
+    let (late, stray) = (FileId([3; 32]), FileId([4; 32]));
+    let notes = [answer("b", "b1", Effect::Complete, &[late]), answer("c", "c1", Effect::Complete, &[stray])];
+    assert_eq!(run.reasons("one", &notes), ["", ""]);
+    assert!(run.note("one", &notes).iter().all(|noted| noted.duplicate));
+    let states: Vec<LetterState> = run.channel().letters().map(|letter| letter.state.clone()).collect();
+    let [LetterState::Taken { case, .. }, LetterState::Parked { reason, .. }] = &states[..] else {
+        panic!("{states:?}")
+    };
+    assert_eq!(
+        (case, reason.as_str(), run.holds(late), run.holds(stray)),
+        (&second.case, "ANSWER_UNASKED", 1, 1)
+    );
+
+    // Files go with the bodies that name them.
+    run.world.origin = origin("operator", "anna", "ws-1");
+    for message in [&first, &second] {
+        let step = Step::Withdraw { reason: "передумал".into() };
+        run.world.case(&message.case, &case::Command::Advance { step }).unwrap();
+    }
+    run.world.origin = origin("admin", "root", "");
+    run.world.channel(SMEV, &Command::DropLetter { letter: 2, reason: "не наше".into() }).unwrap();
+    run.world.advance_to(run.world.now_ms + 368 * DAY_MS);
+    assert_eq!([envelope, attachment, late, stray].map(|file| run.holds(file)), [0; 4]);
+    assert!(run.world.bodies.is_empty(), "{:?}", run.world.bodies.keys());
+
+    // The next message that ends takes the place of the old ones.
+    run.sent("d", None);
+    run.note("one", &[answer("d", "d1", Effect::Reject, &[])]);
+    let find = |id: &str| Note::Find { outside_id: id.into(), answer_id: "new".into() };
+    let known = run.note("one", &[find("a"), find("b"), find("d")]).into_iter().map(|noted| noted.kind);
+    assert_eq!(known.collect::<Vec<_>>(), ["", "", "facts"]);
+}
+
+#[test]
+fn a_message_that_is_postponed_keeps_its_outside_id_and_never_dies_of_it() {
+    let mut run = Run::new();
+    let later = |anew| {
+        Said::Postpone(Postponed {
+            reason: "сбой".into(), retry_after_ms: 0, body: None, anew, dead: false
+        })
+    };
+    let other = run.sent("taken", None);
+    let mut message = run.ask();
+    assert_eq!(run.settle(&message, Said::Await), "FIELD_INVALID");
+    assert_eq!(run.reasons("two", &[leaves(&message, "a", None)]), ["LEASE_FOREIGN"]);
+    assert_eq!(
+        run.reasons("one", &[leaves(&message, "taken", None), leaves(&message, "a", None)]),
+        ["OUTSIDE_ID_TAKEN", ""]
+    );
+    for _ in 0..5 {
+        assert_eq!(run.settle(&message, later(false)), "");
+        let before = std::mem::replace(&mut message, run.take());
+        assert_eq!(run.reasons("one", &[leaves(&before, "b", None)]), ["DELIVERY_LOST"]);
+        assert_eq!((message.outside.current(), message.attempts), (Some("a"), 0));
+    }
+    assert_eq!(run.exchange(&message).progress, "сбой");
+    run.settle(&message, later(true));
+    message = run.take();
+    assert_eq!(message.outside.current(), None);
+
+    // A refusal of the spent id ends nothing; an answer to it does, also before the connector has settled.
+    run.note("one", &[leaves(&message, "b", None), answer("a", "a1", Effect::Reject, &[])]);
+    assert_eq!(run.exchange(&message).state.name(), "sent");
+    run.note("two", &[answer("a", "a2", Effect::Complete, &[])]);
+    assert_eq!(
+        (run.exchange(&message).state.name(), run.settle(&message, Said::Await).as_str()),
+        ("answered", "MESSAGE_UNKNOWN")
+    );
+
+    // What the other side gives back is a failed attempt, and those are counted.
+    run.note("one", &[answer("taken", "t1", Effect::Again, &[])]);
+    let again = run.take();
+    assert_eq!((&again.id, again.outside.current()), (&other.id, None));
+    run.note("one", &[leaves(&again, "c", None), answer("c", "c1", Effect::Again, &[])]);
+    assert_eq!(run.channel().dead().count(), 1);
+}
+
+#[test]
+fn one_process_has_the_right_to_poll_until_it_runs_out_or_is_given_up() {
+    let mut run = Run::new();
+    let poll = |holder: &str, for_ms| Note::Poll { queue: "q".into(), holder: holder.into(), for_ms };
+    assert_eq!(
+        run.reasons("one", &[poll("a", 5_000), poll("b", 5_000), poll("b", 0), poll("a", 9_000)]),
+        ["", "POLLER_OTHER", "POLLER_OTHER", ""]
+    );
+    run.world.advance_to(run.world.now_ms + 8_999);
+    assert_eq!(run.reasons("two", &[poll("a", 5_000)]), ["POLLER_OTHER"]);
+    run.world.advance_to(run.world.now_ms + 1);
+    assert_eq!(run.reasons("two", &[poll("b", 5_000), poll("b", 0), poll("c", 5_000)]), ["", "", ""]);
+    run.world.level = level::PAPERS;
+    assert!(run.world.channel(SMEV, &Command::Note { notes: vec![poll("c", 5_000)] }).is_err());
+}

@@ -1,0 +1,140 @@
+//! Samples of what channels and cases write about outside systems that answer later, for the golden records. Each form stands once.
+
+use okno_domain::{
+    case,
+    channel::{
+        Counts, Event, Inbox, LetterState, MessageState, Move, Outgoing, Part, Reply, Root,
+        notes::{Noted, Outside, Past, Poller},
+    },
+    entity::{EntityRef, Kind},
+    exchange::{BodyRef, ChannelAnswer, Content, Letter, Outcome},
+    file::FileId,
+    level,
+    message::Message,
+};
+use okno_runtime::codec::{self, What};
+use okno_storage::commit::Record;
+use serde::Serialize;
+use std::sync::Arc;
+
+const AT_MS: i64 = 1_772_420_400_000;
+
+fn record(what: What, value: &impl Serialize) -> Record {
+    codec::encode_at(what, level::STATE, value).expect("small, and of this level")
+}
+
+pub fn records() -> Vec<Record> {
+    let source = EntityRef { kind: Kind::Case, id: "a".into() };
+    let (body, files) = (BodyRef::of(&source, 1, &Content(b"sent".to_vec())), vec![FileId([7; 32])]);
+    let outside = Outside {
+        ids: vec!["out-1".into()],
+        left: Some(body.clone()),
+        files: files.clone(),
+        heard: vec![9],
+        postponed: 2,
+    };
+    let message = Arc::new(Outgoing {
+        sequence: 5,
+        id: "a.1".into(),
+        source,
+        case: "a".into(),
+        kind: "extract".into(),
+        key: String::new(),
+        subject: "выписка".into(),
+        body: body.clone(),
+        accepted_ms: AT_MS,
+        expires_ms: None,
+        depth: 0,
+        attempts: 0,
+        deliveries: 1,
+        unheard: 0,
+        progress: 0,
+        withdrawn: false,
+        state: MessageState::Awaiting { since_ms: AT_MS },
+        subs: Vec::new(),
+        failure: String::new(),
+        received: Vec::new(),
+        outside,
+    });
+    let (id, case, kind) = ("a.1".to_owned(), "a".to_owned(), "extract".to_owned());
+    let past = Arc::new(Past {
+        number: 3,
+        id: id.clone(),
+        case,
+        kind: kind.clone(),
+        ids: vec!["out-1".into()],
+        heard: vec![9],
+        ended_ms: AT_MS,
+    });
+    let poller =
+        Some(Poller { queue: "q".into(), connector: "smev-1".into(), holder: "h".into(), until_ms: AT_MS });
+    let letter = Letter {
+        number: 3,
+        outside_id: "out-2".into(),
+        kind: kind.clone(),
+        subject: "письмо".into(),
+        body: body.clone(),
+        received_ms: AT_MS,
+        connector: "smev-1".into(),
+        files: files.clone(),
+    };
+    let Letter { number, outside_id, subject, received_ms, connector, .. } = letter.clone();
+    let state = LetterState::Routing { case: "a".into() };
+    let inbox = Inbox {
+        number,
+        outside_id,
+        about: "a".into(),
+        kind: kind.clone(),
+        subject,
+        body: body.clone(),
+        received_ms,
+        connector,
+        state,
+        files: files.clone(),
+    };
+    let answer = ChannelAnswer {
+        id: id.clone(),
+        outcome: Outcome::Answered,
+        summary: "готово".into(),
+        body: None,
+        others: Vec::new(),
+        connector: "smev-1".into(),
+        files: files.clone(),
+    };
+    let exchange = case::Exchange {
+        number: 1,
+        id: id.clone(),
+        asking: 1,
+        channel: "smev".into(),
+        kind: kind.clone(),
+        key: String::new(),
+        body,
+        blocking: false,
+        span_ms: None,
+        state: case::ExchangeState::Sent { at_ms: AT_MS },
+        progress: String::new(),
+        answer: None,
+        others: Vec::new(),
+        forgotten: false,
+        files,
+    };
+    let events = [
+        Event::Moved { message: message.clone(), why: Move::Leaving },
+        Event::Moved { message: message.clone(), why: Move::Awaiting },
+        Event::Remembered { past: past.clone(), forgotten: vec![1, 2] },
+        Event::Polled(poller.clone()),
+    ];
+    let parts = [Part::Message(message), Part::Letter(Arc::new(inbox)), Part::Past(past)];
+    let messages = [Message::ChannelAnswer(Box::new(answer)), Message::ChannelLetter(Box::new(letter))];
+    let root = Root { poller, counts: Counts { awaiting: 1, ..Counts::default() }, ..Root::default() };
+    let noted = Noted { reason: String::new(), duplicate: true, id, kind, ended: true };
+    let mut records = vec![
+        record(What::Root(Kind::Channel), &root),
+        record(What::Reply(Kind::Channel), &Reply::Noted(vec![noted])),
+        record(What::Part(Kind::Case), &case::Part::Exchange(Arc::new(exchange))),
+    ];
+    records.extend(events.iter().map(|event| record(What::Event(Kind::Channel), event)));
+    records.extend(parts.iter().map(|part| record(What::Part(Kind::Channel), part)));
+    records.extend(messages.iter().map(|message| record(What::Message, message)));
+    records
+}
