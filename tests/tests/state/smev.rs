@@ -50,11 +50,12 @@ async fn file(officer: &Desk, id: &str) -> Vec<u8> {
     eventually("a file of the case", ANSWERED_WITHIN, async || officer.client.download_file(id).await).await.1
 }
 
-/// The calls of `SendRequest` that the emulator has seen with this text, the refused ones too.
-async fn calls(rig: &Rig, text: &str) -> Vec<Value> {
+/// The calls of `SendRequest` whose content has this text, and those that were refused unread with this fault.
+async fn calls(rig: &Rig, text: &str, fault: &str) -> Vec<Value> {
     let mut calls = rig.received().await;
     calls.retain(|call| {
-        call["operation"] == "SendRequest" && call["xml"].as_str().is_some_and(|xml| xml.contains(text))
+        let has_text = call["xml"].as_str().is_some_and(|xml| xml.contains(text));
+        call["operation"] == "SendRequest" && (has_text || call["fault"] == fault)
     });
     calls
 }
@@ -106,10 +107,11 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     rig.set("okno", "key", pair.key.to_str().unwrap());
     rig.set("connector", "instance", "elsewhere");
     rig.start_connector();
-    for (one, mark) in &asked {
+    for ((one, mark), fault) in asked.iter().zip(["none", "SMEVFailure", "none"]) {
         let (exchange, answer) = ended(&officer, one).await;
         assert_eq!((exchange.state.as_str(), answer.charges.len()), ("answered", 3), "{exchange:?}");
-        let calls = calls(&rig, mark).await;
+        let calls = calls(&rig, mark, fault).await;
+        assert!(one.case == asked[2].0.case || calls.len() > 1, "it was sent again: {calls:?}");
         assert!(calls.iter().all(|call| call["id"] == answer.message_id), "{calls:?}");
         assert_eq!(calls.iter().filter(|call| call["fault"].is_null()).count(), 1, "{calls:?}");
         let sent = String::from_utf8(body(&officer, &one.case, exchange.others.first()).await).unwrap();
@@ -243,7 +245,7 @@ async fn every_fault_and_status_has_its_reaction() {
     })
     .await;
     for (fault, then, (one, mark)) in &asked {
-        let calls = calls(&rig, mark).await;
+        let calls = calls(&rig, mark, fault).await;
         let ids =
             calls.iter().map(|call| call["id"].to_string()).collect::<std::collections::BTreeSet<_>>().len();
         let (state, expected) = match then {
@@ -357,7 +359,7 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
         .await;
         let (exchange, answer) = ended(&officer, &asked).await;
         assert!(exchange.state == "answered" && answer.test, "{exchange:?}");
-        let call = calls(&rig, number).await.pop().unwrap();
+        let call = calls(&rig, number, "none").await.pop().unwrap();
         assert!(call["test"] == true && call["files"].as_array().unwrap().len() == 2, "{call}");
         let mut sent = body(&officer, &asked.case, exchange.others.first()).await;
         if let Ok(elsewhere) = serde_json::from_slice::<okno_client::state::Raw>(&sent) {
@@ -431,6 +433,7 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
         rig.order(order).await;
         rig.drained().await;
         let mut calls = rig.received().await.split_off(before);
+        calls.retain(|call| call["operation"] != "Ack");
         assert!(
             calls.iter().all(|call| call["operation"] == "SendResponse" && call["id"] == calls[0]["id"]),
             "{calls:?}"
