@@ -51,7 +51,8 @@ fn sound(esia: &EsiaSection) -> Result<(), Wrong> {
     let guarded = |text: &str| {
         let url: http::Uri = text.parse().ok()?;
         let host = url.host()?.trim_matches(['[', ']']);
-        let near = host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
+        let near = host.rsplit('.').next() == Some("localhost")
+            || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
         let scheme = url.scheme_str()?;
         (url.query().is_none() && (scheme == "https" || (scheme == "http" && near))).then_some(url)
     };
