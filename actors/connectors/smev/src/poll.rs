@@ -5,7 +5,10 @@ use crate::{Connector, Later, envelope::Queue};
 use okno_client::v1::{self, message_note::Said};
 use sha2::{Digest, Sha256};
 use std::{
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU32, Ordering},
+    },
     time::Duration,
 };
 use tokio::{
@@ -30,8 +33,10 @@ struct Line {
     queue: Queue,
     /// Until when this process may poll.
     right: watch::Receiver<Instant>,
-    /// A message came: there may be more.
+    /// It is time to ask, or a message came and there may be more.
     busy: Notify,
+    /// Polls in a row that failed.
+    failures: AtomicU32,
     /// When the next call may be made.
     paced: Mutex<Instant>,
     stop: CancellationToken,
@@ -54,12 +59,14 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
             queue,
             right: right.clone(),
             busy: Notify::new(),
+            failures: AtomicU32::new(0),
             paced: Mutex::new(Instant::now()),
             stop: stop.clone(),
         });
-        for place in 0..count {
-            tasks.spawn(line.clone().work(place == 0));
+        for _ in 0..count {
+            tasks.spawn(line.clone().work());
         }
+        tasks.spawn(line.prompt());
     }
     let mut asked = v1::HoldPolling {
         queue: String::new(),
@@ -115,15 +122,24 @@ impl Line {
         moment
     }
 
-    /// The scout asks from time to time; the others join in while messages come.
-    async fn work(self: Arc<Self>, scout: bool) {
+    /// Wakes one who is free from time to time, so that a message that waits for something holds up no other.
+    async fn prompt(self: Arc<Self>) {
         let usual = Duration::from_millis(self.connector.smev.poll_ms);
-        let (mut right, mut pause, mut rests) = (self.right.clone(), usual, !scout);
+        loop {
+            self.busy.notify_one();
+            let pause = usual.saturating_mul(2_u32.saturating_pow(self.failures.load(Ordering::Relaxed)));
+            if self.stop.run_until_cancelled(sleep(pause.min(PAUSE_MAX).max(usual))).await.is_none() {
+                return;
+            }
+        }
+    }
+
+    /// Polls when it is woken, and on while messages come; each of those wakes another.
+    async fn work(self: Arc<Self>) {
+        let (mut right, mut rests) = (self.right.clone(), true);
         loop {
             let turn = async {
-                if rests && scout {
-                    sleep(pause).await;
-                } else if rests {
+                if rests {
                     self.busy.notified().await;
                 }
                 sleep_until(self.moment()).await;
@@ -134,13 +150,13 @@ impl Line {
             }
             let taken = self.connector.take(self.queue, || self.busy.notify_one()).await;
             rests = !matches!(taken, Ok(true));
-            pause = match taken {
-                Ok(_) => usual,
+            match taken {
+                Ok(_) => self.failures.store(0, Ordering::Relaxed),
                 Err(why) => {
                     tracing::warn!(operation = self.queue.operation(), %why, "a poll failed");
-                    (pause * 2).min(PAUSE_MAX).max(usual)
+                    self.failures.fetch_add(1, Ordering::Relaxed);
                 }
-            };
+            }
         }
     }
 }
