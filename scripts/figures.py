@@ -22,7 +22,7 @@ class Journal:
 
     def __init__(self):
         self.offsets, self.norms, self.owners, self.authorities = {}, {}, {}, {}
-        self.cases, self.tickets, self.complaints, self.facts = {}, {}, {}, []
+        self.cases, self.complaints, self.facts = {}, {}, []
 
     def clock(self, office, at):
         return datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=at, minutes=self.offsets.get(office, 0))
@@ -61,21 +61,12 @@ class Journal:
             self.case(self.cases.setdefault(name, {"officer": "", "requests": {}}), line)
 
     def ticket(self, office, line):
-        known = self.tickets.setdefault((office, line["day"], line["number"]), {"called": None, "begun": None, "served": 0})
-        move, at = line["move"], line["at_ms"]
-        if move == "called" and known["called"] is None:
-            known["called"] = at
-        elif move == "begun":
-            known["begun"] = at
-        elif move in ("redirected", "finished") and known["begun"] is not None:
-            known["served"] += at - known["begun"]
-            known["begun"] = None
-        outcome = {"finished": "served", "did-not-come": "did_not_come", "left": "left", "day-over": "unserved"}.get(move)
+        outcome = {"finished": "served", "did-not-come": "did_not_come", "left": "left", "day-over": "unserved"}.get(line["move"])
         if outcome:
-            wait = None if known["called"] is None else max(known["called"] - line["waits_from_ms"], 0)
+            wait = None if line["called_first_ms"] is None else max(line["called_first_ms"] - line["waits_from_ms"], 0)
             self.note("visit", office, line, day=date(line["day"]), hour=self.clock(office, line["taken_ms"]).hour,
                       outcome=outcome, wait=wait, norm=self.norms.get(office, 15) * MINUTE, detail=line["purpose"],
-                      served=known["served"] if outcome == "served" else None,
+                      served=line["served_before_ms"] + max(line["finished_ms"] - line["begun_ms"], 0) if outcome == "served" else None,
                       **{key: line[key] for key in ("service", "officer", "window")})
 
     def case(self, case, line):

@@ -8,7 +8,7 @@ use okno_domain::{
     catalogue, complaint, directory,
     entity::{Kind, Principal},
     mark,
-    queue::{self, Closing, TicketState},
+    queue::{self, TicketState},
     registry::AnyEvent,
 };
 use serde_json::{Value, json};
@@ -17,7 +17,9 @@ use serde_json::{Value, json};
 pub fn lines(entry: Entry<'_>) -> impl Iterator<Item = String> {
     entry.events.iter().filter_map(told).map(move |mut line| {
         line["index"] = entry.index.into();
-        line["at_ms"] = entry.time_ms.into();
+        if line["at_ms"].is_null() {
+            line["at_ms"] = entry.time_ms.into();
+        }
         // A mark's id is its case's.
         line["entity"] =
             if entry.entity.kind == Kind::Mark { "mark/".into() } else { entry.entity.to_string().into() };
@@ -42,15 +44,15 @@ fn told(event: &AnyEvent) -> Option<Value> {
         AnyEvent::Case(event) => of_case(event)?,
         AnyEvent::Queue(queue::Event::Moved(moved)) => {
             let ticket = &moved.ticket;
-            let closing = match ticket.state {
-                TicketState::Closed { why: Closing::Left, .. } => Some("left"),
-                TicketState::Closed { .. } => Some("day-over"),
-                _ => None,
+            let (begun_ms, finished_ms) = match ticket.state {
+                TicketState::Finished { begun_ms, finished_ms, .. } => (begun_ms, Some(finished_ms)),
+                _ => (None, None),
             };
             json!({
                 "event": "ticket", "move": moved.what.name(), "day": ticket.ticket.day, "number": ticket.ticket.number,
                 "purpose": ticket.purpose.name(), "service": ticket.service, "officer": ticket.officer, "window": moved.window,
-                "taken_ms": ticket.taken_ms, "waits_from_ms": ticket.wait_from_ms, "closing": closing,
+                "taken_ms": ticket.taken_ms, "waits_from_ms": ticket.wait_from_ms, "called_first_ms": ticket.called_first_ms,
+                "begun_ms": begun_ms, "finished_ms": finished_ms, "served_before_ms": ticket.served_before_ms,
             })
         }
         AnyEvent::Queue(queue::Event::Consulted { consultation: one, .. }) => json!({
@@ -89,7 +91,8 @@ fn of_case(event: &case::Event) -> Option<Value> {
         }
         E::Stepped(stepped) => json!({
             "event": "step", "step": stepped.record.step.name(), "by": by(&stepped.record.stamp.by),
-            "window": stepped.record.stamp.window, "from": stepped.record.from.name(), "to": stepped.record.to.name(),
+            "at_ms": stepped.record.stamp.at_ms, "window": stepped.record.stamp.window,
+            "from": stepped.record.from.name(), "to": stepped.record.to.name(),
             "deadline": stepped.due.as_ref().map(|due| due.deadlines.ready.date),
             "cleared": stepped.cleared.iter().map(|mark| mark.timer()).collect::<Vec<_>>(),
             "request": stepped.request.as_deref().map(request),

@@ -244,7 +244,11 @@ impl Known {
                 E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
                     self.officer.clone_from(&assignment.officer);
                 }
-                E::Stepped(stepped) => self.step(stepped, &at, facts),
+                E::Stepped(stepped) => {
+                    // The case's own time, which its pages show. The entry's may be some milliseconds later.
+                    let entry = Entry { time_ms: stepped.record.stamp.at_ms, ..entry };
+                    self.step(stepped, &Moment { entry, ..at }, facts);
+                }
                 E::Marked { mark: Mark::DeadlinePassed } => self.miss(&at, facts),
                 E::Marked { mark: Mark::StorageOver } => facts.push(self.fact(FactKind::StorageOver, &at)),
                 E::Asked(dealt) | E::Exchanged(dealt) => {

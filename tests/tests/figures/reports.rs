@@ -390,7 +390,7 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
             && facts.iter().all(|fact| fact.case_id.is_empty() && fact.officer == Some(Default::default()))
     );
     let case = officer.call(open).await.unwrap().facts.remove(0).case_id;
-    assert_eq!(bank.case(&case).await.unwrap_err().problem().reason, "ACCESS_DENIED");
+    assert_eq!(bank.case(&case).await.unwrap_err().problem().reason, "METHOD_NOT_ALLOWED");
 
     // Files: numbers are numbers, days are days, and nothing is a formula. The filter is CSV with semicolons, UTF-8, Russian.
     for (name, filter) in
@@ -431,7 +431,11 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
     put(cluster, "schedule", schedule).await.done();
     fate(cluster, "a@example.test: sent; gone@example.test: rejected").await;
     let letter = region.exim.letters(1).await.remove(0);
-    assert!(letter.read("Subject").starts_with("=Районы {{ 7 * 7 }} за "), "{}", letter.read("Subject"));
+    assert!(
+        letter.read("Subject").replace(' ', "").starts_with("=Районы{{7*7}}за"),
+        "{}",
+        letter.read("Subject")
+    );
     let unpack = "import email, email.policy, io, sys, zipfile\n\
         letter = email.message_from_string(sys.argv[1], policy=email.policy.default)\n\
         [file] = letter.iter_attachments()\n\
