@@ -16,7 +16,11 @@ use okno_tests::{
     desk, people, receipts,
 };
 use serde_json::{Value, json};
-use std::{path::Path, process::Command};
+use std::{
+    path::Path,
+    process::Command,
+    sync::atomic::{AtomicUsize, Ordering},
+};
 
 const KEEPER: &str = "berezina";
 /// What an officer typed for an authority.
@@ -31,6 +35,9 @@ group = ["officer"]
 column = [{ figure = "issued", chart = true }]"#;
 /// Of a page as it travels: a second at 256 kbit/s.
 const BYTES_MAX: usize = 32_000;
+
+/// What [`look`] has found: one run tells of all pages.
+static FAULTS: AtomicUsize = AtomicUsize::new(0);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_files() {
@@ -84,6 +91,7 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
     browser.press("Речная").await;
     browser.see("h1", "Речная").await;
     browser.see("table.report tfoot", "Всего\t4\t").await;
+    assert_eq!(FAULTS.load(Ordering::Relaxed), 0, "faults of pages are printed above");
 }
 
 /// A morning in both offices, complaints of the last weeks, a plan, and a report of the region's own.
@@ -180,7 +188,7 @@ async fn down_to_a_case(browser: &Browser, home: &str) {
 
     // A cell of the week opens as well.
     browser.go(&format!("{home}/head/reports/load")).await;
-    browser.click(".heat a rect").await;
+    browser.click(".heat a").await;
     browser.see(".filters", "День недели").await;
     browser.see(".lying li", "").await;
 }
@@ -339,8 +347,14 @@ async fn look(browser: &Browser, name: &str) {
             std::fs::write(Path::new(folder).join(format!("reports-{name}-{width}.png")), picture)
                 .expect("written");
         }
-        browser.is_accessible().await;
         let fits = "return [document.documentElement, document.querySelector('main')].every((part) => part.scrollWidth <= part.clientWidth)";
-        browser.until(&format!("{name} within {width} pixels"), fits, Vec::new()).await;
+        let mut found = browser.faults().await;
+        if browser.client.execute(fits, Vec::new()).await.expect("a page") != json!(true) {
+            found.push("it is wider than the screen".to_owned());
+        }
+        for fault in found {
+            println!("{name} at {width} pixels: {fault}");
+            FAULTS.fetch_add(1, Ordering::Relaxed);
+        }
     }
 }
