@@ -4,6 +4,7 @@
 use super::backend::Backend;
 use crate::{convert, failure::Failure, front::CallContext, sessions::now_ms};
 use jiff::civil::Date;
+use okno_cluster::api::Proposer;
 use okno_domain::{
     queue::{Queue, Share, TicketState},
     time::{HOUR_MS, MINUTE_MS, local_date},
