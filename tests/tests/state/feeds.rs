@@ -61,10 +61,10 @@ async fn to_the_end(officer: &Desk, case: &str) {
     }
 }
 
-/// What the emulator has taken under this root element, oldest first.
+/// What the emulator has taken under this root element, oldest first, as the signature's transform writes it.
 async fn taken(rig: &Rig, root: &str) -> Vec<String> {
     let received = rig.received().await;
-    let good = received.iter().filter(|one| one["root"] == root && one["fault"].is_null());
+    let good = received.iter().filter(|one| one["root"] == root && one["fault"] == "");
     good.map(|one| one["xml"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -98,7 +98,7 @@ async fn what_happens_is_told_once_and_in_order_over_a_pause_and_a_change_of_lea
     cluster.leader().await;
     to_the_end(&officer, &cases[1]).await;
 
-    // The monitoring refuses one fact: it waits for a person, and its case behind it.
+    // The monitoring refuses one fact: it waits for a person.
     let refusal = json!({ "do": "answer", "with": "access-denied", "matching": "type=\"22\"" });
     rig.order(refusal).await;
     to_the_end(&officer, &cases[2]).await;
@@ -127,10 +127,10 @@ async fn what_happens_is_told_once_and_in_order_over_a_pause_and_a_change_of_lea
     let mut facts = taken(&rig, "FactRequest").await;
     assert_eq!(facts.len(), 3 * VISIT.len() + 1);
     let mut seen = BTreeSet::new();
-    facts.retain(|xml| seen.insert(between(xml, "Fact id=\"", '"').to_owned()));
+    facts.retain(|xml| seen.insert(between(xml, " id=\"", '"').to_owned()));
     let (mut first_of, mut visits) = (BTreeMap::new(), BTreeMap::<&str, Vec<&str>>::new());
     for xml in &facts {
-        let (id, previous) = (between(xml, "Fact id=\"", '"'), between(xml, " previous=\"", '"'));
+        let (id, previous) = (between(xml, " id=\"", '"'), between(xml, " previous=\"", '"'));
         let first = if previous.is_empty() {
             id
         } else {
@@ -145,7 +145,7 @@ async fn what_happens_is_told_once_and_in_order_over_a_pause_and_a_change_of_lea
     for (visitor, case) in (2..).zip(&cases) {
         let number = officer.case(case).await.unwrap().number;
         let own: Vec<_> = statuses.iter().filter(|xml| between(xml, "orderNumber>", '<') == number).collect();
-        let codes: Vec<_> = own.iter().map(|xml| between(xml, "<status>", '<')).collect();
+        let codes: Vec<_> = own.iter().map(|xml| between(xml, ":status>", '<')).collect();
         assert_eq!(codes, ["6", "14", "6", "2", "7", "7", "3"], "{own:?}");
         assert!(
             own[0].contains("CreateOrdersRequest") && own[0].contains(&people::snils(visitor)),

@@ -1,6 +1,9 @@
 //! Kinds of data as data (R-I4): the shipped modules there and back, and a region that adds one by the manual.
 
-use okno_client::v1;
+use okno_client::{
+    state::{Answer, Outcome},
+    v1,
+};
 use okno_tests::{
     channel,
     cluster::{bare, sibling},
@@ -75,11 +78,19 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
         ask.bodies.last_mut().unwrap().body = sample.to_string().into_bytes().into();
     }
     officer.call(ask).await.unwrap();
-    for (number, (code, _)) in (1..).zip(&samples) {
-        let told = ended(&officer, &case, number).await;
-        let answer = told.answer.unwrap_or_else(|| panic!("{code}: {:?}", told.request));
-        assert!(answer.outcome == "data" && !answer.signed_by.is_empty(), "{code}: {answer:?}");
-        assert!(answer.summary.contains(|c| ('а'..='я').contains(&c)), "{code}: {answer:?}");
+    let exchanges = eventually("the end of all requests", ANSWERED_WITHIN, async || {
+        let all = channel::exchanges(&officer, &case).await.map_err(|error| error.to_string())?.exchanges;
+        if all.iter().all(|one| one.state != "sent") { Ok(all) } else { Err(format!("{all:?}")) }
+    })
+    .await;
+    assert_eq!(exchanges.len(), samples.len());
+    for exchange in exchanges {
+        assert_eq!(exchange.state, "answered", "{exchange:?}");
+        let wanted = v1::GetMessageBodyRequest { case_id: case.clone(), body: exchange.received, read: None };
+        let answer = Answer::read(&officer.client, &officer.call(wanted).await.unwrap().body).await.unwrap();
+        let (code, in_russian) = (exchange.kind, answer.summary.contains(|c| ('а'..='я').contains(&c)));
+        assert!(answer.outcome == Outcome::Data && in_russian, "{code}: {answer:?}");
+        assert!(!answer.signed_by.is_empty(), "{code}: {answer:?}");
     }
 
     // Those that come to us.
