@@ -113,7 +113,7 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
         let calls = calls(&rig, mark, fault).await;
         assert!(one.case == asked[2].0.case || calls.len() > 1, "it was sent again: {calls:?}");
         assert!(calls.iter().all(|call| call["id"] == answer.message_id), "{calls:?}");
-        assert_eq!(calls.iter().filter(|call| call["fault"].is_null()).count(), 1, "{calls:?}");
+        assert_eq!(calls.iter().filter(|call| call["fault"] == "").count(), 1, "{calls:?}");
         let sent = String::from_utf8(body(&officer, &one.case, exchange.others.first()).await).unwrap();
         assert!(
             [&answer.message_id, mark, "SignatureValue"].iter().all(|text| sent.contains(*text)),
@@ -438,7 +438,7 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
             calls.iter().all(|call| call["operation"] == "SendResponse" && call["id"] == calls[0]["id"]),
             "{calls:?}"
         );
-        calls.retain(|call| call["fault"].is_null());
+        calls.retain(|call| call["fault"] == "");
         let [taken] = &calls[..] else { panic!("{calls:?}") };
         taken["xml"].as_str().unwrap().to_owned()
     };

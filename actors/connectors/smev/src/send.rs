@@ -98,7 +98,7 @@ impl Connector {
         let Receipt::Fault(fault, bytes) = self.send("SendRequest", &id, envelope).await? else {
             return Ok(Verdict::Await);
         };
-        tracing::warn!(message = message.id, id, fault = fault.name, "SMEV does not take a request");
+        tracing::warn!(request = message.id, id, fault = fault.name, "SMEV does not take a request");
         let reason = fault.told();
         let body = Some(bytes).filter(|bytes| bytes.len() <= BODY_BYTES_MAX / 4);
         // A fault that has no name is a server's or a proxy's own trouble.
