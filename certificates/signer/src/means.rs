@@ -8,7 +8,6 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use okno_signing::contract::{Base64, Call, Hello, MAX_SIGNATURE, VERSION, Value};
 use okno_signing::{Reason, Refusal, Verified};
 use openssl::pkey::PKey;
-use openssl::x509::X509;
 use serde::Serialize;
 
 use crate::cms;
@@ -92,8 +91,10 @@ impl Means {
             Call::SignRaw { key } => value(gost::sign(&self.key(key)?.private, content)?),
             Call::SignCms { key } => value(cms::sign(self.key(key)?, content)?),
             Call::VerifyRaw { certificate, signature, at } => {
-                let certificate = X509::from_der(&certificate.0)
-                    .map_err(|_| Refusal::new(Reason::Malformed, "the certificate is not DER"))?;
+                let certificate = self
+                    .trust
+                    .certificate(&certificate.0)
+                    .ok_or_else(|| Refusal::new(Reason::Malformed, "the certificate is not DER"))?;
                 gost::verify(
                     &certificate,
                     &gost::digest(gost::algorithm_in(&certificate)?, content)?,

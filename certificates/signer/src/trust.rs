@@ -18,11 +18,15 @@ use crate::settings::WithoutList;
 
 /// How many issuers' verdicts on one list are remembered.
 const REMEMBERED: usize = 16;
+/// How many chains are remembered.
+const CHAINS_MAX: usize = 256;
 
 pub struct Trust {
     store: X509Store,
     pub lists: Vec<List>,
     without_list: WithoutList,
+    /// By a certificate's DER: its chain from the store alone, which no moment and no list changes. SMEV signs every message with one.
+    chains: Mutex<HashMap<Vec<u8>, Vec<X509>>>,
 }
 
 /// A revocation list.
@@ -106,7 +110,16 @@ impl Trust {
         // Whatever the region names is trusted, root or not. Dates are judged below, for the moment asked about.
         store.set_flags(X509VerifyFlags::PARTIAL_CHAIN | X509VerifyFlags::NO_CHECK_TIME)?;
         trusted.into_iter().try_for_each(|certificate| store.add_cert(certificate))?;
-        Ok(Self { store: store.build(), lists, without_list })
+        Ok(Self { store: store.build(), lists, without_list, chains: Mutex::default() })
+    }
+
+    /// Reads a certificate, unless it was read before.
+    pub fn certificate(&self, der: &[u8]) -> Option<X509> {
+        self.remembered(der).and_then(|chain| chain.into_iter().next()).or_else(|| X509::from_der(der).ok())
+    }
+
+    fn remembered(&self, der: &[u8]) -> Option<Vec<X509>> {
+        self.chains.lock().unwrap_or_else(PoisonError::into_inner).get(der).cloned()
     }
 
     /// Whose certificate it is, if it was good at `at`. `carried` may help to build the chain and is not trusted.
@@ -191,6 +204,23 @@ impl Trust {
 
     /// From the certificate up to a trusted one.
     fn chain(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
+        if !carried.is_empty() {
+            return self.built(certificate, carried);
+        }
+        let der = certificate.to_der().map_err(failure)?;
+        if let Some(chain) = self.remembered(&der) {
+            return Ok(chain);
+        }
+        let chain = self.built(certificate, &[])?;
+        let mut chains = self.chains.lock().unwrap_or_else(PoisonError::into_inner);
+        if chains.len() >= CHAINS_MAX {
+            chains.clear();
+        }
+        chains.insert(der, chain.clone());
+        Ok(chain)
+    }
+
+    fn built(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
         let mut others = Stack::new().map_err(failure)?;
         carried.iter().try_for_each(|other| others.push(other.clone())).map_err(failure)?;
         let untrusted = |why: &dyn std::fmt::Display| {

@@ -103,7 +103,7 @@ impl Default for Smev {
             test: false,
             provider: true,
             statuses: None,
-            pollers: 16,
+            pollers: 32,
             answers_a_second: 250,
             poll_ms: 3_000,
             lease_ms: 30_000,
