@@ -98,7 +98,17 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
 async fn work(cluster: &Cluster, today: Date) {
     let (admin, kiosk, office) =
         (cluster.admin(), cluster.desk("kiosk", "hall-tikhaya"), people::QUIET_OFFICE);
-    let officers = [cluster.officer(), cluster.desk("operator", people::HEAD)];
+    let officers = [
+        cluster.officer(),
+        accounts::sign_in(
+            &cluster.desk("web", "pages"),
+            proto::AccountKind::Operator,
+            people::HEAD,
+            accounts::PASSWORD,
+        )
+        .await
+        .expect("signed in"),
+    ];
     let services =
         SERVICES.into_iter().flat_map(|(service, cases)| (0..cases).map(move |place| (service, place)));
     for (visitor, (service, place)) in (0..).zip(services) {

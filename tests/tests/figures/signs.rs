@@ -1,7 +1,7 @@
 //! Signs of trouble (R-P4) on three real nodes: they come with their trouble, go with it, and are for heads.
 
 use okno_client::v1::{self as proto, TroubleKind, advance_case_request::Step};
-use okno_tests::{cluster::Cluster, desk::Desk, people};
+use okno_tests::{accounts, cluster::Cluster, desk::Desk, people};
 
 async fn signs(desk: &Desk, office: &str) -> Vec<proto::TroubleSign> {
     let request = proto::ListSignsRequest { read: None, office: office.into(), fresh: true };
@@ -14,7 +14,18 @@ async fn signs_come_and_go_with_their_trouble() {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    let (officer, head) = (cluster.officer(), cluster.desk("operator", people::HEAD));
+    accounts::open(&cluster, people::HEAD).await;
+    let (officer, head) = (
+        cluster.officer(),
+        accounts::sign_in(
+            &cluster.desk("web", "pages"),
+            proto::AccountKind::Operator,
+            people::HEAD,
+            accounts::PASSWORD,
+        )
+        .await
+        .unwrap(),
+    );
     let (kiosk, office) = (cluster.desk("kiosk", "hall-tikhaya"), people::QUIET_OFFICE);
 
     // One visitor at the window, one behind her, one draft: a day like any other.
