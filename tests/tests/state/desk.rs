@@ -117,7 +117,7 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     // A slip stops all of a click.
     let slip = request("gmp.charges-by-uin", &[("uin", "18810000000000000002")]);
     let refused = work.send(vec![request("gmp.charges-by-payer", &[]), slip], false).await.unwrap_err();
-    assert!(refused.problem().message.contains("контрольное число"), "{refused:?}");
+    assert!(refused.problem().message.contains("check digits agree"), "{refused:?}");
     assert!(oknoctl(&cluster, &format!("ask send {case} gmp.charges-by-uin uin=1 --dry-run")).is_err());
 
     let uin = |kind, uin| request(kind, &[("uin", uin)]);
@@ -311,6 +311,6 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     assert!(install(&module.replace("zags.birth", "fns.egrul")).unwrap_err().contains("of the module fns"));
     assert!(install(module).unwrap().contains("zags: 1 kinds of data are installed"));
     let (own, shipped): (Vec<_>, Vec<_>) =
-        work.proposed().await.into_iter().partition(|one| one.reason == "Нужно всегда");
+        work.proposed().await.into_iter().partition(|one| one.reason == "Always");
     assert_eq!((own.len(), shipped), (1, before));
 }
