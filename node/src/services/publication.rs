@@ -10,7 +10,7 @@ use okno_domain::{
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 use okno_proto::v1::{self, PublicationPart, publication_service_server::PublicationService};
-use okno_reports::{Period, compute::figures_by_office, figure};
+use okno_reports::{FactKind, Period, compute::figures_by_office, figure};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
@@ -81,11 +81,13 @@ fn offices(backend: &Backend) -> Result<Vec<v1::PublishedOffice>, Failure> {
     })
 }
 
-/// `cells` in the order of [`FIGURES`]; none: nothing happened there.
-fn published(office: &str, name: &str, cells: &[Option<f64>]) -> v1::PublishedFigures {
+/// `cells` in the order of [`FIGURES`]; none: nothing happened there. `over`: the month is.
+fn published(office: &str, name: &str, cells: &[Option<f64>], over: bool) -> v1::PublishedFigures {
     let one = |(at, (code, ru, en)): (usize, (&str, &str, &str))| {
         let figure = figure::find(code)?;
         let value = cells.get(at).copied().flatten().or((figure.unit == figure::Unit::Count).then_some(0.0));
+        // An officer who watched the mean move would learn the last visitor's marks.
+        let value = value.filter(|_| over || figure.kind != FactKind::Mark);
         let scale = (0..figure.unit.digits()).fold(1.0, |scale, _| scale * 10.0);
         Some(v1::PublishedFigure {
             code: code.to_owned(),
@@ -103,13 +105,14 @@ async fn figures(backend: &Backend, month: &str) -> Result<Vec<v1::PublishedFigu
     })?;
     let (world, period) = (backend.query.world(), Period { from, to: from.last_of_month() });
     let view = backend.figures().view(backend.cluster.applied_index()).await?;
+    let over = period.to < local_date(now_ms(), 0);
     let count = move || {
         let table = figures_by_office(&view, &world.catalogue, period, &FIGURES.map(|(code, ..)| code))?;
         let offices = world.directory.offices().map(|office| {
             let row = table.rows.iter().find(|row| row.keys.first() == Some(&office.code));
-            published(&office.code, &office.name, row.map_or(&[][..], |row| &row.cells[..]))
+            published(&office.code, &office.name, row.map_or(&[][..], |row| &row.cells[..]), over)
         });
-        Ok([published("", "", &table.total.cells)].into_iter().chain(offices).collect())
+        Ok([published("", "", &table.total.cells, over)].into_iter().chain(offices).collect())
     };
     backend.figures().run(count).await
 }

@@ -45,11 +45,11 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     hall.see("#trouble", "Дела с таким номером нет").await;
     look(&hall, "kiosk-number").await;
     // As a scanner does.
-    hall.fill("number", &first.number).await;
+    hall.keys(&first.number).await;
     hall.keys(key::ENTER).await;
     rate(&hall, [5, 4, 3, 2, 1]).await;
     look(&hall, "kiosk-questions").await;
-    hall.press("Готово").await;
+    hall.press("Дальше").await;
     hall.see("#phone", "").await;
     hall.click("[data-type='9']").await;
     hall.click(".done").await;
@@ -63,7 +63,9 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     hall.see("#trouble", "оценка уже поставлена").await;
     drop(hall);
 
-    let phone = Browser::sized(390, 844).await;
+    // A browser does not begin narrower than 500 points.
+    let phone = Browser::open().await;
+    phone.client.set_window_size(360, 900).await.expect("a telephone's screen");
     phone.go(&format!("{home}/mark?number={}", second.number)).await;
     phone.fill("code", &second.receipt_code).await;
     phone.keys(key::ENTER).await;

@@ -4,7 +4,7 @@ use okno_client::v1 as proto;
 use okno_tests::{
     cluster::Cluster,
     eventually, http, people, queue,
-    receipts::{accepted, issued},
+    receipts::{accepted, issued, mark},
 };
 use serde_json::{Value, json};
 use std::{net::SocketAddr, time::Duration};
@@ -55,6 +55,10 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     queue::levelled(&cluster).await;
     let officer = cluster.officer();
     let (open, done) = tokio::join!(accepted(&officer, 1, "8 900 000-00-01"), issued(&officer, 2));
+    let third = accepted(&officer, 3, "").await;
+    for case in [&open, &done, &third] {
+        cluster.desk("kiosk", "hall-tikhaya").call(mark(case, [4; 5], "")).await.unwrap();
+    }
     let hours = (1..=7).map(|weekday| proto::DayHours { weekday, opens_minute: 540, closes_minute: 1_110 });
     let settings = proto::QueueSettings {
         office: people::BUSY_OFFICE.into(),
@@ -106,11 +110,12 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     .await;
     assert_eq!(
         (&figures["region"]["accepted"], &figures["region"]["issued"]),
-        (&json!(2.0), &json!(1.0)),
+        (&json!(3.0), &json!(1.0)),
         "{figures}"
     );
+    assert_eq!(figures["region"].get("mark_average"), Some(&Value::Null), "not while the month runs");
     let accepted = [0, 1].map(|at| figures["offices"][at]["figures"]["accepted"].as_f64());
-    assert_eq!(accepted, [Some(0.0), Some(2.0)], "{figures}");
+    assert_eq!(accepted, [Some(0.0), Some(3.0)], "{figures}");
 
     // Every answer may be kept by anybody, is the same for everybody, and has nothing of a person or a case.
     let (one, page) =

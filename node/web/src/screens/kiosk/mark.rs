@@ -5,7 +5,7 @@ use crate::{
     screens::marks::{Sent, consent, questions, thanks},
     server::App,
     trouble::Shown,
-    ui::parts::request,
+    ui::{Language, parts::request},
     visit::Device,
 };
 use axum::{
@@ -19,15 +19,19 @@ pub const PATH: &str = "/kiosk/mark";
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route(PATH, get(number).post(ask))
+        .route(PATH, get(begin).post(ask))
         .route("/kiosk/mark/phone", post(phone))
         .route("/kiosk/mark/give", post(give))
 }
 
-/// A scanner types the digits and presses Enter.
-async fn number(device: Device) -> Markup {
-    let l = device.l;
+async fn begin(device: Device) -> Markup {
+    number(device.l, "")
+}
+
+/// A scanner types the digits and presses Enter: so after a refusal the field is empty again, and has the focus.
+fn number(l: Language, refusal: &str) -> Markup {
     let content = html! {
+        @if !refusal.is_empty() { div #trouble role="alert" { p { (refusal) } } }
         form.code.long method="post" action=(PATH) {
             label for="number" { (l.t("Наберите номер с расписки или поднесите её штрихкод к сканеру", "Type the number on your receipt, or hold its barcode to the scanner")) }
             input #number name="number" inputmode="none" autocomplete="off" autofocus;
@@ -39,13 +43,16 @@ async fn number(device: Device) -> Markup {
 
 async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
     let l = device.l;
-    let checked = device.call(sent.check()).await?;
+    let checked = match device.call(sent.check()).await {
+        Err(trouble) if trouble.reason.starts_with("MARK_") => return Ok(number(l, &trouble.text)),
+        checked => checked?,
+    };
     let content = html! {
         form.ratings method="post" action=(if checked.survey { "/kiosk/mark/phone" } else { "/kiosk/mark/give" }) {
             (request())
             input type="hidden" name="number" value=(checked.number);
             (questions(l))
-            button { (l.t("Готово", "Done")) }
+            button { (if checked.survey { l.t("Дальше", "Next") } else { l.t("Отправить оценку", "Send") }) }
         }
     };
     Ok(screen(l, l.t("Оцените услугу", "Rate the service"), PATH, content))

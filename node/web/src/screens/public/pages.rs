@@ -67,13 +67,16 @@ pub fn offices(l: Language, offices: &[v1::PublishedOffice]) -> Markup {
 fn office(l: Language, office: &v1::PublishedOffice) -> Markup {
     let now = time::now(office.utc_offset_minutes);
     let hours = |day: Date| office.days.iter().find(|open| open.day == day.to_string());
+    let minute = u32::from(now.hour().unsigned_abs()) * 60 + u32::from(now.minute().unsigned_abs());
+    let open = |day: &v1::OpenDay| (day.opens_minute..day.closes_minute).contains(&minute);
+    let closed = office.has_hours && !hours(now.date()).is_some_and(open);
     let minutes = l.t(" мин", " min");
     html! {
         section.panel data-office=(office.code) {
             h2 { (office.name) }
             p { (office.address) }
             p.waits {
-                @if office.waiting == 0 { (l.t("Никто не ждёт", "Nobody waits")) } @else {
+                @if office.waiting == 0 { (if closed { l.t("Закрыто", "Closed") } else { l.t("Никто не ждёт", "Nobody waits") }) } @else {
                     (l.t("В очереди: ", "In the queue: ")) (office.waiting)
                     (l.t(", дольше всех ждут ", "; the longest wait is ")) (office.longest_wait_minutes) (minutes)
                 }
