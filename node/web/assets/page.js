@@ -28,6 +28,7 @@ function show(html, path, push) {
   redraw();
   began(main);
   scrollTo(0, 0);
+  if (location.hash) document.getElementById(location.hash.slice(1))?.scrollIntoView();
   const first = $('[autofocus]', main);
   if (first) first.focus();
   else main.focus({ preventScroll: true });

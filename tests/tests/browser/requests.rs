@@ -99,7 +99,13 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.press("Платёжный документ").await;
     clerk.has_printed(1).await;
     assert!(clerk.paper().await.contains(&uin));
-    let sheet = picture(&cluster, &clerk, "payment").await;
+    picture(&cluster, &clerk, "payment").await;
+    // A screen has two points for a module where a printer has a dozen: the reader is held closer.
+    let closer = "const code = document.querySelector('[data-sheet]').contentDocument.querySelector('.qr');
+        const side = 5 * code.viewBox.baseVal.width;
+        code.style.cssText = `position: fixed; top: 0; left: 0; padding: 24px; background: #fff; width: ${side}px; height: ${side}px`";
+    clerk.client.execute(closer, Vec::new()).await.expect("a code");
+    let sheet = picture(&cluster, &clerk, "code").await;
     let read = Command::new("zbarimg")
         .args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary"])
         .arg(sheet)

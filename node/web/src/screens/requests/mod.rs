@@ -66,7 +66,7 @@ async fn send(
         v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
     let to = match signed.call(request).await?.requests.as_slice() {
         [number] => format!("/cases/{id}/answers/{number}"),
-        _ => format!("/cases/{id}"),
+        _ => format!("/cases/{id}#asks"),
     };
     Ok(Redirect::to(&to).into_response())
 }
@@ -117,7 +117,7 @@ async fn give_up(signed: Signed, Path(id): Path<String>, Form(earlier): Form<Ear
     signed.needs(WORKERS)?;
     let meta = forms::meta(&earlier.request, 0);
     signed.call(v1::GiveUpAskRequest { meta, case_id: id.clone(), asking: earlier.number }).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(Redirect::to(&format!("/cases/{id}#asks")).into_response())
 }
 
 fn is_awaited(request: &v1::KindExchange) -> bool {
