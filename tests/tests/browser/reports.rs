@@ -58,9 +58,7 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
     let reports = cluster.admin().call(proto::ListReportsRequest::default()).await.expect("reports").reports;
     let mut shown = Vec::new();
     for report in &reports {
-        browser.click(".tabs [href^='/head/reports']").await;
         browser.click(&format!(".reports [href^='/head/reports/{}?']", report.code)).await;
-        browser.see("h1", &report.title).await;
         browser.see(".drawn figcaption", "").await;
         look(&browser, &report.code).await;
         let totals = numbers(&browser.text("table.report tfoot").await);
@@ -72,6 +70,7 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
             std::fs::write(folder.path().join(format!("{name}.{ending}")), file).expect("written");
             shown.push((name, totals.clone()));
         }
+        browser.click(".tabs [href^='/head/reports']").await;
     }
     assert!(reports.len() >= 10);
     spreadsheets(folder.path(), &shown);

@@ -43,12 +43,9 @@ async fn signs_come_and_go_with_their_trouble() {
     let found = signs(&head, office).await;
     let [queue, open] = found.as_slice() else { panic!("{found:?}") };
     assert_eq!((queue.kind(), open.kind()), (TroubleKind::Queue, TroubleKind::Drafts));
-    assert!(queue.title.starts_with("Очередь превысит норму в 15 мин"), "{queue:?}");
-    assert!(
-        queue.grounds.contains("В очереди 8 человек") && queue.grounds.contains("работает окон: 1"),
-        "{queue:?}"
-    );
-    assert!(open.subject == people::OFFICER && open.title.ends_with("8 открытых черновиков"), "{open:?}");
+    assert!(queue.title.starts_with("The queue will pass the norm of 15 min"), "{queue:?}");
+    assert!(queue.grounds.contains("8 wait") && queue.grounds.contains("windows at work: 1"), "{queue:?}");
+    assert!(open.subject == people::OFFICER && open.title.ends_with("8 open drafts"), "{open:?}");
     let mut cited: Vec<String> = open.cases.iter().map(|case| case.case_id.clone()).collect();
     cited.sort();
     drafts.sort();

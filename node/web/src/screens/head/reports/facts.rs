@@ -41,7 +41,7 @@ async fn list(page: &Page) -> Shown<Markup> {
         (l.t("Офис", "Office"), |fact| &fact.office),
         (l.t("Услуга", "Service"), |fact| &fact.service),
         (l.t("Ведомство", "Authority"), |fact| &fact.authority),
-        (l.t("Специалист", "Officer"), |fact| &fact.officer),
+        (l.t("Сотрудник", "Officer"), |fact| &fact.officer),
         (l.t("Подробнее", "Detail"), |fact| &fact.detail),
     ];
     // Columns that say nothing are left out.

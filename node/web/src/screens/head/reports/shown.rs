@@ -113,6 +113,10 @@ impl Figures<'_> {
     fn markup(&self) -> Markup {
         let l = self.page.signed.l;
         let total = self.found.total.clone().unwrap_or_default();
+        // What is drawn matters most, wherever it stands in the table.
+        let mut cards: Vec<_> = self.report.columns.iter().enumerate().collect();
+        cards.sort_by_key(|(_, column)| !column.charted);
+        cards.truncate(CARDS);
         let file = self.wish.with(|_| ());
         html! {
             div.heading {
@@ -128,7 +132,7 @@ impl Figures<'_> {
             @if self.found.rows.is_empty() && !self.wish.by.is_empty() {
                 (nothing(l.t("За эти дни в отчёте ничего нет", "The report has nothing for these days")))
             } @else {
-                dl.cards.totals { @for (place, column) in self.report.columns.iter().enumerate().take(CARDS) {
+                dl.cards.totals { @for (place, column) in cards {
                     div { dt { (titled(l, column)) } dd { (self.figure(&total, place, column)) } }
                 } }
                 (drawn::charts(self))
