@@ -15,6 +15,9 @@ use serde_json::json;
 use std::path::Path;
 
 const MANUAL: &str = include_str!("../../../docs/modules.md");
+/// The samples' charge has no payments at the emulator; this one has.
+const UNPAID: &str = "18810000000000000001";
+const PAID: &str = "18810000000000000079";
 /// As much of the tax service's schema as the new kind needs. It takes only the emulator's region, 99.
 const SCHEMA: &str = r#"<xs:schema xmlns:xs="http://www.w3.org/2001/XMLSchema" elementFormDefault="qualified"
     targetNamespace="urn://x-artefacts-fns-vipul-tosmv-ru/311-14/4.0.6">
@@ -75,7 +78,7 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
     let one = ask.bodies.remove(0);
     for (_, sample) in &samples {
         ask.bodies.push(one.clone());
-        ask.bodies.last_mut().unwrap().body = sample.to_string().into_bytes().into();
+        ask.bodies.last_mut().unwrap().body = sample.to_string().replace(UNPAID, PAID).into_bytes().into();
     }
     officer.call(ask).await.unwrap();
     let exchanges = eventually("the end of all requests", ANSWERED_WITHIN, async || {
