@@ -73,6 +73,6 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
     rig.drained().await;
     let counts = rig.counts().await;
     assert!(counts["requests"] == LIES.len() + 3 && counts["entity_fetched"] == 0, "{counts}");
-    assert_eq!(asks::parked(&admin).await.len(), LIES.len() + 1);
+    assert_eq!(asks::parked_wrongly(&rig, &admin).await, Vec::<String>::new());
     assert!(rig.connector().is_some(), "the connector has ended");
 }

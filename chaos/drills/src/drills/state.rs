@@ -51,8 +51,8 @@ async fn ask(officer: &Desk, asked: &mut Vec<Asked>, count: u32) {
     }
 }
 
-/// Every request has the true answer and nothing else, SMEV took each once, and so many letters are parked.
-async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked], parked: usize) {
+/// Every request has the true answer and nothing else, SMEV took each once, and nothing true is parked.
+async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked]) {
     let mut wrong = Vec::new();
     for one in asked {
         wrong.extend(one.truly_answered(officer).await.err());
@@ -62,13 +62,10 @@ async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked], p
         let letters = channel::exchanges(officer, &one.case).await.expect("a case is read").letters;
         wrong.extend(letters.iter().map(|letter| format!("{one:?} has a letter: {}", letter.subject)));
     }
-    let (counts, letters) = (rig.counts().await, asks::parked(&bench.cluster().admin()).await.len());
-    let held = wrong.is_empty() && counts["requests"] == asked.len() && letters == parked;
-    let detail = format!(
-        "{} requests, {} taken by SMEV, {letters} letters parked {wrong:?}",
-        asked.len(),
-        counts["requests"]
-    );
+    wrong.extend(asks::parked_wrongly(rig, &bench.cluster().admin()).await);
+    let taken = rig.counts().await["requests"].clone();
+    let held = wrong.is_empty() && taken == asked.len();
+    let detail = format!("{} requests, {taken} taken by SMEV; amiss: {wrong:?}", asked.len());
     bench.check(Invariant::AnsweredOnce, held, detail);
 }
 
@@ -110,7 +107,7 @@ async fn state_lies(bench: &mut Bench) {
             outcome.as_ref().map_or_else(Clone::clone, |letter| format!("{}: {}", lie.0, letter.reason));
         bench.check(Invariant::Refused, outcome.is_ok(), detail);
     }
-    settle(bench, &rig, &officer, &asked, LIES.len()).await;
+    settle(bench, &rig, &officer, &asked).await;
     bench.over(fault);
     let counts = rig.counts().await;
     bench.injected("lost-call", counts["lost"].as_u64().unwrap_or_default());
@@ -153,7 +150,7 @@ async fn signer_lost(bench: &mut Bench) {
     rig.start_signer().await;
     bench.over(fault);
     let back = std::time::Instant::now();
-    settle(bench, &rig, &officer, &asked, 0).await;
+    settle(bench, &rig, &officer, &asked).await;
     bench.figure("all_answered_after_ms", back.elapsed().as_secs_f64() * 1e3);
 
     let fault = bench.fault("the signer hangs");
@@ -164,7 +161,7 @@ async fn signer_lost(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
     rig.signal_signer(libc::SIGCONT);
     bench.over(fault);
-    settle(bench, &rig, &officer, &asked, 0).await;
+    settle(bench, &rig, &officer, &asked).await;
     let faults = &rig.counts().await["faults"];
     let unsigned = !faults["NoSignatureFound"].is_null() || !faults["SignatureIsInvalid"].is_null();
     bench.check(Invariant::StopsWhenWrong, !unsigned, format!("SMEV's faults: {faults}"));

@@ -119,8 +119,20 @@ pub async fn refused(
     let (id, said) = acknowledged(rig, lie).await;
     let mut letters = parked(admin).await;
     letters.retain(|letter| letter.outside_id.contains(&id));
-    match &letters[..] {
-        [letter] if letter.reason == reason && said == accepted => Ok(letter.clone()),
+    // One that came again before its Ack arrived was signed anew, and may be kept again.
+    match letters.first() {
+        Some(first) if said == accepted && letters.iter().all(|letter| letter.reason == reason) => {
+            Ok(first.clone())
+        }
         _ => Err(format!("{lie}: acknowledged with accepted={said}, parked as {letters:?}")),
     }
+}
+
+/// Subjects of the parked letters that are no lies of the emulator.
+pub async fn parked_wrongly(rig: &Rig, admin: &Desk) -> Vec<String> {
+    let (letters, deliveries) = (parked(admin).await, rig.delivered().await);
+    let lies = deliveries.iter().filter(|one| !one["lie"].is_null());
+    let ids: Vec<&str> = lies.filter_map(|one| one["id"].as_str()).collect();
+    let others = letters.into_iter().filter(|letter| !ids.iter().any(|id| letter.outside_id.contains(id)));
+    others.map(|letter| letter.subject).collect()
 }

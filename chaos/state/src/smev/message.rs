@@ -6,6 +6,7 @@ use crate::smev::{Reply, Version, mtom};
 use crate::xml::{escape, now};
 use crate::{dsig, ftp};
 use std::sync::Arc;
+use std::time::Duration;
 
 const HUGE_BYTES: usize = 50_000_000;
 /// What a changed message shows, so that a test can look for it.
@@ -83,6 +84,13 @@ impl Message {
         Self { id: new_id(), original, kind, sent: now(), said, lie: None, file: None, repeats: false }
     }
 
+    /// How much longer than a small one it may stay unacknowledged: a second for every 2 MB.
+    pub fn patience(&self) -> Duration {
+        let file = self.file.as_ref().map_or(0, |file| file.bytes.len());
+        let bytes = if self.lie == Some(Lie::Huge) { HUGE_BYTES } else { file };
+        Duration::from_millis(bytes as u64 / 2_000)
+    }
+
     /// What an answer to this request must name as `To`.
     pub fn reply_to(id: &str) -> String {
         gost::base(format!("{{\"mid\":\"{id}\"}}").as_bytes())
@@ -120,12 +128,6 @@ impl Message {
     fn content(&self, keys: &Keys) -> anyhow::Result<String> {
         Ok(match &self.said {
             Said::Data(xml) | Said::Request(xml) => {
-                let mut xml = xml.clone();
-                if self.lie == Some(Lie::Huge) {
-                    let filler =
-                        format!("<p:Filler xmlns:p=\"urn:okno:emulator\">{}</p:Filler>", "x".repeat(50_000));
-                    xml.insert_str(xml.rfind("</").unwrap_or(0), &filler.repeat(HUGE_BYTES / 50_000));
-                }
                 format!("<b:MessagePrimaryContent>{xml}</b:MessagePrimaryContent>{}", self.file_header(keys)?)
             }
             Said::Rejected(code, why) => format!(
@@ -257,6 +259,11 @@ impl Message {
                 format!("<!DOCTYPE soap:Envelope [<!ENTITY e SYSTEM \"{entity}\">]>"),
                 change(&honest, "&e;"),
             ),
+            // Blanks between elements are not signed: the signature stays good, and 50 MB cost next to nothing to make.
+            Some(Lie::Huge) => {
+                let (head, tail) = honest.split_at(honest.rfind("</").unwrap_or(0));
+                (String::new(), [head, &" ".repeat(HUGE_BYTES), tail].concat())
+            }
             _ => (String::new(), honest),
         };
         let carried = self.file.as_ref().filter(|file| file.way != Way::Ftp).map(|file| {

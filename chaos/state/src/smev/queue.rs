@@ -1,7 +1,7 @@
 //! One queue of SMEV: what is not acknowledged comes again.
 
 use crate::smev::message::Message;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 pub struct Queue {
     waiting: VecDeque<Arc<Message>>,
     out: HashMap<String, (Arc<Message>, Instant)>,
-    /// In the order in which they went out. An entry of what was acknowledged since is skipped.
-    went: VecDeque<(Instant, String)>,
+    /// By the moment from which their time counts. An entry of what was acknowledged since is skipped.
+    went: BTreeSet<(Instant, String)>,
 }
 
 impl Queue {
@@ -21,21 +21,21 @@ impl Queue {
     /// The oldest that is wanted. Those whose time is over go to the end first, so that one that nobody can read does not
     /// stop the others.
     pub fn take(&mut self, again_after: Duration, wanted: impl Fn(&Message) -> bool) -> Option<Arc<Message>> {
-        while let Some((since, id)) = self.went.front() {
+        while let Some((since, id)) = self.went.first() {
             let still_out = self.out.get(id).is_some_and(|(_, latest)| latest == since);
-            if still_out && since.elapsed() < again_after {
+            if still_out && Instant::now() < *since + again_after {
                 break;
             }
             if still_out {
                 self.waiting.extend(self.out.remove(id).map(|(message, _)| message));
             }
-            self.went.pop_front();
+            self.went.pop_first();
         }
         let place = self.waiting.iter().position(|message| wanted(message))?;
         let message = self.waiting.remove(place)?;
-        let now = Instant::now();
-        self.went.push_back((now, message.id.clone()));
-        self.out.insert(message.id.clone(), (message.clone(), now));
+        let since = Instant::now() + message.patience();
+        self.went.insert((since, message.id.clone()));
+        self.out.insert(message.id.clone(), (message.clone(), since));
         Some(message)
     }
 
