@@ -19,6 +19,13 @@ async fn look(browser: &Browser, name: &str) {
     browser.until(name, "return document.documentElement.scrollWidth <= innerWidth", Vec::new()).await;
 }
 
+/// A scanner types where the focus is.
+async fn scan(kiosk: &Browser, number: &str) {
+    kiosk.until("the focus in the field", "return document.activeElement.id === 'number'", Vec::new()).await;
+    kiosk.keys(number).await;
+    kiosk.keys(key::ENTER).await;
+}
+
 async fn rate(browser: &Browser, marks: [u32; 5]) {
     browser.see(".rating", "").await;
     for (name, mark) in ["time", "queue", "staff", "comfort", "information"].into_iter().zip(marks) {
@@ -44,9 +51,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     hall.click(".done").await;
     hall.see("#trouble", "Дела с таким номером нет").await;
     look(&hall, "kiosk-number").await;
-    // As a scanner does.
-    hall.keys(&first.number).await;
-    hall.keys(key::ENTER).await;
+    scan(&hall, &first.number).await;
     rate(&hall, [5, 4, 3, 2, 1]).await;
     look(&hall, "kiosk-questions").await;
     hall.press("Дальше").await;
@@ -58,8 +63,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     hall.press("Отправить оценку без телефона").await;
     hall.see("h1", "Спасибо").await;
     hall.go(&format!("{home}/kiosk/mark")).await;
-    hall.fill("number", &first.number).await;
-    hall.keys(key::ENTER).await;
+    scan(&hall, &first.number).await;
     hall.see("#trouble", "оценка уже поставлена").await;
     drop(hall);
 

@@ -86,6 +86,7 @@ mod tests {
             Verdict::Fail { .. } => "fail",
             Verdict::Reject { .. } => "reject",
             Verdict::Ask(_) => "ask",
+            Verdict::Await | Verdict::Postpone(_) => "later",
         };
         for (status, expected) in [
             (200, "complete"),
