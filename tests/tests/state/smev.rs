@@ -466,7 +466,11 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
         Answer::read(&officer.client, &body(&officer, &case, letters[1].body.as_ref()).await).await.unwrap();
     assert_eq!(file(&officer, &result.attachments[0].file).await.len(), 1_000);
     assert!(!result.sections.is_empty(), "{result:?}");
-    assert!(String::from_utf8(file(&officer, &result.sent.file).await).unwrap().contains("ResultResponse"));
+    assert!(
+        String::from_utf8(result.sent.bytes(&officer.client).await.unwrap())
+            .unwrap()
+            .contains("ResultResponse")
+    );
 
     // A result for no case of ours, and a request of a kind that we do not serve, wait for a person.
     respond(json!({"do": "send-result", "number": "12345"})).await;

@@ -37,6 +37,8 @@ struct Line {
     busy: Notify,
     /// Polls in a row that failed.
     failures: AtomicU32,
+    /// Has a further owner for each poll that has brought no readable message yet.
+    asking: Arc<()>,
     /// When the next call may be made.
     paced: Mutex<Instant>,
     stop: CancellationToken,
@@ -60,6 +62,7 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
             right: right.clone(),
             busy: Notify::new(),
             failures: AtomicU32::new(0),
+            asking: Arc::new(()),
             paced: Mutex::new(Instant::now()),
             stop: stop.clone(),
         });
@@ -126,7 +129,10 @@ impl Line {
     async fn prompt(self: Arc<Self>) {
         let usual = Duration::from_millis(self.connector.smev.poll_ms);
         loop {
-            self.busy.notify_one();
+            // Asking more of a slow SMEV, or while something huge is read, would only fetch the same again.
+            if Arc::strong_count(&self.asking) == 1 {
+                self.busy.notify_one();
+            }
             let pause = usual.saturating_mul(2_u32.saturating_pow(self.failures.load(Ordering::Relaxed)));
             if self.stop.run_until_cancelled(sleep(pause.min(PAUSE_MAX).max(usual))).await.is_none() {
                 return;
@@ -148,7 +154,12 @@ impl Line {
             if self.stop.is_cancelled() || self.stop.run_until_cancelled(turn).await != Some(true) {
                 return;
             }
-            let taken = self.connector.take(self.queue, || self.busy.notify_one()).await;
+            let asking = self.asking.clone();
+            let came = || {
+                drop(asking);
+                self.busy.notify_one();
+            };
+            let taken = self.connector.take(self.queue, came).await;
             rests = !matches!(taken, Ok(true));
             match taken {
                 Ok(_) => self.failures.store(0, Ordering::Relaxed),

@@ -67,7 +67,7 @@ pub fn fingerprint(bytes: &[u8]) -> String {
 
 impl Connector {
     /// False: the queue is empty. `came` is called as soon as it is known not to be.
-    pub(crate) async fn take(&self, queue: Queue, came: impl Fn()) -> Result<bool, Later> {
+    pub(crate) async fn take(&self, queue: Queue, came: impl FnOnce()) -> Result<bool, Later> {
         let reply = &self.call(&self.smev.writer().get(queue, jiff::Timestamp::now())).await?;
         let unread = async |why: &Wrong| {
             // Without an id it is no message but a proxy's page: there is nothing to keep or to acknowledge.
@@ -142,7 +142,12 @@ impl Connector {
             ..Answer::default()
         };
         // Never under the bare id that it claims: the true message may still come.
-        let known_as = format!("refused:{id}:{}", fingerprint(&reply.body));
+        let known_as = if reason == TOO_LARGE && !id.is_empty() {
+            // Each delivery differs by its time, and one copy is enough.
+            format!("refused:{id}:{TOO_LARGE}")
+        } else {
+            format!("refused:{id}:{}", fingerprint(&reply.body))
+        };
         patiently(|| self.park(&known_as, reason, answer.clone(), reply)).await?;
         if !original.is_empty() {
             let effect = v1::AnswerEffect::Progress.into();
@@ -167,6 +172,10 @@ impl Connector {
         answer: Answer,
         reply: &Reply,
     ) -> Result<(), Later> {
+        let find = v1::FindMessage { outside_id: String::new(), answer_id: known_as.to_owned() };
+        if self.notes.say(Said::Find(find)).await?.duplicate {
+            return Ok(());
+        }
         let subject = xml::line(&answer.summary, LINE_MAX);
         let kept = self.keep(answer, Some(reply), &[]).await?;
         let letter = v1::LetterCame {
