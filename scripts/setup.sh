@@ -22,6 +22,8 @@ have npm || missing="$missing npm"
 # Nodes draw pages of scans with poppler. Tests have libtiff and OpenSSL make samples, as scanners and signers do.
 have pdftoppm || missing="$missing poppler-utils"
 have tiffcp || missing="$missing libtiff-tools"
+# They read the QR code of a printed payment document back.
+have zbarimg || missing="$missing zbar-tools"
 have openssl || missing="$missing openssl"
 # The signer and the emulator of the state's systems link the system's OpenSSL, and load its GOST engine.
 have pkg-config || missing="$missing pkg-config"
@@ -97,6 +99,6 @@ if have apt-get; then
     fi
 else
     echo "setup: please install (Debian's names):$missing$unpacked" >&2
-    echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils libtiff-tools; Arch: base-devel protobuf clang python chromium npm poppler libtiff" >&2
+    echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler libtiff zbar" >&2
     exit 1
 fi

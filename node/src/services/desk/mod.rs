@@ -141,7 +141,7 @@ async fn propose(
         // With several applicants, a request counts for the one whose details it has.
         let theirs = |sent: &kinds::Request| {
             let sent = kind.written(sent);
-            let own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));
+            let mut own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));
             own.into_iter()
                 .all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
         };
