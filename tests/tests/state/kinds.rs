@@ -108,12 +108,14 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
             && answered("ResultResponse").contains(">true<")
     );
     let letter = eventually("the other centre's result", ANSWERED_WITHIN, async || {
-        officer
-            .call(v1::GetAnswerRequest { case_id: case.clone(), number: 1, letter: true, read: None })
-            .await
+        let letters = channel::exchanges(&officer, &case).await.unwrap().letters;
+        letters.into_iter().find(|letter| letter.kind == "mfc.result").ok_or("not yet")
     })
     .await;
-    assert!(letter.answer.unwrap().summary.contains("98-000001: услуга оказана"));
+    let wanted =
+        v1::GetAnswerRequest { case_id: case.clone(), number: letter.number, letter: true, read: None };
+    let result = officer.call(wanted).await.unwrap().answer.unwrap();
+    assert!(result.summary.contains("98-000001: услуга оказана"), "{result:?}");
 }
 
 /// The file of this name as the manual prints it.
