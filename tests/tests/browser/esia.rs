@@ -24,7 +24,7 @@ async fn centre() -> (Cluster, Rig) {
             "redirect_uri": format!("{}/esia/back", home(&cluster, node)),
             "generation": if node == 1 { 2 } else { 1 },
             "client_certificate_hash": hash,
-            "certificates": [rig.keys.join("provider.pem"), rig.keys.join("esia.pem")],
+            "certificates": [rig.keys.join("smev.pem"), rig.keys.join("esia.pem")],
         });
         cluster.set_of(node, "web", "esia", toml::Value::try_from(esia).unwrap());
     }
@@ -83,7 +83,15 @@ async fn an_officer_links_her_account_and_nobody_else_gets_in_by_it() {
     browser.see("h1", "Вход").await;
     assert_eq!(oknoctl(&cluster, &["account", "esia", people::OFFICER, ANNA]).await.code, 0);
 
-    for lie in ["wrong-signature", "foreign-key", "alg-none", "other-audience", "other-issuer", "expired"] {
+    for lie in [
+        "wrong-signature",
+        "foreign-key",
+        "alg-none",
+        "other-audience",
+        "other-issuer",
+        "other-state",
+        "expired",
+    ] {
         rig.order(json!({"do": "esia-lie", "lie": lie})).await;
         visit(&browser, &current, &person(ANNA)).await;
         browser.see("main", "не прошёл проверку").await;
