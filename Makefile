@@ -27,8 +27,8 @@ FAULTS := --features okno-node/test-faults,okno-chaos/mutants
 # Drills that continuous integration runs: none needs root.
 DRILLS_CI := leader-lost kill-all leader-paused
 
-.PHONY: help env setup setup-drills build dist dist-measure run test prove bench measure-operations measure-queues \
-	lint fmt deny contracts axe record deb check-deb vectors
+.PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
+	measure-queues lint fmt deny contracts axe record deb check-deb vectors
 
 help: ## this list
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
@@ -76,8 +76,15 @@ prove: setup-drills ## the whole proof: every mutant, 20,000 seeds, every drill 
 	$(BIN)/okno-chaos sim --seeds 20000
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
-bench: dist ## durable writes and linearizable reads at 1, 16, 64 and 256 clients
-	sh scripts/bench.sh $(DIST)
+bench: dist ## Okno and etcd in turns: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 7 minutes
+	@sh scripts/setup.sh bench
+	python3 scripts/bench.py $(DIST) versus
+
+bench-growth: dist ## p99 and memory with 100,000 and 1,000,000 cases on disk
+	python3 scripts/bench.py $(DIST) growth
+
+bench-day: dist ## a large region's day in a quarter of an hour
+	python3 scripts/bench.py $(DIST) day
 
 dist-measure: setup ## build the same programs and those that measure them
 	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-tests -p okno-runtime \

@@ -63,6 +63,10 @@ if [ "${1:-}" = drills ]; then
     have mkfs.ext4 && have e2fsck || missing="$missing e2fsprogs"
     have losetup && have mount && have unshare || missing="$missing mount util-linux"
 fi
+# `setup.sh bench`: what Okno is compared with.
+if [ "${1:-}" = bench ]; then
+    have etcd || unpacked="$unpacked etcd-server"
+fi
 
 if ! have cargo; then
     echo "setup: cargo is missing. Install Rust 1.95 with rustup (https://rustup.rs), then run make again." >&2
@@ -89,6 +93,7 @@ if have apt-get; then
         (cd "$work" && apt-get download -qq $unpacked)
         for package in "$work"/*.deb; do dpkg-deb --extract "$package" "$work/files"; done
         [ ! -e "$work/files/usr/bin/promtool" ] || $run install -D -t /usr/local/bin "$work/files/usr/bin/promtool"
+        [ ! -e "$work/files/usr/bin/etcd" ] || $run install -D -t /usr/local/bin "$work/files/usr/bin/etcd"
         [ ! -e "$work/files/lib/nut/upsd" ] || $run install -D -t $nut "$work/files/lib/nut/upsd" "$work/files/lib/nut/dummy-ups"
         if [ -e "$work/files/usr/sbin/exim4" ]; then
             # Not set-uid, as the package has it. It does not start without the account that it was built for.

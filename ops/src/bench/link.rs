@@ -2,10 +2,11 @@
 //!
 //! Invariant: at most one connection is open or being opened; those who find it closed wait for one of them.
 
+use super::etcd;
 use http::{Uri, uri::PathAndQuery};
 use hyper::{body::Incoming, client::conn::http2::SendRequest};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use okno_client::{Call, Class, Connector, classify};
+use okno_client::{Call, Class, Connector, Effect, classify};
 use std::{
     cell::RefCell,
     future::Future,
@@ -21,22 +22,38 @@ use tonic_prost::ProstCodec;
 /// Responses in flight on one connection: a quarter of the clients of the largest run, a few kilobytes each.
 const WINDOW: u32 = 4 * 1024 * 1024;
 
+/// Whom a link connects to.
+#[derive(Clone)]
+pub enum Server {
+    Okno(Connector),
+    Etcd(etcd::Member),
+}
+
+impl Server {
+    pub fn address(&self) -> &str {
+        match self {
+            Self::Okno(connector) => connector.address(),
+            Self::Etcd(member) => &member.address,
+        }
+    }
+}
+
 /// One HTTP/2 connection to an endpoint, opened again when it was lost.
 pub struct Link {
-    connector: Connector,
+    server: Server,
     origin: Uri,
     sender: RefCell<Option<SendRequest<Body>>>,
     opening: Mutex<()>,
 }
 
 impl Link {
-    pub fn new(connector: Connector) -> Result<Self, http::uri::InvalidUri> {
-        let origin = Uri::try_from(format!("https://{}", connector.address()))?;
-        Ok(Self { connector, origin, sender: RefCell::new(None), opening: Mutex::new(()) })
+    pub fn new(server: Server) -> Result<Self, http::uri::InvalidUri> {
+        let origin = Uri::try_from(format!("https://{}", server.address()))?;
+        Ok(Self { server, origin, sender: RefCell::new(None), opening: Mutex::new(()) })
     }
 
     pub fn address(&self) -> &str {
-        self.connector.address()
+        self.server.address()
     }
 
     pub async fn connect(&self) -> io::Result<()> {
@@ -55,7 +72,10 @@ impl Link {
         if let Some(sender) = self.current() {
             return Ok(sender);
         }
-        let io = TokioIo::new(self.connector.connect().await?);
+        let io = TokioIo::new(match &self.server {
+            Server::Okno(connector) => connector.connect().await?,
+            Server::Etcd(member) => member.connect().await?,
+        });
         let (sender, connection) = hyper::client::conn::http2::Builder::new(TokioExecutor::new())
             .initial_stream_window_size(WINDOW)
             .initial_connection_window_size(WINDOW)
@@ -70,21 +90,30 @@ impl Link {
 
     /// One attempt.
     pub async fn call<C: Call>(&self, request: C, timeout: Duration) -> Result<C::Response, Class> {
+        self.send(C::PATH, C::EFFECT, request, timeout).await
+    }
+
+    /// The same for any method.
+    pub async fn send<Q, R>(&self, path: &'static str, effect: Effect, request: Q, timeout: Duration) -> Result<R, Class>
+    where
+        Q: prost::Message + 'static,
+        R: prost::Message + Default + 'static,
+    {
         let Ok(sender) = self.open().await else { return Err(Class::NotApplied) };
         let mut message = Request::new(request);
         message.set_timeout(timeout);
         let mut grpc = Grpc::with_origin(Sender(sender), self.origin.clone());
         let call = async {
             grpc.ready().await.map_err(|error| tonic::Status::unavailable(error.to_string()))?;
-            grpc.unary(message, PathAndQuery::from_static(C::PATH), ProstCodec::<C, C::Response>::default())
+            grpc.unary(message, PathAndQuery::from_static(path), ProstCodec::<Q, R>::default())
                 .await
         };
         match tokio::time::timeout(timeout, call).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => {
-                let reading = classify(&status, C::EFFECT);
+                let reading = classify(&status, effect);
                 tracing::debug!(
-                    method = C::PATH,
+                    method = path,
                     reason = reading.problem.reason,
                     text = reading.problem.message,
                     "failed"

@@ -4,26 +4,28 @@
 //! once a quorum has it on disk and it is applied; `read` gets a case, linearizable. The cases are opened beforehand,
 //! four to a client, so that clients do not wait for each other's entities. The load shares the machine with what it
 //! measures, so it runs on one thread and one lean connection per client, and never retries: a failed operation is
-//! counted by its class.
+//! counted by its class. Writes go to the leader and reads to all nodes, as those of the client library do.
 
+mod day;
+mod etcd;
 mod link;
 mod report;
 
 pub use report::{Errors, Report, Run};
 
 use crate::{
-    cli::{self, Failure, Format},
+    cli::{self, Connection, Failure, Format},
     sample,
 };
-use clap::{Args, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum};
 use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
-use link::Link;
+use link::{Link, Server};
 use okno_client::{
     Class, Client, Connector,
     v1::{
         AddDocumentRequest, DocumentForm, GetCaseRequest, ListOfficesRequest, ListServicesRequest,
-        OpenCaseRequest, ReadOptions, ReceiverKind, RequestMeta,
+        OpenCaseRequest, ReadOptions, ReceiverKind, RequestMeta, Service,
     },
 };
 use std::{
@@ -39,7 +41,7 @@ const CASES_PER_CLIENT: usize = 4;
 /// A case takes 500 documents; a full one is replaced by a new one outside of the measurement.
 const DOCUMENTS_PER_CASE: u32 = 490;
 /// Cases are opened by so many calls at a time.
-const SETUP_CONCURRENCY: usize = 32;
+const SETUP_CONCURRENCY: usize = 128;
 /// Of one operation: beyond it the outcome counts as unknown.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// After a failed operation, so that a node that is gone does not turn the loop into a busy one.
@@ -51,7 +53,10 @@ const LATENCY_MAX_US: u64 = 60_000_000;
 
 /// Options of the benchmark.
 #[derive(Debug, Clone, Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub struct BenchArgs {
+    #[command(subcommand)]
+    pub other: Option<Other>,
     /// Numbers of clients, one run each
     #[arg(long, value_delimiter = ',', default_value = "1,16,64,256", value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub clients: Vec<u32>,
@@ -67,15 +72,31 @@ pub struct BenchArgs {
     /// Connections at most; clients beyond share them
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub connections: u32,
-    /// Call the leader only
+    /// Call the leader only, with reads too
     #[arg(long)]
     pub leader_only: bool,
+    /// Call all nodes, with writes too
+    #[arg(long, conflicts_with = "leader_only")]
+    pub spread: bool,
+    /// Open this many cases first and go round all of them, in place of four a client
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
+    pub cases: Option<u32>,
+    /// Put the same load on these members of etcd instead, with the same certificates
+    #[arg(long, value_delimiter = ',', value_name = "HOST:PORT", conflicts_with = "cases")]
+    pub etcd: Vec<String>,
     /// Office of the cases; the first one unless given
     #[arg(long)]
     pub office: Option<String>,
     /// Service of the cases; the first active one for citizens unless given
     #[arg(long)]
     pub service: Option<String>,
+}
+
+/// Loads other than the closed loop.
+#[derive(Debug, Clone, Subcommand)]
+pub enum Other {
+    /// Play a region's day quickly, to size machines; its made-up offices and cases stay, so use a trial cluster
+    Day(day::DayArgs),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -96,32 +117,42 @@ impl Op {
 }
 
 /// Runs every combination asked for and prints the report.
-pub async fn run(client: Client, args: BenchArgs, format: Format) -> Result<(), Failure> {
-    let leader = client.find_leader().await;
-    let endpoints: Vec<String> = client.endpoints().map(str::to_owned).collect();
-    let targets = if args.leader_only {
-        let leader =
-            leader.ok_or_else(|| Failure::Usage("--leader-only: no endpoint is known to lead".to_owned()))?;
-        vec![endpoints[leader].clone()]
-    } else {
-        endpoints
-    };
-    let place = place(&client, &args).await?;
+pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Result<(), Failure> {
+    let client = connection.client(Some("operator"))?;
+    if let Some(Other::Day(day)) = &args.other {
+        return day::run(&connection.client(None)?, &client, day, format).await;
+    }
     let settings = client.settings();
-    let files = Arc::new(settings.tls.clone());
-    let connectors = targets
-        .iter()
-        .map(|address| Connector::new(address, Arc::clone(&files), &settings.cluster))
-        .collect::<Result<Vec<_>, _>>()?;
+    let (servers, leader, place) = if args.etcd.is_empty() {
+        let files = Arc::new(settings.tls.clone());
+        let server = |address| Connector::new(address, Arc::clone(&files), &settings.cluster).map(Server::Okno);
+        let servers = client.endpoints().map(server).collect::<Result<Vec<_>, _>>()?;
+        (servers, client.find_leader().await, Some(place(&client, &args).await?))
+    } else {
+        let (members, leader) = etcd::members(&args.etcd, &settings.tls).await?;
+        (members, leader, None)
+    };
+    if args.leader_only && leader.is_none() {
+        return Err(Failure::Usage("--leader-only: no endpoint is known to lead".to_owned()));
+    }
+    let mut bench = Bench { client: &client, args: &args, place, stock: Vec::new() };
+    if let Some(cases) = args.cases {
+        eprintln!("opening {cases} cases");
+        bench.stock = bench.open_cases(cases as usize, false).await?;
+        // By the random end of their ids: cases that are asked for one after the other lie far apart on disk.
+        bench.stock.sort_by(|a, b| a.bytes().rev().cmp(b.bytes().rev()));
+    }
     let mut runs = Vec::new();
     for op in &args.op {
+        let leader = leader.filter(|_| args.leader_only || (*op == Op::Write && !args.spread));
+        let servers = leader.map_or(&servers[..], |leader| &servers[leader..=leader]);
         for clients in &args.clients {
             eprintln!("{} with {clients} clients: {} s", op.name(), args.seconds);
-            let run = Bench { client: &client, args: &args, place: &place, connectors: &connectors };
-            runs.push(run.measure(*op, *clients).await?);
+            runs.push(bench.measure(*op, *clients, servers).await?);
         }
     }
-    let report = Report { profile: env!("OKNO_PROFILE").to_owned(), tls: "mutual TLS 1.3".to_owned(), runs };
+    let tls = if args.etcd.is_empty() { "mutual TLS 1.3" } else { "mutual TLS" };
+    let report = Report { profile: env!("OKNO_PROFILE").to_owned(), tls: tls.to_owned(), runs };
     match format {
         Format::Json => cli::line(&report.to_json()),
         Format::Table => cli::line(&report.to_table()),
@@ -150,9 +181,7 @@ async fn place(client: &Client, args: &BenchArgs) -> Result<Place, Failure> {
         None => {
             let services =
                 client.call(ListServicesRequest { page_size: 200, ..ListServicesRequest::default() }).await?;
-            let fits =
-                |receivers: &[i32]| receivers.is_empty() || receivers.contains(&ReceiverKind::Person.into());
-            let first = services.response.services.into_iter().find(|s| s.active && fits(&s.receivers));
+            let first = services.response.services.into_iter().find(is_for_citizens);
             first
                 .ok_or_else(|| {
                     Failure::Usage("the catalogue has no service for citizens: load it first".to_owned())
@@ -163,11 +192,18 @@ async fn place(client: &Client, args: &BenchArgs) -> Result<Place, Failure> {
     Ok(Place { office, service })
 }
 
+fn is_for_citizens(service: &Service) -> bool {
+    let receivers = &service.receivers;
+    service.active && (receivers.is_empty() || receivers.contains(&ReceiverKind::Person.into()))
+}
+
 struct Bench<'a> {
     client: &'a Client,
     args: &'a BenchArgs,
-    place: &'a Place,
-    connectors: &'a [Connector],
+    /// `None`: the load is etcd's.
+    place: Option<Place>,
+    /// The cases of all runs; empty: each has its own.
+    stock: Vec<String>,
 }
 
 /// What the clients of a run have measured together.
@@ -199,23 +235,28 @@ impl Tally {
 }
 
 impl Bench<'_> {
-    async fn measure(&self, op: Op, clients: u32) -> Result<Run, Failure> {
+    async fn measure(&self, op: Op, clients: u32, servers: &[Server]) -> Result<Run, Failure> {
         let count = clients as usize;
-        let cases = self.open_cases(count * CASES_PER_CLIENT, op).await?;
         let links: Vec<Rc<Link>> = (0..count.min(self.args.connections as usize))
-            .map(|n| Link::new(self.connectors[n % self.connectors.len()].clone()).map(Rc::new))
+            .map(|n| Link::new(servers[n % servers.len()].clone()).map(Rc::new))
             .collect::<Result<_, _>>()
             .map_err(|error| Failure::Usage(error.to_string()))?;
         for link in &links {
             link.connect().await.map_err(|error| Failure::Broken(format!("{}: {error}", link.address())))?;
         }
+        let own = count * CASES_PER_CLIENT;
+        let cases = match &self.place {
+            Some(_) if self.stock.len() >= own => self.stock.clone(),
+            Some(_) => self.open_cases(own, op == Op::Read).await?,
+            None => keys(&links[0], own).await?,
+        };
         let from = Instant::now() + Duration::from_secs(self.args.warm_up.into());
         let until = from + Duration::from_secs(self.args.seconds.into());
         let latencies = Histogram::new_with_bounds(1, LATENCY_MAX_US, 3)
             .map_err(|error| Failure::Broken(format!("histogram: {error}")))?;
         let tally = Rc::new(RefCell::new(Tally { latencies, errors: Errors::default(), from, until }));
         let local = LocalSet::new();
-        for (n, own) in cases.chunks(CASES_PER_CLIENT).enumerate() {
+        for (n, own) in cases.chunks_exact(cases.len() / count).take(count).enumerate() {
             let worker = Worker {
                 link: Rc::clone(&links[n % links.len()]),
                 tally: Rc::clone(&tally),
@@ -241,10 +282,10 @@ impl Bench<'_> {
     }
 
     /// Opens cases through the retrying client; those for reading get one document, as most cases have few.
-    async fn open_cases(&self, count: usize, op: Op) -> Result<Vec<String>, Failure> {
+    async fn open_cases(&self, count: usize, for_reading: bool) -> Result<Vec<String>, Failure> {
         futures::stream::iter((0..count).map(|n| async move {
-            let case_id = self.client.call(self.open_request(n)).await?.response.case_id;
-            if op == Op::Read {
+            let case_id = self.client.call(self.open_request(n).unwrap_or_default()).await?.response.case_id;
+            if for_reading {
                 self.client.call(AddDocumentRequest { case_id: case_id.clone(), ..document() }).await?;
             }
             Ok::<_, Failure>(case_id)
@@ -254,16 +295,28 @@ impl Bench<'_> {
         .await
     }
 
-    fn open_request(&self, n: usize) -> OpenCaseRequest {
-        OpenCaseRequest {
+    fn open_request(&self, n: usize) -> Option<OpenCaseRequest> {
+        self.place.as_ref().map(|place| OpenCaseRequest {
             meta: None,
-            office: self.place.office.clone(),
-            service: self.place.service.clone(),
+            office: place.office.clone(),
+            service: place.service.clone(),
             applicants: vec![sample::applicant(u32::try_from(n).unwrap_or(u32::MAX))],
             ticket: None,
             note: String::new(),
-        }
+        })
     }
+}
+
+/// What stands for cases in etcd: keys of the same length, each with a value.
+async fn keys(link: &Link, count: usize) -> Result<Vec<String>, Failure> {
+    futures::stream::iter((0..count).map(|_| async move {
+        let key = okno_client::new_request_id().to_string();
+        let put = etcd::put(link, &key).await;
+        put.map(|()| key).map_err(|class| Failure::Broken(format!("etcd takes no key: {}", class.name())))
+    }))
+    .buffered(SETUP_CONCURRENCY)
+    .try_collect()
+    .await
 }
 
 fn document() -> AddDocumentRequest {
@@ -299,7 +352,8 @@ struct Worker {
     tally: Rc<RefCell<Tally>>,
     cases: Vec<Target>,
     document: AddDocumentRequest,
-    open: OpenCaseRequest,
+    /// `None`: its cases are keys of etcd.
+    open: Option<OpenCaseRequest>,
 }
 
 impl Worker {
@@ -309,6 +363,8 @@ impl Worker {
             turn = (turn + 1) % self.cases.len();
             let began = Instant::now();
             let result = match op {
+                Op::Write if self.open.is_none() => etcd::put(&self.link, &self.cases[turn].case_id).await,
+                Op::Read if self.open.is_none() => etcd::get(&self.link, &self.cases[turn].case_id).await,
                 Op::Write => self.write(turn).await,
                 Op::Read => self.read(turn).await,
             };
@@ -343,7 +399,7 @@ impl Worker {
 
     /// Puts a new case in the place of a full one; if that fails now, the next turn tries again.
     async fn replace(&mut self, turn: usize) {
-        let mut request = self.open.clone();
+        let Some(mut request) = self.open.clone() else { return };
         request.meta = meta();
         if let Ok(response) = self.link.call(request, OPERATION_TIMEOUT).await {
             self.cases[turn] = Target { case_id: response.case_id, documents: 0 };

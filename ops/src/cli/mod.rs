@@ -439,7 +439,7 @@ pub fn main() -> ExitCode {
 async fn run(cli: Cli) -> Result<(), Failure> {
     let usual = cli.command.usual_identity();
     if let Command::Bench(args) = cli.command {
-        return bench::run(cli.connection.client(usual)?, args, cli.output).await;
+        return bench::run(&cli.connection, args, cli.output).await;
     }
     if let Command::Recover(args) = &cli.command {
         return recover::run(args, cli.output);

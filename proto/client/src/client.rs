@@ -39,6 +39,8 @@ const MAX_HEADERS: u32 = 256 * 1024;
 /// The slowest link that the cluster is made for, in bytes a second (R-R9, a reserve link of 128 kbit/s): a
 /// request gets the time that it takes there, on top of an attempt's.
 const SLOWEST_LINK: u64 = 16 * 1024;
+/// A change that takes longer than this on that link needs all of an attempt's time, and stays with its endpoint.
+const SMALL_WITHIN: Duration = Duration::from_millis(250);
 /// A silent connection is found dead within interval + timeout.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -73,7 +75,7 @@ impl Settings {
             workstation: String::new(),
             deadline: Duration::from_secs(30),
             attempt_timeout: Duration::from_secs(3),
-            route: Route::Spread,
+            route: Route::default(),
             start: 0,
             language: None,
         }
@@ -274,6 +276,9 @@ impl Client {
             once: options.once,
         };
         let mut course = Course::new(limits, first_attempt, None);
+        if C::EFFECT == Effect::Mutates && on_its_way < SMALL_WITHIN {
+            course = course.of_change();
+        }
         while let Some(attempt) = course.begin(known, self.now()) {
             let index = attempt.endpoint;
             if let Some(meta) = request.request_meta() {

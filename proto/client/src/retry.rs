@@ -30,6 +30,12 @@ const BACKOFF_LONGEST: Duration = Duration::from_millis(400);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(2);
 /// How long an endpoint that failed is passed over while others are there.
 const DOWN_FOR: Duration = Duration::from_secs(1);
+/// Changes after which a client turns to the leader: for a few, a second connection costs more than it saves.
+const FOLLOW_AFTER: u64 = 16;
+/// How long it keeps to its own endpoint after such a call has failed. The leader may be out of its reach, and within a follower's.
+const FOLLOW_REST: Duration = Duration::from_secs(30);
+/// Such a call gets this part of an attempt's time, about an election: a silent leader must not cost more than through a follower.
+const FOLLOW_PART: u32 = 3;
 /// The server answers a deadline itself; only a dead one is cut off from here, this much later.
 const DEADLINE_GRACE: Duration = Duration::from_millis(150);
 
@@ -50,10 +56,13 @@ impl Reading {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Route {
     /// One endpoint after the other, staying with one while it answers.
-    #[default]
     Spread,
     /// The leader as last heard of: saves a hop. `Client::find_leader` finds it at the start.
     Leader,
+    /// As `Spread`, but a client that makes many changes takes them to the leader, which it finds by itself. A follower would
+    /// pay for the whole way of a call, only to hand it on.
+    #[default]
+    Follow,
 }
 
 #[derive(Debug, Default)]
@@ -74,6 +83,10 @@ pub struct Endpoints {
     /// Node that leads, as last heard; 0: unknown.
     leader: AtomicU64,
     route: Route,
+    /// Changes that were begun.
+    changes: AtomicU64,
+    /// From when on changes go to the leader again, in microseconds of the caller's time.
+    follow_from: AtomicU64,
 }
 
 impl Endpoints {
@@ -84,6 +97,8 @@ impl Endpoints {
             current: AtomicUsize::new(start % count),
             leader: AtomicU64::new(0),
             route,
+            changes: AtomicU64::new(0),
+            follow_from: AtomicU64::new(0),
         }
     }
 
@@ -129,6 +144,17 @@ impl Endpoints {
             .map(|step| (current + step) % count)
             .find(|index| !self.is_down(*index, now))
             .unwrap_or(current)
+    }
+
+    /// Where a change that begins now goes, if not to `usual`: to the leader, or to an endpoint that may turn out to be it.
+    fn detour(&self, usual: usize, now: Duration) -> Option<usize> {
+        let busy = self.route == Route::Follow && self.changes.fetch_add(1, Relaxed) >= FOLLOW_AFTER;
+        if !busy || micros(now) < self.follow_from.load(Relaxed) {
+            return None;
+        }
+        let unknown = || self.places.iter().position(|place| place.node.load(Relaxed) == 0);
+        let index = self.of_node(self.leader()?).or_else(unknown)?;
+        (index != usual && !self.is_down(index, now)).then_some(index)
     }
 
     fn is_down(&self, index: usize, now: Duration) -> bool {
@@ -207,6 +233,8 @@ pub struct Course {
     pauses: ExponentialBackoff,
     away_in_a_row: usize,
     followed_hint: bool,
+    /// The first attempt may go to the leader; later: it has.
+    detour: bool,
 }
 
 impl Course {
@@ -234,7 +262,14 @@ impl Course {
             pauses: pauses.build(),
             away_in_a_row: 0,
             followed_hint: false,
+            detour: false,
         }
+    }
+
+    /// The same for a small change, which [`Route::Follow`] takes to the leader.
+    #[must_use]
+    pub fn of_change(self) -> Self {
+        Self { detour: self.limits.endpoint.is_none() && !self.limits.once, ..self }
     }
 
     /// Attempts made.
@@ -245,12 +280,17 @@ impl Course {
     /// Begins an attempt; `None`: the call is over, because its time or its attempts are used up.
     pub fn begin(&mut self, endpoints: &Endpoints, now: Duration) -> Option<Attempt> {
         let left = self.limits.deadline.saturating_sub(now);
-        let timeout = left.min(self.limits.attempt_timeout);
+        let mut timeout = left.min(self.limits.attempt_timeout);
         if self.attempts >= MAX_ATTEMPTS || timeout.is_zero() {
             return None;
         }
         self.attempts += 1;
         self.endpoint = self.limits.endpoint.unwrap_or_else(|| endpoints.pick(now));
+        let detour = self.detour.then(|| endpoints.detour(self.endpoint, now)).flatten();
+        self.detour = detour.is_some();
+        if let Some(leader) = detour {
+            (self.endpoint, timeout) = (leader, timeout.min(self.limits.attempt_timeout / FOLLOW_PART));
+        }
         Some(Attempt {
             endpoint: self.endpoint,
             number: self.first_attempt + self.unknown,
@@ -264,6 +304,9 @@ impl Course {
     pub fn failed(&mut self, reading: Reading, endpoints: &Endpoints, now: Duration) -> Next {
         let index = self.endpoint;
         let away = reading.unreachable || reading.closed;
+        if std::mem::take(&mut self.detour) && reading.class != Class::Refused {
+            endpoints.follow_from.store(micros(now + FOLLOW_REST), Relaxed);
+        }
         if away || !reading.authentic {
             endpoints.mark_down(index, now);
         } else if reading.class != Class::Refused && reading.problem.code != Code::ResourceExhausted {
@@ -406,6 +449,29 @@ mod tests {
         endpoints.leave(0);
         assert_eq!(endpoints.pick(ms(999)), 2);
         assert_eq!(endpoints.pick(ms(1_000)), 1);
+    }
+
+    #[test]
+    fn a_busy_client_finds_the_leader_and_leaves_it_when_it_is_silent() {
+        let endpoints = Endpoints::new(3, 0, Route::Follow);
+        let begin = |mut course: Course, now| (course.begin(&endpoints, ms(now)).expect("there is time"), course);
+        let change = |now| begin(course(ms(100_000)).of_change(), now);
+        let asked: Vec<usize> = (0..FOLLOW_AFTER + 3)
+            .map(|_| {
+                let index = change(0).0.endpoint;
+                endpoints.learn(index, index as u64 + 1, 3);
+                index
+            })
+            .collect();
+        assert_eq!(asked[FOLLOW_AFTER as usize - 1..], [0, 1, 2, 2]);
+        assert_eq!(begin(course(ms(100_000)), 0).0.endpoint, 0, "reads stay");
+
+        let (attempt, mut silent) = change(0);
+        assert_eq!((attempt.endpoint, attempt.timeout), (2, ms(1_000)));
+        silent.failed(reading(Code::DeadlineExceeded, "DEADLINE_EXCEEDED", ms(0), Said::Between), &endpoints, ms(1_150));
+        let (again, _) = begin(silent, 1_200);
+        assert_eq!((again.endpoint, again.number, again.timeout), (0, 2, ms(3_000)));
+        assert_eq!((change(31_000).0.endpoint, change(31_150).0.endpoint), (0, 2));
     }
 
     #[test]

@@ -117,7 +117,7 @@ impl Course {
             patience,
             counts_all: false,
             endpoint: 0,
-            core: retry::Course::new(limits, first_attempt, Some(jitter)),
+            core: retry::Course::new(limits, first_attempt, Some(jitter)).of_change(),
         }
     }
 

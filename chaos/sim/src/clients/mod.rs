@@ -108,7 +108,7 @@ impl Population {
         let clients = (0..workload.clients)
             .map(|client| {
                 let mut random = Random::new(seed, stream + client as u64);
-                let route = if client % 3 == 2 { Route::Leader } else { Route::Spread };
+                let route = [Route::Spread, Route::Follow, Route::Leader][client % 3];
                 Client {
                     doing: Doing::Rest { until: 0 },
                     course: None,

@@ -1,0 +1,238 @@
+//! `oknoctl bench day`: the day of a region, played in minutes through the client library.
+//!
+//! Visitors come evenly and do not wait for each other (an open loop), so a cluster that is too small shows as lateness. Each takes a
+//! ticket, is called and served. Some bring a case, which goes its whole way at once: a day holds as many later steps of older cases.
+
+use super::{LATENCY_MAX_US, document, milliseconds, rounded};
+use crate::{
+    cli::{self, Failure, Format},
+    sample,
+};
+use clap::Args;
+use futures::{StreamExt, TryStreamExt};
+use hdrhistogram::Histogram;
+use okno_client::{
+    Call, CallError, Client,
+    v1::{self, advance_case_request::Step},
+};
+use serde::Serialize;
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    rc::Rc,
+    time::{Duration, Instant},
+};
+use tokio::{sync::Semaphore, task::LocalSet};
+
+/// One person plays all officers, and works in 64 offices at most.
+const OFFICES_MAX: u32 = 60;
+const WINDOWS_OF_OFFICE: u32 = 20;
+const DOCUMENTS_OF_CASE: usize = 3;
+/// A day counts as held if no visitor was begun later than this.
+const LATE_MAX: Duration = Duration::from_secs(5);
+
+/// The size of the day.
+#[derive(Debug, Clone, Args)]
+pub struct DayArgs {
+    /// Windows of all offices
+    #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(1..=12_000))]
+    windows: u32,
+    /// Visitors of the day
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    visitors: u32,
+    /// How many of them bring a case
+    #[arg(long, default_value_t = 60_000)]
+    cases: u32,
+    /// How long it is played
+    #[arg(long, default_value = "15m", value_parser = humantime::parse_duration)]
+    within: Duration,
+    /// Yes, this cluster may keep made-up offices and cases for ever
+    #[arg(long = "trial-cluster", required = true)]
+    _trial: bool,
+}
+
+#[derive(Serialize)]
+struct Report {
+    held: bool,
+    seconds: f64,
+    calls_per_s: f64,
+    /// The longest that a visitor had to wait for a free window.
+    late_ms: f64,
+    calls: BTreeMap<&'static str, Figures>,
+    /// Visits that ended early, by reason.
+    failed: BTreeMap<String, u32>,
+}
+
+#[derive(Serialize)]
+struct Figures {
+    count: u64,
+    p50_ms: f64,
+    p99_ms: f64,
+}
+
+struct Office {
+    code: String,
+    free: RefCell<Vec<String>>,
+    places: Semaphore,
+}
+
+struct Day {
+    client: Client,
+    offices: Vec<Office>,
+    services: Vec<v1::Service>,
+    latencies: RefCell<BTreeMap<&'static str, Histogram<u64>>>,
+    failed: RefCell<BTreeMap<String, u32>>,
+    late: RefCell<Duration>,
+}
+
+/// Exit code 1: a call failed, or the cluster fell behind.
+pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Format) -> Result<(), Failure> {
+    if args.cases > args.visitors {
+        return Err(Failure::Usage("--cases: at most as many as --visitors".to_owned()));
+    }
+    let listed = officer.call(v1::ListServicesRequest { page_size: 200, ..Default::default() }).await?;
+    let services: Vec<_> = listed.response.services.into_iter().filter(super::is_for_citizens).collect();
+    if services.is_empty() {
+        return Err(Failure::Usage("the catalogue has no service for citizens: load it first".to_owned()));
+    }
+    let offices = furnish(admin, officer, args.windows).await?;
+    eprintln!("{} visitors come to {} offices within {}", args.visitors, offices.len(), humantime::format_duration(args.within));
+    let (latencies, failed, late) = Default::default();
+    let day = Rc::new(Day { client: officer.clone(), offices, services, latencies, failed, late });
+    let (began, visits) = (Instant::now(), LocalSet::new());
+    let arrivals = async {
+        for n in 0..args.visitors {
+            let due = began + args.within.mul_f64(f64::from(n) / f64::from(args.visitors));
+            tokio::time::sleep_until(due.into()).await;
+            let cases_until = |n: u32| u64::from(n) * u64::from(args.cases) / u64::from(args.visitors);
+            tokio::task::spawn_local(Rc::clone(&day).visit(n, due, cases_until(n + 1) > cases_until(n)));
+        }
+    };
+    visits.run_until(arrivals).await;
+    visits.await;
+    let report = day.report(began.elapsed());
+    cli::line(&match format {
+        Format::Json => serde_json::to_string_pretty(&report).expect("numbers and strings have a JSON form"),
+        Format::Table => table(&report),
+    });
+    if report.held { Ok(()) } else { Err(Failure::Broken("the cluster did not hold this day".to_owned())) }
+}
+
+/// Puts the offices and their windows into the directory, and lets the officer work there.
+async fn furnish(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<Office>, Failure> {
+    let count = windows.div_ceil(WINDOWS_OF_OFFICE).min(OFFICES_MAX);
+    eprintln!("making {count} offices with {windows} windows");
+    let mut offices = Vec::new();
+    for n in 0..count {
+        let code = format!("trial-{n:02}");
+        let office = v1::Office { code: code.clone(), name: format!("Пробный офис {n}"), ..Default::default() };
+        admin.call(v1::PutOfficeRequest { meta: None, office: Some(office) }).await?;
+        let numbers: Vec<String> = (1..=(windows - n).div_ceil(count)).map(|own| own.to_string()).collect();
+        let put = numbers.iter().map(|number| {
+            let window = v1::Window { office: code.clone(), number: number.clone(), ..Default::default() };
+            admin.call(v1::PutWindowRequest { meta: None, window: Some(window) })
+        });
+        futures::stream::iter(put).buffered(16).try_for_each(|_| async { Ok(()) }).await?;
+        offices.push(Office { code, places: Semaphore::new(numbers.len()), free: RefCell::new(numbers) });
+    }
+    let me = officer.call(v1::GetSessionRequest {}).await?.response;
+    let mut own = me.offices;
+    own.retain(|code| !code.starts_with("trial-"));
+    own.extend(offices.iter().map(|office| office.code.clone()));
+    let person = v1::OfficePerson { person_id: me.id, name: me.name, role: me.role, offices: own };
+    admin.call(v1::PutPersonRequest { meta: None, person: Some(person) }).await?;
+    Ok(offices)
+}
+
+impl Day {
+    async fn call<C: Call>(&self, request: C) -> Result<C::Response, CallError> {
+        let began = Instant::now();
+        let answer = self.client.call(request).await?;
+        let micros = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let histogram = || Histogram::new_with_bounds(1, LATENCY_MAX_US, 3).expect("bounds are constants");
+        let name = C::PATH.rsplit('/').next().unwrap_or_default();
+        self.latencies.borrow_mut().entry(name).or_insert_with(histogram).saturating_record(micros.max(1));
+        Ok(answer.response)
+    }
+
+    async fn visit(self: Rc<Self>, n: u32, due: Instant, with_case: bool) {
+        let office = &self.offices[n as usize % self.offices.len()];
+        let service = &self.services[n as usize / self.offices.len() % self.services.len()];
+        let Ok(_place) = office.places.acquire().await else { return };
+        self.late.replace_with(|late| (*late).max(due.elapsed()));
+        let window = office.free.borrow_mut().pop().expect("a place is a free window");
+        if let Err(error) = self.serve(n, (&office.code, &window), service, with_case).await {
+            *self.failed.borrow_mut().entry(error.reason().to_owned()).or_default() += 1;
+        }
+        office.free.borrow_mut().insert(0, window);
+    }
+
+    async fn serve(&self, n: u32, place: (&str, &str), service: &v1::Service, with_case: bool) -> Result<(), CallError> {
+        let (office, window) = (|| place.0.to_owned(), || place.1.to_owned());
+        let purpose = if with_case { v1::VisitPurpose::Apply } else { v1::VisitPurpose::CollectResult }.into();
+        let wanted = if with_case { service.code.clone() } else { String::new() };
+        self.call(v1::TakeTicketRequest { office: office(), purpose, service: wanted, ..Default::default() }).await?;
+        let called = self.call(v1::CallNextRequest { meta: None, office: office(), window: window() }).await?;
+        let ticket = called.ticket.map(|ticket| v1::TicketRef { day: ticket.day, number: ticket.number });
+        self.call(v1::BeginServiceRequest { meta: None, office: office(), ticket: ticket.clone(), window: window() }).await?;
+        let open = v1::OpenCaseRequest {
+            office: office(),
+            service: service.code.clone(),
+            applicants: vec![sample::applicant(n)],
+            ticket: ticket.clone(),
+            ..Default::default()
+        };
+        let case = if with_case { self.case(open).await } else { Ok(()) };
+        // Whatever became of the case, the window must be free for the next one.
+        self.call(v1::FinishServiceRequest { office: office(), ticket, window: window(), ..Default::default() }).await?;
+        case
+    }
+
+    async fn case(&self, open: v1::OpenCaseRequest) -> Result<(), CallError> {
+        let case_id = self.call(open).await?.case_id;
+        for _ in 0..DOCUMENTS_OF_CASE {
+            self.call(v1::AddDocumentRequest { case_id: case_id.clone(), ..document() }).await?;
+        }
+        for step in [
+            Step::Accept(v1::AcceptStep {}),
+            Step::SendToAuthority(v1::SendToAuthorityStep::default()),
+            Step::ReceiveResult(v1::ReceiveResultStep { reference: "0/1".to_owned(), note: String::new() }),
+            Step::MakeReady(v1::MakeReadyStep::default()),
+            Step::Issue(v1::IssueStep { received_by: "Заявитель".to_owned(), paper_copy: false }),
+        ] {
+            self.call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.clone(), step: Some(step) }).await?;
+            // The page shows the case after each step.
+            self.call(v1::GetCaseRequest { read: None, case_id: case_id.clone() }).await?;
+        }
+        Ok(())
+    }
+
+    fn report(&self, took: Duration) -> Report {
+        let figures = |own: &Histogram<u64>| Figures {
+            count: own.len(),
+            p50_ms: milliseconds(own.value_at_quantile(0.5)),
+            p99_ms: milliseconds(own.value_at_quantile(0.99)),
+        };
+        let calls: BTreeMap<_, _> = self.latencies.borrow().iter().map(|(name, own)| (*name, figures(own))).collect();
+        let (failed, late) = (self.failed.take(), self.late.take());
+        Report {
+            held: failed.is_empty() && late <= LATE_MAX,
+            seconds: rounded(took.as_secs_f64(), 1),
+            calls_per_s: rounded(calls.values().map(|own| own.count).sum::<u64>() as f64 / took.as_secs_f64(), 1),
+            late_ms: rounded(late.as_secs_f64() * 1_000.0, 1),
+            calls,
+            failed,
+        }
+    }
+}
+
+fn table(report: &Report) -> String {
+    let mut lines = vec![format!("{:<14} {:>9} {:>9} {:>9}", "CALL", "COUNT", "P50 MS", "P99 MS")];
+    for (name, Figures { count, p50_ms, p99_ms }) in &report.calls {
+        lines.push(format!("{name:<14} {count:>9} {p50_ms:>9.1} {p99_ms:>9.1}"));
+    }
+    lines.extend(report.failed.iter().map(|(reason, count)| format!("{count} visits failed: {reason}")));
+    let Report { seconds, calls_per_s, late_ms, .. } = report;
+    lines.push(format!("{calls_per_s} calls a second for {seconds} s; no visitor was begun more than {late_ms} ms late"));
+    lines.join("\n")
+}

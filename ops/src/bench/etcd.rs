@@ -1,0 +1,105 @@
+//! The same load for etcd, to compare with: puts of 1 KB and linearizable gets, over the same links with the same certificates.
+//!
+//! The messages have those fields of etcd's `rpc.proto` (API 3) that are used here.
+
+use super::{
+    OPERATION_TIMEOUT,
+    link::{Link, Server},
+};
+use crate::cli::Failure;
+use bytes::Bytes;
+use okno_client::{Class, Effect, TlsFiles};
+use rustls::{ClientConfig, RootCertStore, pki_types::{CertificateDer, ServerName, pem::PemObject}};
+use std::{io, sync::Arc};
+use tokio::net::TcpStream;
+use tokio_rustls::{TlsConnector, client::TlsStream};
+
+static VALUE: [u8; 1_024] = [b'v'; 1_024];
+
+/// `PutRequest`; without a value, `RangeRequest`, which is linearizable unless it says otherwise.
+#[derive(Clone, prost::Message)]
+struct Pair {
+    #[prost(bytes = "bytes", tag = "1")]
+    key: Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    value: Bytes,
+}
+
+#[derive(Clone, prost::Message)]
+struct RangeResponse {
+    #[prost(int64, tag = "4")]
+    count: i64,
+}
+
+#[derive(Clone, prost::Message)]
+struct StatusResponse {
+    #[prost(message, optional, tag = "1")]
+    header: Option<ResponseHeader>,
+    #[prost(uint64, tag = "4")]
+    leader: u64,
+}
+
+#[derive(Clone, prost::Message)]
+struct ResponseHeader {
+    #[prost(uint64, tag = "2")]
+    member_id: u64,
+}
+
+/// A member's address for clients.
+#[derive(Clone)]
+pub struct Member {
+    pub address: String,
+    tls: TlsConnector,
+}
+
+impl Member {
+    pub async fn connect(&self) -> io::Result<TlsStream<TcpStream>> {
+        let host = self.address.rsplit_once(':').map_or("", |(host, _)| host).trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+        let tcp = TcpStream::connect(&self.address).await?;
+        tcp.set_nodelay(true)?;
+        self.tls.connect(name, tcp).await
+    }
+}
+
+/// The members at these addresses, and the place of their leader.
+pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Server>, Option<usize>), Failure> {
+    let wrong = |error: &dyn std::fmt::Display| Failure::Usage(format!("--etcd: {error}"));
+    let ours = files.load()?;
+    let mut roots = RootCertStore::empty();
+    let authorities = CertificateDer::pem_file_iter(&files.ca).map_err(|error| wrong(&error))?;
+    roots.add_parsable_certificates(authorities.flatten());
+    // Nodes speak TLS 1.3 alone, Debian's etcd 1.2 at most.
+    let mut config = ClientConfig::builder_with_provider(ours.crypto_provider().clone())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| wrong(&error))?
+        .with_root_certificates(roots)
+        .with_client_cert_resolver(ours.client_auth_cert_resolver);
+    config.alpn_protocols = ours.alpn_protocols;
+    let tls = TlsConnector::from(Arc::new(config));
+    let (mut members, mut leader) = (Vec::new(), None);
+    for (place, address) in addresses.iter().enumerate() {
+        let member = Server::Etcd(Member { address: address.clone(), tls: tls.clone() });
+        let link = Link::new(member.clone()).map_err(|error| wrong(&error))?;
+        link.connect().await.map_err(|error| Failure::Broken(format!("{address}: {error}")))?;
+        let status = link.send("/etcdserverpb.Maintenance/Status", Effect::Reads, (), OPERATION_TIMEOUT);
+        let leads = |status: StatusResponse| status.header.is_some_and(|own| own.member_id == status.leader);
+        if status.await.is_ok_and(leads) {
+            leader = Some(place);
+        }
+        members.push(member);
+    }
+    Ok((members, leader))
+}
+
+pub async fn put(link: &Link, key: &str) -> Result<(), Class> {
+    let pair = Pair { key: key.to_owned().into(), value: Bytes::from_static(&VALUE) };
+    link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, OPERATION_TIMEOUT).await
+}
+
+/// A key that is not there counts as refused.
+pub async fn get(link: &Link, key: &str) -> Result<(), Class> {
+    let range = Pair { key: key.to_owned().into(), value: Bytes::new() };
+    let found: RangeResponse = link.send("/etcdserverpb.KV/Range", Effect::Reads, range, OPERATION_TIMEOUT).await?;
+    if found.count == 1 { Ok(()) } else { Err(Class::Refused) }
+}

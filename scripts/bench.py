@@ -1,0 +1,212 @@
+#!/usr/bin/env python3
+"""Measures a development cluster on loopback, and stops what it started (docs/performance.md).
+
+versus  Okno and etcd in turns: durable writes and linearizable reads, with processor time for every process
+growth  p99 and memory with ten times the cases on disk
+day     a large region's day; what follows `day` goes to `oknoctl bench day`
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+TICK = os.sysconf("SC_CLK_TCK")
+
+
+def wait_for(what, condition, seconds=180):
+    end = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > end:
+            sys.exit(f"bench: {what} did not happen within {seconds} s")
+        time.sleep(0.2)
+
+
+@contextlib.contextmanager
+def running(command, log):
+    with open(log, "w") as out:
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+    try:
+        yield process
+    finally:
+        process.send_signal(signal.SIGINT)
+        try:
+            process.wait(30)
+        except subprocess.TimeoutExpired:
+            process.kill()
+
+
+def processor_seconds(pid):
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / TICK
+
+
+def resident_mib(pid):
+    return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") >> 20
+
+
+class Okno:
+    """Three nodes of `okno dev`."""
+
+    def __init__(self, stack, binaries, folder):
+        log = folder / "dev.log"
+        dev = stack.enter_context(running([binaries / "okno", "dev", "--dir", folder / "okno"], log))
+        # It tells its story first; its last lines say how to talk to it.
+        wait_for("the start of Okno", lambda: dev.poll() is not None or "oknoctl --config" in log.read_text())
+        if dev.poll() is not None:
+            sys.exit(log.read_text())
+        self.file = json.loads((folder / "okno/dev.json").read_text())
+        self.pids = [node["pid"] for node in self.file["nodes"]]
+        self.bench = [binaries / "oknoctl", "--config", folder / "okno/oknoctl.toml", "bench"]
+
+
+class Etcd:
+    """Three members with Okno's certificates, mutual TLS on both sides, and etcd's default durability."""
+
+    def __init__(self, stack, okno, folder):
+        program = shutil.which("etcd") or sys.exit("bench: there is no etcd; `make bench` installs Debian's")
+        with contextlib.ExitStack() as held:
+            ports = [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(6)]
+        urls = [f"https://127.0.0.1:{port}" for port in ports]
+        members = ",".join(f"m{n}={urls[3 + n]}" for n in range(3))
+        authorities, self.pids = okno.file["authorities"], []
+        for n, node in enumerate(okno.file["nodes"]):
+            flags = {
+                "name": f"m{n}", "data-dir": folder / f"etcd-{n}", "initial-cluster": members,
+                "listen-client-urls": urls[n], "advertise-client-urls": urls[n],
+                "listen-peer-urls": urls[3 + n], "initial-advertise-peer-urls": urls[3 + n],
+                "cert-file": node["server"]["certificate"], "key-file": node["server"]["key"],
+                "trusted-ca-file": authorities["clients"]["certificate"], "client-cert-auth": "true",
+                "peer-cert-file": node["peer"]["certificate"], "peer-key-file": node["peer"]["key"],
+                "peer-trusted-ca-file": authorities["peers"]["certificate"], "peer-client-cert-auth": "true",
+                "enable-grpc-gateway": "false", "quota-backend-bytes": 8 << 30,
+            }
+            command = [program, *(f"--{flag}={value}" for flag, value in flags.items())]
+            self.pids.append(stack.enter_context(running(command, folder / f"etcd-{n}.log")).pid)
+        logs = [folder / f"etcd-{n}.log" for n in range(3)]
+        wait_for("the start of etcd", lambda: all("ready to serve" in log.read_text() for log in logs), 30)
+        self.bench = [*okno.bench, "--etcd", ",".join(url.removeprefix("https://") for url in urls[:3])]
+
+
+def settle(pids):
+    """Lets compactions end, for ten seconds at most: they are no part of the other system's turn."""
+    for _ in range(40):
+        before = sum(map(processor_seconds, pids))
+        time.sleep(0.25)
+        if sum(map(processor_seconds, pids)) - before < 0.035:
+            return
+
+
+def turn(system, op, clients, seconds):
+    """One run, with the microseconds of processor time that an operation cost each node (the busiest first) and the load."""
+    flags = ["--op", op, "--clients", str(clients), "--seconds", str(seconds), "--warm-up", "1", "-o", "json"]
+    load = subprocess.Popen([*system.bench, *flags], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    samples = []
+    while load.poll() is None:
+        samples.append((time.monotonic(), [processor_seconds(pid) for pid in [*system.pids, load.pid]]))
+        time.sleep(0.2)
+    out, said = load.communicate()
+    if load.returncode:
+        sys.exit(said)
+    run = json.loads(out)["runs"][0]
+    # The measurement is the end of the run.
+    end, last = samples[-2]
+    start, first = next(sample for sample in samples if sample[0] >= end - seconds + 0.4)
+    *nodes, own = [(b - a) / (end - start) / max(run["ops_per_s"], 1) * 1e6 for a, b in zip(first, last)]
+    return {**run, "processor_us": [*sorted(nodes, reverse=True), own]}
+
+
+def versus(stack, okno, folder, options):
+    etcd, runs = Etcd(stack, okno, folder), []
+    lines = [
+        "| Operation | Clients | Okno /s | etcd /s | Ratio (least to most) | p99 ms, Okno; etcd | Okno µs: nodes; load | etcd µs: members; load |",
+        "|---|---|---|---|---|---|---|---|",
+    ]
+    for op in options.op.split(","):
+        for clients in map(int, options.clients.split(",")):
+            print(f"{op} with {clients} clients: {options.rounds} turns each", file=sys.stderr)
+            ours, theirs = [], []
+            for _ in range(options.rounds):
+                for system, into in ((okno, ours), (etcd, theirs)):
+                    settle(okno.pids + etcd.pids)
+                    into.append(turn(system, op, clients, options.seconds))
+            runs.append({"okno": ours, "etcd": theirs})
+            ratios = [a["ops_per_s"] / max(b["ops_per_s"], 1) for a, b in zip(ours, theirs)]
+
+            def both(key):
+                return [statistics.median(run[key] for run in own) for own in (ours, theirs)]
+
+            def cost(own):
+                *nodes, load = [f"{statistics.median(us):.0f}" for us in zip(*(run["processor_us"] for run in own))]
+                return f"{', '.join(nodes)}; {load}"
+
+            lines.append(
+                "| {} | {} | {:,.0f} | {:,.0f} | {:.2f} ({:.2f} to {:.2f}) | {:.1f}; {:.1f} | {} | {} |".format(
+                    op, clients, *both("ops_per_s"), statistics.median(ratios), min(ratios), max(ratios),
+                    *both("p99_ms"), cost(ours), cost(theirs),
+                )
+            )
+    failed = {name: sum(sum(run["errors"].values()) for pair in runs for run in pair[name]) for name in ("okno", "etcd")}
+    print("\n".join(lines))
+    print(f"\nMedians of {options.rounds} turns of {options.seconds} s. Failed operations: Okno {failed['okno']}, etcd {failed['etcd']}.")
+    return runs
+
+
+def growth(okno, options):
+    print("| Cases on disk | Writes /s | p99 ms | Reads /s | p99 ms | MiB of each node |\n|---|---|---|---|---|---|")
+    runs, there = [], 0
+    for cases in map(int, options.cases.split(",")):
+        flags = ["--cases", str(cases - there), "--clients", "64", "--seconds", str(options.seconds * 2), "-o", "json"]
+        said = subprocess.run([*okno.bench, *flags], stdout=subprocess.PIPE, check=True).stdout
+        (write, read), there = json.loads(said)["runs"], cases
+        memory = sorted(map(resident_mib, okno.pids), reverse=True)
+        figures = " | ".join(f"{run['ops_per_s']:,.0f} | {run['p99_ms']:.1f}" for run in (write, read))
+        print(f"| {cases:,} | {figures} | {', '.join(map(str, memory))} |", flush=True)
+        runs.append({"cases": cases, "write": write, "read": read, "resident_mib": memory})
+    return runs
+
+
+def day(okno, flags):
+    before, began = [processor_seconds(pid) for pid in okno.pids], time.monotonic()
+    code = subprocess.run([*okno.bench, "day", "--trial-cluster", *flags], check=False).returncode
+    for pid, used in zip(okno.pids, before):
+        print(f"a node used {(processor_seconds(pid) - used) / (time.monotonic() - began):.2f} cores, and holds {resident_mib(pid)} MiB")
+    sys.exit(code)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("binaries", type=pathlib.Path, help="the folder of okno and oknoctl")
+    parser.add_argument("--op", default="write,read")
+    parser.add_argument("--clients", default=os.environ.get("CLIENTS", "1,16,64,256"))
+    parser.add_argument("--seconds", type=int, default=int(os.environ.get("SECONDS_PER_RUN", 5)), help="of a turn, 2 at least")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--cases", default="100000,1000000", help="the sizes of `growth`")
+    parser.add_argument("--json", type=pathlib.Path, help="write every run into this file")
+    parser.add_argument("what", choices=["versus", "growth", "day"])
+    parser.add_argument("flags", nargs=argparse.REMAINDER)
+    options = parser.parse_args()
+    if options.seconds < 2 or options.rounds < 1 or (options.flags and options.what != "day"):
+        parser.error("expected 2 seconds and 1 round at least, and options before the measurement's name")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="okno-bench.")))
+        okno = Okno(stack, options.binaries, folder)
+        if options.what == "day":
+            day(okno, options.flags)
+        runs = versus(stack, okno, folder, options) if options.what == "versus" else growth(okno, options)
+    if options.json:
+        options.json.write_text(json.dumps(runs, indent=1))
+
+
+if __name__ == "__main__":
+    main()
