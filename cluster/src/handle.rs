@@ -96,7 +96,7 @@ impl ClusterHandle {
         let waiting = Waiting { hub: &self.hub, index, id: ReadId::Call(id) };
         let request = ReadRequest { id: waiting.id, deadline_ms: u64::MAX };
         let mut answers = Answers::default();
-        self.hub.table.lock().confirm(index, vec![request], &mut answers);
+        self.hub.waiters(|table| table.confirm(index, vec![request], &mut answers));
         self.hub.deliver(answers);
         match tokio::time::timeout_at(deadline.into(), answer).await {
             Ok(Ok(result)) => result.map(|_| self.applied_index()),

@@ -32,6 +32,11 @@ pub const APPEND_BYTES_MAX: u64 = 1 << 20;
 pub const APPENDS_IN_FLIGHT_MAX: usize = 24;
 /// Bytes of entries that one MsgPropose may hold: a batch is one append and one fsync on every node.
 pub const BATCH_BYTES_MAX: usize = 4 << 20;
+/// What no commit waits for stays this long in a peer's queue, to leave with what comes next: news of the commit index, and entries for
+/// a member that the quorum can do without. Each frame costs both sides a wake-up, each append a sync.
+pub const LINGER: Duration = Duration::from_millis(3);
+/// Apply rests this long after a slice while nobody waits for it, as on a follower: one large batch costs far less than many small.
+pub const APPLY_REST: Duration = Duration::from_millis(5);
 /// A copy of the database is kept this long after its last use, for the next member that needs it. After a copy that could
 /// not be taken, the next attempt waits as long.
 pub const COPY_KEPT_MS: u64 = 30_000;

@@ -150,6 +150,11 @@ fn database_options(options: &RocksOptions) -> Options {
     db.set_bytes_per_sync(BYTES_PER_SYNC);
     db.set_keep_log_file_num(INFO_LOGS);
     db.set_max_log_file_size(INFO_LOG_BYTES);
+    // Two threads write, seldom at once. Without concurrent inserts a memory table remembers where the last key went, and the
+    // keys of log, journal and requests ascend.
+    db.set_allow_concurrent_memtable_write(false);
+    // One that waits for the other sleeps: spinning takes the core that the other needs.
+    db.set_enable_write_thread_adaptive_yield(false);
     db.set_skip_stats_update_on_db_open(true);
     db
 }

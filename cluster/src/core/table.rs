@@ -38,6 +38,11 @@ impl Table {
         self.waiters.len()
     }
 
+    /// Does a proposal or a read wait for apply?
+    pub fn is_awaited(&self) -> bool {
+        !self.waiters.is_empty() || !self.reads.is_empty()
+    }
+
     /// Registers proposals that now stand in the log.
     pub fn propose(&mut self, waiters: Vec<Waiter>, out: &mut Answers) {
         if let Some(why) = self.closed {

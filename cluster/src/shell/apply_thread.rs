@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     core::{steps, table::Answers},
+    settings::APPLY_REST,
     status::{REASON_REMOVED, REMEDY_NEW_ID, REMEDY_NEWER_PROGRAM, REMEDY_REBUILD},
 };
 use okno_storage::{
@@ -70,6 +71,9 @@ impl ApplyThread {
             count.apply_slices.fetch_add(1, Relaxed);
             count.applied.fetch_add(slice.entries.len() as u64, Relaxed);
             self.applied(&slice)?;
+            if slice.last >= watermark {
+                self.hub.apply.rest(APPLY_REST, || self.hub.table.lock().is_awaited());
+            }
         }
     }
 

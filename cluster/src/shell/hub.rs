@@ -4,6 +4,7 @@
 //! transport is called.
 
 use super::{
+    apply_signal::ApplySignal,
     copies::Copies,
     fatal::Fatal,
     inbox::Inbox,
@@ -13,7 +14,7 @@ use crate::{
     api::{ApplyListener, NodeId, ReadError, Role, RoleState, ShardNotice, ShardPort, StampError, Unknown},
     core::{
         agreement::Finding,
-        change::{Configured, Known},
+        change::Known,
         clock::{self, HEARD_WITHIN_MS, Verdict},
         event::{Event, ReadId, ReadRequest},
         pins::Members,
@@ -26,7 +27,7 @@ use crate::{
     transport::{ForwardHandler, Gossip, Transport},
 };
 use okno_storage::{log::LogStore, members::Members as MemberTable, state::StateReader};
-use parking_lot::{Condvar, Mutex, RwLock};
+use parking_lot::{Mutex, RwLock};
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::{
@@ -39,67 +40,6 @@ use std::{
     time::Instant,
 };
 use tokio::sync::{oneshot, watch};
-
-#[derive(Default)]
-struct ApplyState {
-    watermark: u64,
-    stopped: bool,
-    /// The result of the configuration entry that apply waits at.
-    configured: Option<Configured>,
-    /// Copies installed: what apply had begun before an install is void.
-    installs: u64,
-}
-
-/// How far apply may go.
-#[derive(Default)]
-pub struct ApplySignal {
-    state: Mutex<ApplyState>,
-    wake: Condvar,
-}
-
-impl ApplySignal {
-    fn change(&self, change: impl FnOnce(&mut ApplyState)) {
-        change(&mut self.state.lock());
-        self.wake.notify_one();
-    }
-    pub fn raise(&self, watermark: u64) {
-        self.change(|s| s.watermark = s.watermark.max(watermark));
-    }
-    pub fn stop(&self) {
-        self.change(|s| s.stopped = true);
-    }
-    pub fn configured(&self, configured: Configured) {
-        self.change(|s| s.configured = Some(configured));
-    }
-    pub fn installed(&self) {
-        self.change(|s| s.installs += 1);
-    }
-    /// Waits until there is something beyond `applied`; `None` when stopped.
-    pub fn wait(&self, applied: u64) -> Option<u64> {
-        let mut state = self.state.lock();
-        while state.watermark <= applied && !state.stopped {
-            self.wake.wait(&mut state);
-        }
-        (!state.stopped).then_some(state.watermark)
-    }
-    pub fn installs(&self) -> u64 {
-        self.state.lock().installs
-    }
-    /// Waits until raft uses the configuration entry at `index`; `None` when stopped, or when a copy was installed since
-    /// `installs` were counted.
-    pub fn wait_configured(&self, index: u64, installs: u64) -> Option<Configured> {
-        let mut state = self.state.lock();
-        loop {
-            if state.stopped || state.installs != installs {
-                return None;
-            }
-            if let Some(configured) = state.configured.take_if(|c| c.index == index) {
-                return Some(configured);
-            }
-            self.wake.wait(&mut state);
-        }
-    }
-}
 
 /// What the raft thread last said of itself, for the status.
 #[derive(Debug, Clone, Default)]
@@ -378,6 +318,17 @@ impl Hub {
         if let Err(event) = self.inbox.push(event) {
             self.answer_unseen(event);
         }
+    }
+
+    /// Changes who waits for apply, and ends its rest for them.
+    pub fn waiters<T>(&self, change: impl FnOnce(&mut Table) -> T) -> T {
+        let mut table = self.table.lock();
+        let (changed, awaited) = (change(&mut table), table.is_awaited());
+        drop(table);
+        if awaited {
+            self.apply.hurry();
+        }
+        changed
     }
 
     /// Everything that waits is answered, and whatever comes later.

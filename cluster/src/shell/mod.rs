@@ -11,6 +11,7 @@
 //! The threads do not wait for each other, with two exceptions: apply waits at a configuration entry until raft uses it,
 //! and raft takes over the state to install a copy (raft and apply never wait).
 
+pub mod apply_signal;
 pub mod apply_thread;
 pub mod copies;
 pub mod digests;

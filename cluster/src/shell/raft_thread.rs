@@ -194,7 +194,7 @@ impl Shell for Hands {
     }
 
     fn waiters<T>(&mut self, change: impl FnOnce(&mut Table) -> T) -> T {
-        change(&mut self.hub.table.lock())
+        self.hub.waiters(change)
     }
 
     fn act(&mut self, action: Action) {
@@ -224,8 +224,9 @@ impl Shell for Hands {
         }
     }
 
-    /// What the status shows.
+    /// What the status shows, and who need not get entries at once.
     fn publish(&mut self, driver: &Driver) {
+        self.transport.set_spare(&driver.spare());
         if !matches!(*self.hub.phase.borrow(), NodePhase::Quarantined { .. }) {
             *self.hub.facts.lock() = RaftFacts {
                 leader: driver.leader(),

@@ -109,6 +109,12 @@ impl Transport for GrpcTransport {
         }
     }
 
+    fn set_spare(&self, members: &[NodeId]) {
+        for (node, peer) in &*self.peers.read() {
+            peer.queue.spare.store(members.contains(node), Relaxed);
+        }
+    }
+
     fn gossip(&self, gossip: &Gossip) {
         for peer in self.peers.read().values() {
             peer.queue.gossip(gossip.clone());

@@ -149,6 +149,8 @@ pub trait SnapshotSink: Send {
 pub trait Transport: Send + Sync {
     /// Sends raft messages, each to its `to`; may drop any of them.
     fn send(&self, messages: Vec<Message>);
+    /// No commit waits for these members: their entries may linger, to leave with the next ones.
+    fn set_spare(&self, _members: &[NodeId]) {}
     /// Tells every other member.
     fn gossip(&self, gossip: &Gossip);
     fn forward(

@@ -4,19 +4,24 @@
 //! - While the link is down nothing waits: messages are dropped, calls are answered `NotSent`.
 //! - A call is in `forwards` (never left) or in `sent` (left on the present link), and is answered exactly once:
 //!   `NotSent` from the first, its reply or `Unknown` from the second.
+//! - Messages leave in their order. Those that no commit waits for may wait [`LINGER`] for the next frame.
 //! - Everything is bounded by the constants of `settings`.
 
 use super::{ForwardError, ForwardRefusal, Gossip, Inlet, wire};
-use crate::settings::{FORWARDS_MAX, FRAME_BYTES_MAX, PEER_QUEUE_BYTES_MAX, PEER_QUEUE_MESSAGES_MAX};
+use crate::settings::{APPENDS_IN_FLIGHT_MAX, FORWARDS_MAX, FRAME_BYTES_MAX, LINGER, PEER_QUEUE_BYTES_MAX, PEER_QUEUE_MESSAGES_MAX};
 use bytes::Bytes;
 use okno_proto::okno::peer::v1 as pb;
 use parking_lot::Mutex;
-use raft::eraftpb::Message;
+use raft::eraftpb::{Message, MessageType};
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 use tokio::sync::{Notify, oneshot};
+
+/// So much leaves at once, whoever it is for.
+const LINGER_BYTES_MAX: usize = 256 * 1024;
+const LINGER_MESSAGES_MAX: usize = APPENDS_IN_FLIGHT_MAX / 2;
 
 type Reply = oneshot::Sender<Result<Bytes, ForwardError>>;
 
@@ -31,12 +36,17 @@ struct State {
     sent: BTreeMap<u64, Reply>,
     gossip: Option<Gossip>,
     next_id: u64,
+    /// The time of what lingers runs.
+    lingering: bool,
 }
 
 #[derive(Default)]
 pub struct PeerQueue {
     state: Mutex<State>,
     wake: Notify,
+    linger: Notify,
+    /// The quorum can do without this peer.
+    pub spare: AtomicBool,
     pub frames: AtomicU64,
     pub messages: AtomicU64,
     pub dropped: AtomicU64,
@@ -46,9 +56,10 @@ pub struct PeerQueue {
 impl PeerQueue {
     /// Takes raft messages; false if one was dropped.
     pub fn push(&self, messages: impl Iterator<Item = Message>) -> bool {
-        let mut dropped = 0;
+        let (mut dropped, mut urgent, spare) = (0, false, self.spare.load(Relaxed));
         let mut state = self.state.lock();
         for message in messages {
+            urgent |= message.get_msg_type() != MessageType::MsgAppend || !(spare || message.entries.is_empty());
             if state.link == 0
                 || state.messages.len() >= PEER_QUEUE_MESSAGES_MAX
                 || state.bytes >= PEER_QUEUE_BYTES_MAX
@@ -59,10 +70,27 @@ impl PeerQueue {
                 state.messages.push_back(message);
             }
         }
+        // One who catches up must not wait, nor run out of the appends that raft allows under way.
+        urgent |= state.bytes >= LINGER_BYTES_MAX || state.messages.len() >= LINGER_MESSAGES_MAX;
+        let begins = !urgent && !std::mem::replace(&mut state.lingering, true);
         drop(state);
-        self.wake.notify_one();
+        if urgent {
+            self.wake.notify_one();
+        } else if begins {
+            self.linger.notify_one();
+        }
         self.dropped.fetch_add(dropped, Relaxed);
         dropped == 0
+    }
+
+    /// Sends what has lingered; never returns.
+    pub async fn end_lingering(&self) {
+        loop {
+            self.linger.notified().await;
+            tokio::time::sleep(LINGER).await;
+            self.state.lock().lingering = false;
+            self.wake.notify_one();
+        }
     }
 
     /// The newest gossip replaces what has not left.

@@ -484,6 +484,14 @@ impl Driver {
         let members = self.table.current.iter().map(|m| m.node_id);
         members.filter_map(|id| progress.get(id).map(|p| (id, p.matched))).collect()
     }
+    /// The voters that a quorum can do without just now: those that hold least. One that is needed and falls behind is overtaken by
+    /// a spare one, and they change places. Empty unless this node leads.
+    pub fn spare(&self) -> Vec<NodeId> {
+        let mut others = self.matches();
+        others.retain(|(id, _)| *id != self.id && self.table.voters().any(|voter| voter == *id));
+        others.sort_by_key(|(_, matched)| std::cmp::Reverse(*matched));
+        others.iter().skip(self.table.voters().count() / 2).map(|(id, _)| *id).collect()
+    }
 }
 
 /// Only a leader sends these, and it has first put on disk which changes of members are committed.
