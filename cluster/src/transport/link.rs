@@ -43,7 +43,10 @@ impl Link {
     /// Keeps the link up until it is stopped.
     pub async fn run(self) {
         // `None`: stopped.
-        let _ = self.stop.run_until_cancelled(futures::future::join(self.keep(), self.queue.end_lingering())).await;
+        let _ = self
+            .stop
+            .run_until_cancelled(futures::future::join(self.keep(), self.queue.end_lingering()))
+            .await;
         self.queue.close();
     }
 

@@ -8,7 +8,10 @@
 //! - Everything is bounded by the constants of `settings`.
 
 use super::{ForwardError, ForwardRefusal, Gossip, Inlet, wire};
-use crate::settings::{APPENDS_IN_FLIGHT_MAX, FORWARDS_MAX, FRAME_BYTES_MAX, LINGER, PEER_QUEUE_BYTES_MAX, PEER_QUEUE_MESSAGES_MAX};
+use crate::settings::{
+    APPENDS_IN_FLIGHT_MAX, FORWARDS_MAX, FRAME_BYTES_MAX, LINGER, PEER_QUEUE_BYTES_MAX,
+    PEER_QUEUE_MESSAGES_MAX,
+};
 use bytes::Bytes;
 use okno_proto::okno::peer::v1 as pb;
 use parking_lot::Mutex;
@@ -59,7 +62,8 @@ impl PeerQueue {
         let (mut dropped, mut urgent, spare) = (0, false, self.spare.load(Relaxed));
         let mut state = self.state.lock();
         for message in messages {
-            urgent |= message.get_msg_type() != MessageType::MsgAppend || !(spare || message.entries.is_empty());
+            urgent |=
+                message.get_msg_type() != MessageType::MsgAppend || !(spare || message.entries.is_empty());
             if state.link == 0
                 || state.messages.len() >= PEER_QUEUE_MESSAGES_MAX
                 || state.bytes >= PEER_QUEUE_BYTES_MAX

@@ -96,7 +96,12 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
         return Err(Failure::Usage("the catalogue has no service for citizens: load it first".to_owned()));
     }
     let offices = furnish(admin, officer, args.windows).await?;
-    eprintln!("{} visitors come to {} offices within {}", args.visitors, offices.len(), humantime::format_duration(args.within));
+    eprintln!(
+        "{} visitors come to {} offices within {}",
+        args.visitors,
+        offices.len(),
+        humantime::format_duration(args.within)
+    );
     let (latencies, failed, late) = Default::default();
     let day = Rc::new(Day { client: officer.clone(), offices, services, latencies, failed, late });
     let (began, visits) = (Instant::now(), LocalSet::new());
@@ -125,7 +130,10 @@ async fn furnish(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<O
     let mut offices = Vec::new();
     for n in 0..count {
         let code = format!("trial-{n:02}");
-        let office = v1::Office { code: code.clone(), name: format!("Пробный офис {n}"), ..Default::default() };
+        let office =
+            v1::Office {
+                code: code.clone(), name: format!("Пробный офис {n}"), ..Default::default()
+            };
         admin.call(v1::PutOfficeRequest { meta: None, office: Some(office) }).await?;
         let numbers: Vec<String> = (1..=(windows - n).div_ceil(count)).map(|own| own.to_string()).collect();
         let put = numbers.iter().map(|number| {
@@ -167,14 +175,29 @@ impl Day {
         office.free.borrow_mut().insert(0, window);
     }
 
-    async fn serve(&self, n: u32, place: (&str, &str), service: &v1::Service, with_case: bool) -> Result<(), CallError> {
+    async fn serve(
+        &self,
+        n: u32,
+        place: (&str, &str),
+        service: &v1::Service,
+        with_case: bool,
+    ) -> Result<(), CallError> {
         let (office, window) = (|| place.0.to_owned(), || place.1.to_owned());
-        let purpose = if with_case { v1::VisitPurpose::Apply } else { v1::VisitPurpose::CollectResult }.into();
+        let purpose =
+            if with_case { v1::VisitPurpose::Apply } else { v1::VisitPurpose::CollectResult }.into();
         let wanted = if with_case { service.code.clone() } else { String::new() };
-        self.call(v1::TakeTicketRequest { office: office(), purpose, service: wanted, ..Default::default() }).await?;
-        let called = self.call(v1::CallNextRequest { meta: None, office: office(), window: window() }).await?;
+        self.call(v1::TakeTicketRequest { office: office(), purpose, service: wanted, ..Default::default() })
+            .await?;
+        let called =
+            self.call(v1::CallNextRequest { meta: None, office: office(), window: window() }).await?;
         let ticket = called.ticket.map(|ticket| v1::TicketRef { day: ticket.day, number: ticket.number });
-        self.call(v1::BeginServiceRequest { meta: None, office: office(), ticket: ticket.clone(), window: window() }).await?;
+        self.call(v1::BeginServiceRequest {
+            meta: None,
+            office: office(),
+            ticket: ticket.clone(),
+            window: window(),
+        })
+        .await?;
         let open = v1::OpenCaseRequest {
             office: office(),
             service: service.code.clone(),
@@ -184,7 +207,13 @@ impl Day {
         };
         let case = if with_case { self.case(open).await } else { Ok(()) };
         // Whatever became of the case, the window must be free for the next one.
-        self.call(v1::FinishServiceRequest { office: office(), ticket, window: window(), ..Default::default() }).await?;
+        self.call(v1::FinishServiceRequest {
+            office: office(),
+            ticket,
+            window: window(),
+            ..Default::default()
+        })
+        .await?;
         case
     }
 
@@ -200,7 +229,8 @@ impl Day {
             Step::MakeReady(v1::MakeReadyStep::default()),
             Step::Issue(v1::IssueStep { received_by: "Заявитель".to_owned(), paper_copy: false }),
         ] {
-            self.call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.clone(), step: Some(step) }).await?;
+            self.call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.clone(), step: Some(step) })
+                .await?;
             // The page shows the case after each step.
             self.call(v1::GetCaseRequest { read: None, case_id: case_id.clone() }).await?;
         }
@@ -213,12 +243,16 @@ impl Day {
             p50_ms: milliseconds(own.value_at_quantile(0.5)),
             p99_ms: milliseconds(own.value_at_quantile(0.99)),
         };
-        let calls: BTreeMap<_, _> = self.latencies.borrow().iter().map(|(name, own)| (*name, figures(own))).collect();
+        let calls: BTreeMap<_, _> =
+            self.latencies.borrow().iter().map(|(name, own)| (*name, figures(own))).collect();
         let (failed, late) = (self.failed.take(), self.late.take());
         Report {
             held: failed.is_empty() && late <= LATE_MAX,
             seconds: rounded(took.as_secs_f64(), 1),
-            calls_per_s: rounded(calls.values().map(|own| own.count).sum::<u64>() as f64 / took.as_secs_f64(), 1),
+            calls_per_s: rounded(
+                calls.values().map(|own| own.count).sum::<u64>() as f64 / took.as_secs_f64(),
+                1,
+            ),
             late_ms: rounded(late.as_secs_f64() * 1_000.0, 1),
             calls,
             failed,
@@ -233,6 +267,8 @@ fn table(report: &Report) -> String {
     }
     lines.extend(report.failed.iter().map(|(reason, count)| format!("{count} visits failed: {reason}")));
     let Report { seconds, calls_per_s, late_ms, .. } = report;
-    lines.push(format!("{calls_per_s} calls a second for {seconds} s; no visitor was begun more than {late_ms} ms late"));
+    lines.push(format!(
+        "{calls_per_s} calls a second for {seconds} s; no visitor was begun more than {late_ms} ms late"
+    ));
     lines.join("\n")
 }

@@ -9,7 +9,10 @@ use super::{
 use crate::cli::Failure;
 use bytes::Bytes;
 use okno_client::{Class, Effect, TlsFiles};
-use rustls::{ClientConfig, RootCertStore, pki_types::{CertificateDer, ServerName, pem::PemObject}};
+use rustls::{
+    ClientConfig, RootCertStore,
+    pki_types::{CertificateDer, ServerName, pem::PemObject},
+};
 use std::{io, sync::Arc};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsConnector, client::TlsStream};
@@ -63,7 +66,10 @@ impl Member {
 }
 
 /// The members at these addresses, and the place of their leader.
-pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Server>, Option<usize>), Failure> {
+pub async fn members(
+    addresses: &[String],
+    files: &TlsFiles,
+) -> Result<(Vec<Server>, Option<usize>), Failure> {
     let wrong = |error: &dyn std::fmt::Display| Failure::Usage(format!("--etcd: {error}"));
     let ours = files.load()?;
     let mut roots = RootCertStore::empty();
@@ -100,6 +106,7 @@ pub async fn put(link: &Link, key: &str) -> Result<(), Class> {
 /// A key that is not there counts as refused.
 pub async fn get(link: &Link, key: &str) -> Result<(), Class> {
     let range = Pair { key: key.to_owned().into(), value: Bytes::new() };
-    let found: RangeResponse = link.send("/etcdserverpb.KV/Range", Effect::Reads, range, OPERATION_TIMEOUT).await?;
+    let found: RangeResponse =
+        link.send("/etcdserverpb.KV/Range", Effect::Reads, range, OPERATION_TIMEOUT).await?;
     if found.count == 1 { Ok(()) } else { Err(Class::Refused) }
 }

@@ -94,7 +94,13 @@ impl Link {
     }
 
     /// The same for any method.
-    pub async fn send<Q, R>(&self, path: &'static str, effect: Effect, request: Q, timeout: Duration) -> Result<R, Class>
+    pub async fn send<Q, R>(
+        &self,
+        path: &'static str,
+        effect: Effect,
+        request: Q,
+        timeout: Duration,
+    ) -> Result<R, Class>
     where
         Q: prost::Message + 'static,
         R: prost::Message + Default + 'static,
@@ -105,8 +111,7 @@ impl Link {
         let mut grpc = Grpc::with_origin(Sender(sender), self.origin.clone());
         let call = async {
             grpc.ready().await.map_err(|error| tonic::Status::unavailable(error.to_string()))?;
-            grpc.unary(message, PathAndQuery::from_static(path), ProstCodec::<Q, R>::default())
-                .await
+            grpc.unary(message, PathAndQuery::from_static(path), ProstCodec::<Q, R>::default()).await
         };
         match tokio::time::timeout(timeout, call).await {
             Ok(Ok(response)) => Ok(response.into_inner()),

@@ -125,7 +125,8 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     let settings = client.settings();
     let (servers, leader, place) = if args.etcd.is_empty() {
         let files = Arc::new(settings.tls.clone());
-        let server = |address| Connector::new(address, Arc::clone(&files), &settings.cluster).map(Server::Okno);
+        let server =
+            |address| Connector::new(address, Arc::clone(&files), &settings.cluster).map(Server::Okno);
         let servers = client.endpoints().map(server).collect::<Result<Vec<_>, _>>()?;
         (servers, client.find_leader().await, Some(place(&client, &args).await?))
     } else {

@@ -454,7 +454,8 @@ mod tests {
     #[test]
     fn a_busy_client_finds_the_leader_and_leaves_it_when_it_is_silent() {
         let endpoints = Endpoints::new(3, 0, Route::Follow);
-        let begin = |mut course: Course, now| (course.begin(&endpoints, ms(now)).expect("there is time"), course);
+        let begin =
+            |mut course: Course, now| (course.begin(&endpoints, ms(now)).expect("there is time"), course);
         let change = |now| begin(course(ms(100_000)).of_change(), now);
         let asked: Vec<usize> = (0..FOLLOW_AFTER + 3)
             .map(|_| {
@@ -468,7 +469,11 @@ mod tests {
 
         let (attempt, mut silent) = change(0);
         assert_eq!((attempt.endpoint, attempt.timeout), (2, ms(1_000)));
-        silent.failed(reading(Code::DeadlineExceeded, "DEADLINE_EXCEEDED", ms(0), Said::Between), &endpoints, ms(1_150));
+        silent.failed(
+            reading(Code::DeadlineExceeded, "DEADLINE_EXCEEDED", ms(0), Said::Between),
+            &endpoints,
+            ms(1_150),
+        );
         let (again, _) = begin(silent, 1_200);
         assert_eq!((again.endpoint, again.number, again.timeout), (0, 2, ms(3_000)));
         assert_eq!((change(31_000).0.endpoint, change(31_150).0.endpoint), (0, 2));

@@ -5,6 +5,7 @@
     reason = "helpers of tests: a panic is the failure of the test that calls them"
 )]
 
+mod day;
 mod marks;
 mod publication;
 mod reports;
