@@ -398,7 +398,8 @@ fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
     let mut scene = Scene::new();
     scene.channel(
         &CHANNEL
-            .replace("depth = 100000", "depth = 2\nexpires_ms = 60000")
+            .replace("depth = 100000", "depth = 2")
+            .replace("expires_ms = 2592000000", "expires_ms = 60000")
             .replace("parallel = 256", "parallel = 2")
             .replace("\"key\"", "\"free\""),
     );
