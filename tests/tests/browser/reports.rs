@@ -182,7 +182,7 @@ async fn work(cluster: &Cluster, today: Date) {
 async fn down_to_a_case(browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head/reports/cases")).await;
     browser.see("table.report tfoot", "Всего\t17\t8\t0\t1\t").await;
-    keep(browser, "report", Part { left: 0, top: 100, width: 1280, height: 760 }).await;
+    keep(browser, "report", Part { left: 0, top: 165, width: 1280, height: 830 }).await;
     browser.click(".lying li a").await;
     browser.see(".filters", "Услуга").await;
     browser.see("table.report tbody", "Липова Вера Примеровна\t5\t").await;
@@ -256,7 +256,7 @@ async fn trouble(cluster: &Cluster, browser: &Browser, home: &str) {
     browser.see("#signs", "7 открытых черновиков").await;
     look(browser, "now").await;
     browser.press("открытых черновиков").await;
-    browser.see("section.sign", "работает окон: 0").await;
+    browser.see("section.sign", "ни одно окно не работает").await;
     look(browser, "signs").await;
     browser.click("section.sign table a").await;
     browser.see_not("section.sign").await;

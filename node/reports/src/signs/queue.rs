@@ -221,15 +221,26 @@ impl Hall {
         } else {
             ("пока по оценке", "a guess so far")
         };
+        let (ru, en) = match windows {
+            0 => ("ни одно окно не работает".to_owned(), "no window is at work".to_owned()),
+            _ => (
+                format!(
+                    "принять за это время можно около {can} (работает окон: {windows}, приём {ru} {service} мин)"
+                ),
+                format!(
+                    "about {can} can be served in that time (windows at work: {windows}; {service} min a service, {en})"
+                ),
+            ),
+        };
+        let people = counted(waiting as u64, ["человек", "человека", "человек"]);
         let grounds = Words::new(
             format!(
-                "В очереди {}, самое долгое ожидание — {longest} мин. За полчаса взято талонов: {came}, а принять за полчаса можно около \
-                 {can} (работает окон: {windows}, приём {ru} {service} мин). Норма нарушена в {sure} из {PLAYS} расчётов ближайшего часа.",
-                counted(waiting as u64, ["человек", "человека", "человек"])
+                "В очереди {people}, самое долгое ожидание — {longest} мин. За полчаса взято талонов: {came}, а {ru}. \
+                 Норма нарушена в {sure} из {PLAYS} расчётов ближайшего часа."
             ),
             format!(
-                "{waiting} wait, the longest for {longest} min. {came} took tickets in half an hour, in which about {can} can be served \
-                 (windows at work: {windows}; {service} min a service, {en}). The norm is passed in {sure} of {PLAYS} plays of the next hour."
+                "{waiting} wait, the longest for {longest} min. {came} took tickets in half an hour; {en}. \
+                 The norm is passed in {sure} of {PLAYS} plays of the next hour."
             ),
         );
         Some(Sign::new(Kind::Queue, "", title, grounds))

@@ -135,6 +135,7 @@ impl Chart {
         let top = self.top();
         let bar = |mark: &Mark| {
             html! { @for (place, (name, value)) in self.series.iter().zip(&mark.values).enumerate() {
+                @let shown = value.as_ref().map_or("—", |value| &value.shown);
                 svg aria-hidden="true" height="16" {
                     @if let Some(value) = value {
                         rect class=(format!("s{place}")) width=(percent(value.number / top)) height="16" rx="3" {}
@@ -143,10 +144,10 @@ impl Chart {
                         @let x = percent(norm.number / top);
                         line.norm x1=(x) x2=(x) y1="-3" y2="19" {}
                     }
+                    text.end.bad[value.as_ref().is_some_and(|value| self.is_beyond(value))]
+                        x=(percent(value.as_ref().map_or(0.0, |value| value.number / top))) dx="6" y="12.5" { (shown) }
                 }
-                b.bad[value.as_ref().is_some_and(|value| self.is_beyond(value))] {
-                    span.unseen { " " (name) ": " } (value.as_ref().map_or("—", |value| &value.shown))
-                }
+                span.unseen { " " (name) ": " (shown) }
             } }
         };
         self.figure("lying", self.keys(), self.lying(bar))
@@ -201,7 +202,7 @@ impl Chart {
                         @if let Some(value) = value {
                             @let x = left(place) + inset + thick * series as f64;
                             rect class=(format!("s{series}")) x=(percent(x)) width=(percent(thick * 0.92)) y=(y(value.number)) height=(y(0.0) - y(value.number)) rx="2" {}
-                            @if count * self.series.len() <= 24 {
+                            @if value.number > 0.0 && count * self.series.len() <= 24 {
                                 text.over.spare[count * self.series.len() > 8] x=(percent(x + thick * 0.46)) y=(y(value.number) - 5.0) { (value.shown) }
                             }
                         }

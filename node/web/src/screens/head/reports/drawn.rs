@@ -67,6 +67,7 @@ impl Drawing<'_> {
         let by: Vec<&str> = figures.wish.by.iter().map(String::as_str).collect();
         let plan = self.columns().position(|column| column.code == "plan");
         match (by.as_slice(), plan) {
+            ([time], _) if is_time(time) && figures.found.rows.len() > BARS => self.course(time).course(),
             (_, Some(plan)) if self.places.len() == 2 => {
                 self.places.swap(0, plan);
                 self.bars().against_plan(l.t("из", "of"))
