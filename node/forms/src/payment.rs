@@ -36,10 +36,16 @@ pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
         words.collect::<Vec<_>>().join(" ").chars().take(max).collect()
     };
     let correspondent = if account.correspondent.is_empty() { "0" } else { account.correspondent };
+    // GIS GMP need not name the bank, but the code must.
+    let bank = if account.bank.trim().is_empty() {
+        format!("БИК {}", account.bik)
+    } else {
+        account.bank.to_owned()
+    };
     let mut pairs = vec![
         ("Name", plain(account.name, NAME_MAX)),
         ("PersonalAcc", plain(account.number, 20)),
-        ("BankName", plain(account.bank, BANK_MAX)),
+        ("BankName", plain(&bank, BANK_MAX)),
         ("BIC", plain(account.bik, 9)),
         ("CorrespAcc", plain(correspondent, 20)),
     ];

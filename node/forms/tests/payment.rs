@@ -42,6 +42,7 @@ fn the_account_comes_first_and_no_value_holds_the_separator() {
                 BankName=Отделение Примерск|BIC=000000001|CorrespAcc=0|";
     let further = [("Sum", "400000"), ("KPP", ""), ("Purpose", " Пошлина\r\nза справку")];
     assert_eq!(line(ACCOUNT, &further), format!("ST00012|{head}Sum=400000|Purpose=Пошлина за справку|"));
+    assert!(line(Account { bank: "", ..ACCOUNT }, &[]).contains("|BankName=БИК 000000001|"));
     let other = line(ACCOUNT, &[("Purpose", "а|Sum=1")]);
     assert_eq!(other, format!("ST00012#{}Purpose=а|Sum=1#", head.replace('|', "#")));
     assert_eq!(line(ACCOUNT, &[("Purpose", "|#;^~@")]), format!("ST00012|{head}Purpose= #;^~@|"));

@@ -88,6 +88,7 @@ impl Backend {
         let (kind, fields) =
             self.kind_request(filling(context, (case.id(), case), &world.catalogue, &world.directory), told)?;
         let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
+        self.expect_not_open(case, (kind, &fields), None)?;
         let (rows, body) = (crate::convert::desk::told(kind, &fields, false), kind.body(&fields));
         let text = self.named(case, |named| named.unsent(kind, &rows, &body.body.0, &context.caller().id));
         Ok((KindsAsk { kinds: vec![kind.code.clone()], bodies: vec![body], order: AskOrder::Parallel }, text))

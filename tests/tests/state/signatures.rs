@@ -326,9 +326,18 @@ async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
     assert_eq!(fault(send(uin, &own).await), "SIGNER_AWAY");
     assert_eq!(case.list(&officer).await.unwrap().signable, []);
     rig.start_signer().await;
+    rig.order(serde_json::json!({ "do": "hold" })).await;
     for _ in 0..2 {
         assert_eq!(send(uin, &own).await.unwrap().request, 1);
     }
+    // The same without a signature is the same request.
+    let again = proto::AskKindsRequest {
+        case_id: case.0.clone(),
+        requests: vec![proto::KindRequest { again: 1, ..Default::default() }],
+        ..Default::default()
+    };
+    assert_eq!(officer.call(again.clone()).await.unwrap_err().reason(), "ASK_OPEN");
+    rig.order(serde_json::json!({ "do": "release" })).await;
 
     eventually("the answer", ANSWERED_WITHIN, async || {
         let asked = proto::GetAnswerRequest { case_id: case.0.clone(), number: 1, ..Default::default() };
@@ -348,4 +357,10 @@ async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
     let all = case.list(&officer).await.unwrap();
     assert_eq!((all.signatures.len(), all.signable[0].open), (1, false));
     assert_eq!(case.check(&officer, &all.signatures[0]).await.unwrap().check(), SignatureCheck::Valid);
+
+    // Sent again, it goes without what was signed.
+    officer.call(again).await.unwrap();
+    rig.counted("requests", 2).await;
+    let second = rig.received().await.into_iter().rfind(|one| one["operation"] == "SendRequest").unwrap();
+    assert_eq!(second["files"].as_array().map_or(0, Vec::len), 0, "{second}");
 }

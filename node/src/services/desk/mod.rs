@@ -26,11 +26,13 @@ use okno_domain::{
     catalogue::{AskOrder, Catalogue, process::REQUESTS_MAX},
     directory::Directory,
     entity::Refusal,
+    exchange::sha256,
     kinds::{self, DataKind, Faults, Filling},
     level,
-    refusal::{CALL_TOO_LARGE, REQUEST_UNKNOWN, refuse},
+    refusal::{ASK_OPEN, CALL_TOO_LARGE, REQUEST_UNKNOWN, refuse},
 };
 use okno_proto::v1::{self, desk_service_server::DeskService};
+use serde_json::{Map, Value, json};
 use std::{collections::BTreeMap, sync::Arc};
 use tonic::{Request, Response, Status};
 
@@ -60,10 +62,48 @@ pub(super) fn filling<'a>(
     Filling { case, case_id, applicant: 0, officer, now_ms, catalogue, directory }
 }
 
+/// A request with only those attachments that its fields name. What an officer has signed goes with that one request and no other.
+fn unsigned(body: &[u8]) -> Option<Vec<u8>> {
+    let mut request: Map<String, Value> = serde_json::from_slice(body).ok()?;
+    let extras = request.remove(kinds::EXTRAS).unwrap_or_default();
+    let named = |file: &&Value| {
+        request
+            .values()
+            .filter_map(Value::as_array)
+            .flatten()
+            .any(|own| own.is_object() && own["file"] == file["file"])
+    };
+    let files: Vec<Value> =
+        extras["attachments"].as_array().into_iter().flatten().filter(named).cloned().collect();
+    if !files.is_empty() {
+        request.insert(kinds::EXTRAS.to_owned(), json!({ "attachments": files }));
+    }
+    serde_json::to_vec(&request).ok()
+}
+
 impl Backend {
-    /// The fields that a request of the case was sent with; `None`: they are kept no longer.
+    /// The fields that a request of the case was sent with, without an officer's signature; `None`: they are kept no longer.
     fn sent_fields(&self, exchange: &Exchange) -> Result<Option<kinds::Request>, Failure> {
-        Ok(self.body_bytes(&exchange.body)?.and_then(|body| kinds::Request::of(&body)))
+        Ok(self.body_bytes(&exchange.body)?.and_then(|body| kinds::Request::of(&unsigned(&body)?)))
+    }
+
+    /// Refuses a request while the same is unanswered, with a signature or without. The case itself knows only the very same bytes;
+    /// those are left to it where `bytes` names them, so that a call that is repeated gets its first answer.
+    pub(super) fn expect_not_open(
+        &self,
+        case: &Case,
+        (kind, fields): (&DataKind, &kinds::Request),
+        bytes: Option<&[u8]>,
+    ) -> Result<(), Failure> {
+        let hash = bytes.map(sha256);
+        for one in asked(case).filter(|one| one.kind == kind.code && Some(one.body.sha256) != hash) {
+            let open =
+                case.requests().any(|request| request.number == one.number && request.answered_ms.is_none());
+            if open && self.sent_fields(one)?.as_ref() == Some(fields) {
+                return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
+            }
+        }
+        Ok(())
     }
 
     /// The kind that is meant, and its checked fields.
@@ -142,8 +182,7 @@ async fn propose(
         let theirs = |sent: &kinds::Request| {
             let sent = kind.written(sent);
             let mut own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));
-            own.into_iter()
-                .all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
+            own.all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
         };
         let alone = offers.iter().filter(|other| other.kind.code == kind.code).count() == 1;
         let last = earlier.iter().rfind(|(one, sent)| one.kind == kind.code && (alone || theirs(sent)));
@@ -215,7 +254,10 @@ async fn ask(
     for told in &message.requests {
         let (kind, fields) = backend.kind_request(filling, told)?;
         let named = |refusal: Refusal| Failure::Refused(refusal.with("request.kind", kind.code.clone()));
-        all.bodies.push(kind.body(&fields.map_err(|faults| named(faults.refusal()))?));
+        let fields = fields.map_err(|faults| named(faults.refusal()))?;
+        let body = kind.body(&fields);
+        backend.expect_not_open(&case, (kind, &fields), Some(body.body.0.as_slice()))?;
+        all.bodies.push(body);
         all.kinds.push(kind.code.clone());
     }
     let id = target.id.clone();

@@ -78,6 +78,8 @@ impl Backend {
             }
             let Some(charge) = answer.charges.into_iter().find(|one| one.uin == uin) else { continue };
             named |= exchange.number == number;
+            // What is left to pay has them in it, and knows of refunds.
+            payments.clear();
             // An answer about reconciliation says how a charge stands, and not where it is paid to.
             let charge = match told.take() {
                 Some(Told { charge: earlier, .. }) if charge.payee.account.is_empty() => Charge {
