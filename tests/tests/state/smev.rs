@@ -447,7 +447,7 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
     let progress = respond(json!({"do": "ask-progress", "number": number})).await;
     assert!(progress.contains(&number) && progress.contains("Заявление принято"), "{progress}");
     assert!(respond(json!({"do": "ask-progress", "number": "12345"})).await.contains("NO_DATA"));
-    assert_eq!(asks::parked(&admin).await, []);
+    figures(&admin, "two questions kept", |figures| (figures.letters, figures.parked) == (2, 0)).await;
 
     // The acknowledgement finds nothing, so the request comes again: the case gets it once, SMEV one response.
     rig.order(json!({"do": "attach", "way": "mtom", "bytes": 1_000})).await;
@@ -455,15 +455,12 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
     assert!(respond(json!({"do": "send-result", "number": number})).await.contains("true"));
     let letters = eventually("the case's letters", ANSWERED_WITHIN, async || {
         let letters = exchanges(&officer, &case).await.unwrap().letters;
-        if letters.len() >= 2 { Ok(letters) } else { Err(letters) }
+        if letters.is_empty() { Err("none yet") } else { Ok(letters) }
     })
     .await;
-    assert_eq!(
-        letters.iter().map(|letter| letter.kind.as_str()).collect::<Vec<_>>(),
-        ["epgu.progress", "mfc.result"]
-    );
+    assert_eq!(letters.iter().map(|letter| letter.kind.as_str()).collect::<Vec<_>>(), ["mfc.result"]);
     let result =
-        Answer::read(&officer.client, &body(&officer, &case, letters[1].body.as_ref()).await).await.unwrap();
+        Answer::read(&officer.client, &body(&officer, &case, letters[0].body.as_ref()).await).await.unwrap();
     assert_eq!(file(&officer, &result.attachments[0].file).await.len(), 1_000);
     assert!(!result.sections.is_empty(), "{result:?}");
     assert!(

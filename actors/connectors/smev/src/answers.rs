@@ -45,7 +45,8 @@ impl Connector {
         if effect == Effect::Progress && came.signed.status().is_some() && (found.ended || !asked) {
             return Ok(Ok(()));
         }
-        if effect == Effect::Reject && self.kinds.get(&found.kind).is_some_and(Kind::is_feed) {
+        let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
+        if refused && self.kinds.get(&found.kind).is_some_and(Kind::is_feed) {
             effect = Effect::Bury;
         }
         answer.attachments = match self.unpack(came.signed, came.parts).await? {
@@ -56,6 +57,7 @@ impl Connector {
         answer.signed_by = self.signed_by(came).await?;
         answer.test = asked && ids::is_test(&outside_id);
         (answer.message_id, answer.answer_id) = (outside_id.clone(), answer_id.clone());
+        self.tell_of_lost(came, &answer).await?;
         if unreadable {
             // The officer learns it from the request's end, the operator from here.
             self.park(&format!("unreadable:{answer_id}"), UNREADABLE, answer.clone(), came.reply).await?;

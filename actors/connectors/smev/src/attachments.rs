@@ -9,12 +9,13 @@ use crate::{
     received::Signed,
     send::Stop,
     settings::Ftp,
+    take::Came,
     xml::{self, Wrong},
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use okno_client::{
-    state::{Attachment, Enclosure},
+    state::{Answer, Attachment, Enclosure},
     v1,
 };
 use okno_connectors::{Message, Work};
@@ -24,6 +25,8 @@ use std::time::Duration;
 
 /// Files of one message. With its envelopes and a large answer they are as many as a body of the channel may name.
 const ATTACHMENTS_MAX: usize = 29;
+/// Why a message is parked although it was taken.
+const ATTACHMENT_MISSING: &str = "ATTACHMENT_MISSING";
 /// Characters of a file's name.
 const NAME_MAX: usize = 120;
 
@@ -140,7 +143,11 @@ impl Connector {
         let (mut attachments, mut room) = (Vec::new(), self.smev.kept_bytes_max);
         for header in headers.iter().copied().take(ATTACHMENTS_MAX) {
             let (name, bytes) = match xml::child(header, "contentId") {
-                Some(id) => (xml::text(id), within(signed, &xml::text(id), parts)),
+                Some(id) => match within(signed, &xml::text(id), parts) {
+                    Ok(bytes) => (xml::text(id), Ok(bytes)),
+                    // Contents stand outside SMEV's signature: anybody on the way may have removed them.
+                    Err(why) => return Ok(Err(Wrong(why.to_owned()))),
+                },
                 None => self.by_ftp(signed, header, room).await?,
             };
             let mut attachment = Attachment {
@@ -167,6 +174,14 @@ impl Connector {
             attachments.push(Attachment { name: "…".into(), fault, ..Attachment::default() });
         }
         Ok(Ok(attachments))
+    }
+
+    /// Parks the message for an operator as well, if one of its files is not stored: its envelope says where SMEV has that.
+    pub(crate) async fn tell_of_lost(&self, came: Came<'_, '_>, answer: &Answer) -> Result<(), Later> {
+        let Some(lost) = answer.attachments.iter().find(|one| one.file.is_empty()) else { return Ok(()) };
+        let summary = format!("Вложение {} не сохранено: {}", lost.name, lost.fault);
+        let told = Answer { summary, ..answer.clone() };
+        self.park(&format!("attachment:{}", came.id), ATTACHMENT_MISSING, told, came.reply).await
     }
 
     /// False: the bytes are not those that the header vouches for.

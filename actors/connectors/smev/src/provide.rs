@@ -109,11 +109,12 @@ impl Connector {
         (answer.message_id, answer.answer_id) = (came.id.to_owned(), id.to_owned());
         (answer.signed_by, answer.test, answer.attachments) =
             (self.signed_by(came).await?, test, attachments);
+        self.tell_of_lost(came, &answer).await?;
         letter.subject = xml::line(&answer.summary, LINE_MAX);
         let kept = self.keep(answer, Some(came.reply), sent).await?;
         let letter =
             v1::LetterCame { outside_id: came.id.to_owned(), body: kept.body, files: kept.files, ..letter };
-        if self.notes.say(Said::Letter(letter.clone())).await?.duplicate && envelope.is_some() {
+        if self.bring(letter.clone()).await? && envelope.is_some() {
             // The response that was kept may never have left. This one is kept, too, and troubles nobody.
             let outside_id = format!("{}:{}", came.id, fingerprint(sent));
             let again = v1::LetterCame {
@@ -123,9 +124,24 @@ impl Connector {
                 settled: true,
                 ..letter
             };
-            self.notes.say(Said::Letter(again)).await?;
+            self.bring(again).await?;
         }
         Ok(Ok(envelope))
+    }
+
+    /// True: it has come before. A question changes nothing, and is answered also when there is no room to keep it.
+    async fn bring(&self, letter: v1::LetterCame) -> Result<bool, Later> {
+        let (id, settled) = (letter.outside_id.clone(), letter.settled && letter.parked.is_empty());
+        match self.notes.say(Said::Letter(letter)).await {
+            Err(refused) if settled && refused.0 == "CHANNEL_FULL" => {
+                tracing::warn!(
+                    id,
+                    "a request is answered and not kept: half of the channel's inbound.depth is taken"
+                );
+                Ok(false)
+            }
+            noted => Ok(noted?.duplicate),
+        }
     }
 
     async fn serve(&self, came: Came<'_, '_>, about: &About) -> Result<Result<Served, Error>, Later> {
@@ -164,7 +180,8 @@ impl Connector {
             answer.summary = format!("Запрос {} из СМЭВ", kind.code());
         }
         let letter = v1::LetterCame {
-            about: case_id,
+            // However often the portal asks, the case keeps its room for letters.
+            about: if asks_progress { String::new() } else { case_id },
             kind: kind.code().to_owned(),
             settled: asks_progress,
             ..Default::default()

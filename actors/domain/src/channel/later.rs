@@ -22,7 +22,7 @@ use crate::{
     file::FileId,
     level,
     message::Message,
-    refusal::{ANSWER_UNASKED, FIELD_INVALID, OUTSIDE_ID_TAKEN, POLLER_OTHER, refuse},
+    refusal::{ANSWER_UNASKED, CHANNEL_FULL, FIELD_INVALID, OUTSIDE_ID_TAKEN, POLLER_OTHER, refuse},
     validators::{expect_len, expect_line},
 };
 use std::sync::Arc;
@@ -83,6 +83,12 @@ impl Turn<'_> {
                     None
                 };
                 let duplicate = self.knows_letter(&letter.outside_id);
+                // What needs no person must leave room for what does.
+                let have = self.channel.letters.len() + self.recent.letters.len();
+                let half = usize::try_from(self.settings.inbound.depth / 2).unwrap_or(usize::MAX);
+                if !duplicate && matches!(state, Some(LetterState::Dropped { .. })) && have >= half {
+                    return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {half} settled")));
+                }
                 if !duplicate {
                     self.letter(letter, files, state)?;
                 }

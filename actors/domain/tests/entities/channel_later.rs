@@ -9,8 +9,8 @@ use okno_domain::{
     case::{self, AskBody, Exchange, Step},
     catalogue::{Ask, AskOrder, AskRequest, Process, Text, Wait},
     channel::{
-        Channel, Command, LetterState, MessageState, Outgoing, Reply, Retry, Said, Settings, Take, Token,
-        Verdict,
+        Channel, Command, LetterState, MessageState, NewLetter, Outgoing, Reply, Retry, Said, Settings, Take,
+        Token, Verdict,
         notes::{Came, Effect, Note, Noted, Postponed},
     },
     exchange::Content,
@@ -247,4 +247,20 @@ fn one_process_has_the_right_to_poll_until_it_runs_out_or_is_given_up() {
     assert_eq!(run.reasons("two", &[poll("b", 5_000), poll("b", 0), poll("c", 5_000)]), ["", "", ""]);
     run.world.level = level::PAPERS;
     assert!(run.world.channel(SMEV, &Command::Note { notes: vec![poll("c", 5_000)] }).is_err());
+}
+
+#[test]
+fn letters_that_need_no_person_take_half_of_the_room_at_most() {
+    let mut run = Run::new();
+    let mut settings = run.channel().settings().unwrap().clone();
+    settings.inbound.depth = 2;
+    run.world.channel(SMEV, &Command::Configure { settings: Box::new(settings) }).unwrap();
+    let letter = |id: &str, settled| {
+        let (about, kind, subject) = (String::new(), "question".into(), "вопрос".into());
+        let letter = NewLetter { outside_id: id.into(), about, kind, subject, body: Content(id.into()) };
+        Note::Letter { letter, files: Vec::new(), parked: String::new(), settled }
+    };
+    let notes =
+        [letter("a", true), letter("b", true), letter("a", true), letter("c", false), letter("d", false)];
+    assert_eq!(run.reasons("one", &notes), ["", "CHANNEL_FULL", "", "", "CHANNEL_FULL"]);
 }
