@@ -143,12 +143,21 @@ async fn assert_as_the_queue_counts(desk: &Desk) {
     }
 }
 
+/// The saved state of a node that has counted its journal, and found no fact in it.
+async fn figures_of_another_cluster() -> Vec<u8> {
+    let mut other = Cluster::start(1).await;
+    cells(&other.admin(), query("cases", "")).await;
+    assert!(other.terminate(1).await.success());
+    fs::read(other.entry(1).data.join("figures/state")).unwrap()
+}
+
 async fn verify(cluster: &Cluster) -> Said {
     oknoctl(cluster, &["report", "verify", "--from", &day(-30), "--to", &day(1)]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nodes() {
+    let foreign = figures_of_another_cluster().await;
     let mut cluster = Cluster::start(3).await;
     queue::levelled(&cluster).await;
     tokio::join!(day::cases(&cluster, 0), day::hall(&cluster));
@@ -254,17 +263,14 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     verify(&cluster).await.done();
 
     // The figures of another cluster's journal are not believed.
-    let mut other = Cluster::start(1).await;
-    assert!(cluster.terminate(follower).await.success() && other.terminate(1).await.success());
-    let folder = other.entry(1).data.join("figures");
+    assert!(cluster.terminate(follower).await.success());
     fs::remove_dir_all(cluster.entry(follower).data.join("figures")).unwrap();
-    fs::rename(folder, cluster.entry(follower).data.join("figures")).unwrap();
+    fs::create_dir(cluster.entry(follower).data.join("figures")).unwrap();
+    fs::write(cluster.entry(follower).data.join("figures/state"), foreign).unwrap();
     cluster.start_node(follower);
     cluster.wait_ready().await;
     assert_eq!(cells(&cluster.desk_at(follower, "admin", "dev"), query("cases", "office")).await, cases);
-    assert!(
-        cluster.log(follower).contains("\"foreign\":true") || cluster.log(follower).contains("foreign=true")
-    );
+    assert!(cluster.log(follower).contains("counting anew foreign=true"));
 }
 
 async fn put(cluster: &Cluster, kind: &str, text: &str) -> Said {
