@@ -46,7 +46,7 @@ build: setup ## build every program, for developing
 	cargo build --locked --workspace --bins
 
 dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-smev --bins
+	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-smev -p okno-state --bins
 
 # Without assertions, which development builds have, and nothing but the programs that it starts. The small test beside it makes
 # cargo give the dependencies the features that tests need, so that `make test` does not compile them again.

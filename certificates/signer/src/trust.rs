@@ -23,6 +23,7 @@ const CHAINS_MAX: usize = 256;
 
 pub struct Trust {
     store: X509Store,
+    trusted: Vec<X509>,
     pub lists: Vec<List>,
     without_list: WithoutList,
     /// By a certificate's DER: its chain from the store alone, which no moment and no list changes. SMEV signs every message with one.
@@ -109,8 +110,8 @@ impl Trust {
         let mut store = X509StoreBuilder::new()?;
         // Whatever the region names is trusted, root or not. Dates are judged below, for the moment asked about.
         store.set_flags(X509VerifyFlags::PARTIAL_CHAIN | X509VerifyFlags::NO_CHECK_TIME)?;
-        trusted.into_iter().try_for_each(|certificate| store.add_cert(certificate))?;
-        Ok(Self { store: store.build(), lists, without_list, chains: Mutex::default() })
+        trusted.iter().try_for_each(|certificate| store.add_cert(certificate.clone()))?;
+        Ok(Self { store: store.build(), trusted, lists, without_list, chains: Mutex::default() })
     }
 
     /// Reads a certificate, unless it was read before.
@@ -237,7 +238,24 @@ impl Trust {
                     Err(context.error())
                 })
             });
-        found.map_err(|error| untrusted(&error))?.map_err(|error| untrusted(&error))
+        let mut chain: Vec<X509> =
+            found.map_err(|error| untrusted(&error))?.map_err(|error| untrusted(&error))?;
+        // OpenSSL stops at the first trusted link, but a trusted authority above it may have revoked that one.
+        while let Some(above) = self.above(&chain) {
+            chain.push(above.clone());
+        }
+        Ok(chain)
+    }
+
+    /// The trusted authority that has issued a chain's last link, unless it is in the chain already.
+    fn above(&self, chain: &[X509]) -> Option<&X509> {
+        let last = chain.last()?;
+        let issued = |by: &X509| {
+            by.issued(last) == openssl::x509::X509VerifyResult::OK
+                && by.public_key().and_then(|key| last.verify(&key)).unwrap_or(false)
+        };
+        // A root ends it, also where its renewed certificate has the same key.
+        self.trusted.iter().find(|by| !chain.contains(by) && issued(by)).filter(|_| !issued(last))
     }
 }
 

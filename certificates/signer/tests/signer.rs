@@ -373,3 +373,21 @@ fn what_is_wrong_with_a_setup_is_said() {
     trial.write("crl.pem", b"<html>404</html>");
     assert!(trial.bad(check).contains("crl.pem holds no revocation list"));
 }
+
+#[tokio::test]
+async fn what_is_trusted_by_name_is_still_held_against_the_list_of_its_issuer() {
+    let mut trial = Trial::new();
+    trial.set("trusted = [", "trusted = [\"revoked.pem\", \"officer.pem\", ");
+    trial.start().await;
+    assert_eq!(
+        reason(trial.of_openssl("-outform DER -signer revoked.pem -inkey revoked.key").await),
+        Reason::Revoked
+    );
+    assert!(
+        trial
+            .of_openssl("-outform DER -signer officer.pem -inkey officer.key")
+            .await
+            .unwrap()
+            .revocation_checked
+    );
+}
