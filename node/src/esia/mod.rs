@@ -19,7 +19,7 @@ const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const FORM: &str = "application/x-www-form-urlencoded";
 
 /// Why nobody has signed in. The texts are for the log; they hold no code and no token.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, Clone, thiserror::Error)]
 pub enum Fault {
     /// ESIA, the signer or a file of the settings is not there.
     #[error("{0}")]

@@ -37,8 +37,8 @@ pub struct DayArgs {
     /// Windows of all offices
     #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(1..=12_000))]
     windows: u32,
-    /// Visitors of the day
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    /// Visitors of the day; an office gives 999 tickets of each letter, and there are 60 offices at most
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
     visitors: u32,
     /// How many of them bring a case
     #[arg(long, default_value_t = 60_000)]
@@ -127,9 +127,10 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
 async fn furnish(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<Office>, Failure> {
     let count = windows.div_ceil(WINDOWS_OF_OFFICE).min(OFFICES_MAX);
     eprintln!("making {count} offices with {windows} windows");
-    let mut offices = Vec::new();
+    // Those of an earlier run have used up their day's tickets.
+    let (mut offices, run) = (Vec::new(), okno_client::new_code(4).to_lowercase());
     for n in 0..count {
-        let code = format!("trial-{n:02}");
+        let code = format!("trial-{run}-{n:02}");
         let office =
             v1::Office {
                 code: code.clone(), name: format!("Пробный офис {n}"), ..Default::default()
@@ -164,8 +165,10 @@ impl Day {
     }
 
     async fn visit(self: Rc<Self>, n: u32, due: Instant, with_case: bool) {
-        let office = &self.offices[n as usize % self.offices.len()];
-        let service = &self.services[n as usize / self.offices.len() % self.services.len()];
+        // Each round begins one office later, so that all get their share of cases.
+        let round = n as usize / self.offices.len();
+        let office = &self.offices[(n as usize + round) % self.offices.len()];
+        let service = &self.services[round % self.services.len()];
         let Ok(_place) = office.places.acquire().await else { return };
         self.late.replace_with(|late| (*late).max(due.elapsed()));
         let window = office.free.borrow_mut().pop().expect("a place is a free window");
@@ -183,8 +186,9 @@ impl Day {
         with_case: bool,
     ) -> Result<(), CallError> {
         let (office, window) = (|| place.0.to_owned(), || place.1.to_owned());
-        let purpose =
-            if with_case { v1::VisitPurpose::Apply } else { v1::VisitPurpose::CollectResult }.into();
+        // A letter has 999 tickets a day, and each purpose has its own.
+        let others = [v1::VisitPurpose::CollectResult, v1::VisitPurpose::AskStatus, v1::VisitPurpose::Other];
+        let purpose = if with_case { v1::VisitPurpose::Apply } else { others[n as usize % 3] }.into();
         let wanted = if with_case { service.code.clone() } else { String::new() };
         self.call(v1::TakeTicketRequest { office: office(), purpose, service: wanted, ..Default::default() })
             .await?;

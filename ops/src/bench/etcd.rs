@@ -66,10 +66,7 @@ impl Member {
 }
 
 /// The members at these addresses, and the place of their leader.
-pub async fn members(
-    addresses: &[String],
-    files: &TlsFiles,
-) -> Result<(Vec<Server>, Option<usize>), Failure> {
+pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Server>, usize), Failure> {
     let wrong = |error: &dyn std::fmt::Display| Failure::Usage(format!("--etcd: {error}"));
     let ours = files.load()?;
     let mut roots = RootCertStore::empty();
@@ -95,7 +92,8 @@ pub async fn members(
         }
         members.push(member);
     }
-    Ok((members, leader))
+    // Writes that went to followers would make the comparison unfair.
+    Ok((members, leader.ok_or_else(|| Failure::Broken("no member of etcd leads".to_owned()))?))
 }
 
 pub async fn put(link: &Link, key: &str) -> Result<(), Class> {

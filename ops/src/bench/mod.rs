@@ -131,7 +131,7 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
         (servers, client.find_leader().await, Some(place(&client, &args).await?))
     } else {
         let (members, leader) = etcd::members(&args.etcd, &settings.tls).await?;
-        (members, leader, None)
+        (members, Some(leader), None)
     };
     if args.leader_only && leader.is_none() {
         return Err(Failure::Usage("--leader-only: no endpoint is known to lead".to_owned()));
@@ -247,6 +247,10 @@ impl Bench<'_> {
         }
         let own = count * CASES_PER_CLIENT;
         let cases = match &self.place {
+            // From the other end than the writes before, which have left theirs in memory.
+            Some(_) if self.stock.len() >= own && op == Op::Read => {
+                self.stock.iter().rev().cloned().collect()
+            }
             Some(_) if self.stock.len() >= own => self.stock.clone(),
             Some(_) => self.open_cases(own, op == Op::Read).await?,
             None => keys(&links[0], own).await?,

@@ -152,7 +152,11 @@ impl Endpoints {
         if !busy || micros(now) < self.follow_from.load(Relaxed) {
             return None;
         }
-        let unknown = || self.places.iter().position(|place| place.node.load(Relaxed) == 0);
+        // One that has failed is asked last.
+        let unknown = || {
+            let unknown = self.places.iter().enumerate().filter(|(_, place)| place.node.load(Relaxed) == 0);
+            unknown.min_by_key(|(_, place)| place.down_until.load(Relaxed)).map(|(index, _)| index)
+        };
         let index = self.of_node(self.leader()?).or_else(unknown)?;
         (index != usual && !self.is_down(index, now)).then_some(index)
     }
@@ -323,8 +327,9 @@ impl Course {
             return Next::Over;
         }
         if self.limits.endpoint.is_none() {
-            // The one that leads is worth going to at once, the first time.
+            // The one that leads is worth going to at once, the first time. Who follows it anyway does so with less patience.
             if !self.followed_hint
+                && endpoints.changes.load(Relaxed) <= FOLLOW_AFTER
                 && let Some(leader) = endpoints.leading(now).filter(|leader| *leader != index)
             {
                 endpoints.current.store(leader, Relaxed);
@@ -476,7 +481,10 @@ mod tests {
         );
         let (again, _) = begin(silent, 1_200);
         assert_eq!((again.endpoint, again.number, again.timeout), (0, 2, ms(3_000)));
-        assert_eq!((change(31_000).0.endpoint, change(31_150).0.endpoint), (0, 2));
+        let (_, mut read) = begin(course(ms(100_000)), 3_000);
+        read.failed(reading(Code::Unavailable, "NO_LEADER", ms(0), Said::ByNode), &endpoints, ms(3_000));
+        assert_eq!(begin(read, 3_050).0.endpoint, 1, "not back to the silent one");
+        assert_eq!((change(31_000).0.endpoint, change(31_150).0.endpoint), (1, 2));
     }
 
     #[test]

@@ -37,11 +37,11 @@ impl Account {
     }
 
     pub(super) fn link(&self, oid: u64) -> Result<Vec<Event>, Refusal> {
-        if self.is_device() {
-            return Err(refuse(ACCOUNT_UNKNOWN));
-        }
         if oid == self.root.esia {
             return Ok(Vec::new());
+        }
+        if self.is_device() {
+            return Err(refuse(ACCOUNT_UNKNOWN));
         }
         let through = self.sessions().filter(|session| session.way != Way::Password);
         Ok(vec![Event::EsiaLinked { oid, ended: through.map(|session| session.id.clone()).collect() }])

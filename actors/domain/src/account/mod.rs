@@ -9,7 +9,7 @@
 //! - a code of the second factor, a recovery code and a device's one-time code count once;
 //! - a closed account has no session and no record; a person's new first password ends all sessions;
 //! - a device has one session at most;
-//! - a session that came through ESIA ends with its link, and the link with a new first password.
+//! - a session that came through ESIA ends with its link, and the link with the password: whoever knew that may have made it.
 
 mod esia;
 mod types;
@@ -254,12 +254,16 @@ impl Entity for Account {
                 if self.root.record.as_ref().is_none_or(|own| own.number != *old) {
                     return Err(refuse(SIGN_IN_WRONG));
                 }
-                vec![Event::Changed {
+                // A first password was an administrator's, as is any link made under it.
+                let new_password = code_period.is_none() && !self.root.first;
+                let unlinked = if new_password { self.link(0)? } else { Vec::new() };
+                let changed = Event::Changed {
                     record: self.body(context, record),
                     second_factor: *second_factor,
                     code_period: *code_period,
                     ended: self.all_but(session),
-                }]
+                };
+                [changed].into_iter().chain(unlinked).collect()
             }
             Command::SignInByEsia(sign_in) => {
                 reply = Reply::SignedIn;

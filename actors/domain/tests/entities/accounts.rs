@@ -112,6 +112,11 @@ fn a_link_to_esia_lets_its_person_in_and_takes_the_sessions_with_it() {
     give(&mut world, ANNA, &factor).expect("a second factor");
     assert_eq!(by_esia(&mut world, 8, "c", false), Err("ESIA_NOT_ENOUGH".into()));
     assert_eq!(by_esia(&mut world, 8, "c", true), Ok(()));
+    let (third, session) = (record("third"), String::new());
+    let password = Command::Change { old: 2, record: third, second_factor: true, code_period: None, session };
+    give(&mut world, ANNA, &password).expect("another password");
+    assert_eq!(by_esia(&mut world, 8, "d", true), wrong(), "whoever knew the old one may have made the link");
+    give(&mut world, ANNA, &Command::SetEsiaLink { oid: 8 }).expect("linked again");
     give(&mut world, ANNA, &Command::Put { record: record("anew") }).expect("a first password");
     assert_eq!(by_esia(&mut world, 8, "d", true), wrong());
 }

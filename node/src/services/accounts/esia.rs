@@ -12,6 +12,7 @@ use crate::{
     sessions::session_id,
     settings::WebSection,
 };
+use futures::{FutureExt, future::BoxFuture};
 use lru::LruCache;
 use okno_domain::{
     account::{Account, Command, EsiaSignIn, Holder},
@@ -35,9 +36,12 @@ const CODE_BYTES_MAX: usize = 4_096;
 const SIGNATURES_OF_ADDRESS: u32 = 2_000;
 /// Codes that are exchanged at a time.
 const EXCHANGES_MAX: usize = 32;
-/// A code is good once, but a call is repeated when the leader changes. So many outcomes are kept for that, for so long.
+/// A code is good once, but a call is repeated when ESIA is slow or the leader changes. So many exchanges are kept for that, for so long.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
 const REMEMBERED_FOR: Duration = Duration::from_secs(60);
+
+/// Of a code for an oid. It goes on when its caller gives up, and the next attempt joins it.
+type Exchange = futures::future::Shared<BoxFuture<'static, Result<u64, Fault>>>;
 
 pub struct EsiaCalls {
     backend: Arc<Backend>,
@@ -48,9 +52,9 @@ struct Door {
     accounts: Arc<Shared>,
     web: WebSection,
     signatures: Tries,
-    exchanges: Semaphore,
-    /// (session that is opened or links, code) → oid.
-    people: Mutex<LruCache<(String, String), (u64, Instant)>>,
+    exchanges: Arc<Semaphore>,
+    /// By the session that is opened or the account that links, and the code.
+    people: Mutex<LruCache<(String, String), (Exchange, Instant)>>,
 }
 
 impl EsiaCalls {
@@ -60,7 +64,7 @@ impl EsiaCalls {
             accounts: accounts.shared.clone(),
             web: web.clone(),
             signatures: Tries::new(SIGNATURES_OF_ADDRESS),
-            exchanges: Semaphore::new(EXCHANGES_MAX),
+            exchanges: Arc::new(Semaphore::new(EXCHANGES_MAX)),
             people: Mutex::new(LruCache::new(REMEMBERED)),
         };
         Self { backend: accounts.backend.clone(), door: Arc::new(door) }
@@ -97,17 +101,24 @@ impl Door {
         if code.is_empty() || code.len() > CODE_BYTES_MAX {
             return Err(Failure::field("code", "от 1 до 4096 байт", "expected 1 to 4096 bytes"));
         }
-        let key = (session.to_owned(), code);
-        if let Some((oid, _)) = self.people.lock().get(&key).filter(|(_, at)| at.elapsed() < REMEMBERED_FOR) {
-            return Ok(*oid);
-        }
-        let found = match self.exchanges.try_acquire() {
-            Ok(_place) => esia.person(&key.1).await,
-            Err(_) => Err(Fault::Away(format!("{EXCHANGES_MAX} sign-ins wait for ESIA"))),
+        let exchange = {
+            let (mut people, key) = (self.people.lock(), (session.to_owned(), code.clone()));
+            if people.peek(&key).is_some_and(|(_, at)| at.elapsed() > REMEMBERED_FOR) {
+                people.pop(&key);
+            }
+            people.get_or_insert(key, || (self.exchange(&esia, code), Instant::now())).0.clone()
         };
-        let oid = found.map_err(|fault| refused(backend, context, &fault))?;
-        self.people.lock().put(key, (oid, Instant::now()));
-        Ok(oid)
+        exchange.await.map_err(|fault| refused(backend, context, &fault))
+    }
+
+    fn exchange(&self, esia: &Esia<'_>, code: String) -> Exchange {
+        let (settings, signer) = (esia.settings.clone(), esia.signer.clone());
+        let place = self.exchanges.clone().try_acquire_owned();
+        let task = tokio::spawn(async move {
+            let _place = place.map_err(|_| Fault::Away(format!("{EXCHANGES_MAX} sign-ins wait for ESIA")))?;
+            Esia { settings: &settings, signer: &signer }.person(&code).await
+        });
+        task.map(|ended| ended.unwrap_or_else(|error| Err(Fault::Away(error.to_string())))).boxed().shared()
     }
 }
 

@@ -45,6 +45,8 @@ pub fn routes() -> Router<Arc<App>> {
 struct Errand {
     /// To link the own account, not to sign in.
     link: bool,
+    /// It comes from signing out at ESIA.
+    fresh: bool,
     to: String,
     /// Known to this browser alone.
     seed: String,
@@ -105,6 +107,7 @@ pub fn section(signed: &Signed) -> Markup {
                 a.button href="/esia/go?link=true" target="_self" { (l.t("Привязать", "Link")) }
             } @else {
                 p { (l.t("Привязана запись № ", "Linked to no. ")) (oid) }
+                p { (l.t("После смены пароля её нужно привязать заново.", "After a change of the password it must be linked anew.")) }
                 form.act method="post" action="/esia/unlink" { (request()) button { (l.t("Отвязать", "Unlink")) } }
             }
         }
@@ -131,6 +134,9 @@ async fn go(visit: Visit, Query(mut errand): Query<Errand>) -> Response {
         errand.to.clear();
     }
     match visit.call(v1::BeginEsiaRequest { state: errand.state() }).await {
+        Ok(answer) if errand.link && !errand.fresh => {
+            Redirect::to(&sign_out_first(&answer.url)).into_response()
+        }
         Ok(answer) => {
             let mut response = Redirect::to(&answer.url).into_response();
             visit.keep_esia(&mut response, &serde_urlencoded::to_string(&errand).unwrap_or_default());
@@ -138,6 +144,22 @@ async fn go(visit: Visit, Query(mut errand): Query<Errand>) -> Response {
         }
         Err(trouble) => failed(visit.l, &again(&visit, trouble), errand.link),
     }
+}
+
+/// Signs out at ESIA, whose page has this address, and begins the link again. Else whoever was signed in there last at a shared
+/// workstation would be linked, unasked.
+fn sign_out_first(page: &str) -> String {
+    #[derive(Deserialize, Default)]
+    struct Ours {
+        client_id: String,
+        redirect_uri: String,
+    }
+    let (address, query) = page.split_once('?').unwrap_or_default();
+    let ours: Ours = serde_urlencoded::from_str(query).unwrap_or_default();
+    let again = ours.redirect_uri.replace("/esia/back", "/esia/go?link=true&fresh=true");
+    let query = serde_urlencoded::to_string([("client_id", ours.client_id), ("redirect_url", again)]);
+    let esia = address.split("/aas/").next().unwrap_or_default();
+    format!("{esia}/idp/ext/Logout?{}", query.unwrap_or_default())
 }
 
 /// No script repeats what a link began.
