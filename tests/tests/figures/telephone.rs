@@ -214,6 +214,10 @@ async fn an_applicant_is_called_and_the_case_says_what_came_of_it() {
     assert_eq!(choose("8 809 000-00-00").await.refused(), "FIELD_INVALID");
     choose("8 (384) 200-00-00").await.result().unwrap();
     make_ready(&officer, &case).await;
+    // The exchange fails twice: the applicant is rung three times all the same.
+    for _ in 0..2 {
+        dialled(&spool, "Failed").await;
+    }
     for _ in 0..3 {
         let file = dialled(&spool, "Expired").await;
         assert!(file.starts_with("Channel: Local/73842000000@okno-dial/n\n"), "{file}");

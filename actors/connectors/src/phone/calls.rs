@@ -7,6 +7,7 @@
 use super::prompts::Speech;
 use crate::message::{Handler, Message, Verdict, Work};
 use anyhow::{Result, bail};
+use okno_client::v1;
 use serde::Deserialize;
 use std::{
     collections::BTreeMap,
@@ -131,6 +132,11 @@ impl Dialler {
     }
 }
 
+/// A fault of the exchange says nothing about the applicant, so it is none of their `tries`.
+fn not_rung(reason: &str) -> Verdict {
+    Verdict::Postpone(v1::PostponeMessage { reason: reason.to_owned(), ..Default::default() })
+}
+
 impl Handler for Dialler {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
         let order = serde_json::from_slice::<Order>(&message.body).ok().filter(|_| message.kind == "call");
@@ -147,11 +153,11 @@ impl Handler for Dialler {
                 Verdict::reject(format!("Не ответили или занято, попыток: {attempt}"))
             }
             Ok(Some("Expired")) => Verdict::fail(format!("Не ответили или занято, попытка {attempt}")),
-            Ok(Some(_)) => Verdict::fail("Телефонная станция не приняла задание"),
-            Ok(None) => Verdict::fail("Телефонная станция не отвечает"),
+            Ok(Some(_)) => not_rung("Телефонная станция не приняла задание"),
+            Ok(None) => not_rung("Телефонная станция не отвечает"),
             Err(error) => {
                 tracing::warn!(%error, spool = %self.spool.display(), "a call file cannot be placed or removed");
-                Verdict::fail("Телефонная станция недоступна")
+                not_rung("Телефонная станция недоступна")
             }
         }
     }
