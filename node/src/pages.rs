@@ -108,6 +108,7 @@ fn of_web(web: &WebSection) -> okno_web::Settings {
     okno_web::Settings {
         addresses: web.addresses.clone(),
         domain: web.domain.clone(),
+        proxies: web.proxy_addresses(),
         esia: web.esia.is_on(),
         tls: (!web.certificate.as_os_str().is_empty()).then(files),
     }

@@ -2,7 +2,7 @@
 
 use okno_domain::directory::Role;
 use okno_settings::{Wrong, between, section};
-use std::{net::SocketAddr, path::PathBuf, time::Duration};
+use std::{net::{IpAddr, SocketAddr}, path::PathBuf, time::Duration};
 
 section! {
     /// Pages for browsers: officers, kiosks, boards, applicants. The node serves them itself.
@@ -20,6 +20,9 @@ section! {
         /// The common domain, e.g. "okno.mfc.example": a sign-in counts at each of these addresses. Every host under it is sent the
         /// sessions: use one that only the nodes have. Empty: at one host only.
         domain: String = String::new();
+        /// Addresses of trusted proxies, e.g. "10.0.0.5". Of a request from one, the last entry of `X-Forwarded-For` that is no such proxy
+        /// counts as the browser's address: for limits, tries and the security log. Anybody else's header is ignored.
+        proxies: Vec<String> = Vec::new();
         /// A person's session ends after this time without use, and with the day.
         session_idle: Duration = Duration::from_secs(3_600), between(Duration::from_secs(60), Duration::from_secs(86_400));
         /// Roles that must sign in with a second factor: officer, head, administrator, auditor.
@@ -34,6 +37,9 @@ fn sound(web: &WebSection) -> Result<(), Wrong> {
         if Role::parse(role).is_none() {
             return Err(Wrong::new("second_factor", "expected officer, head, administrator or auditor"));
         }
+    }
+    if web.proxy_addresses().len() != web.proxies.len() {
+        return Err(Wrong::new("proxies", "expected IP addresses without a port or a mask, such as \"10.0.0.5\""));
     }
     let no_files = web.certificate.as_os_str().is_empty() || web.key.as_os_str().is_empty();
     if no_files && web.listen.is_some_and(|address| !address.ip().is_loopback()) {
@@ -63,6 +69,10 @@ impl WebSection {
             let rest = address.strip_prefix("https://").or_else(|| address.strip_prefix("http://"));
             rest.and_then(|rest| rest.split(':').next()).unwrap_or_default()
         })
+    }
+
+    pub fn proxy_addresses(&self) -> Vec<IpAddr> {
+        self.proxies.iter().filter_map(|proxy| proxy.parse().ok()).collect()
     }
 
     pub fn second_factor_roles(&self) -> Vec<Role> {

@@ -1,7 +1,7 @@
 //! The listener, what every request passes, and the routes.
 //!
-//! Order: compression → headers for browsers → other nodes' pages are let in (CORS) → a change must come from a page of ours →
-//! the screen.
+//! Order: the address behind a proxy → compression → headers for browsers → other nodes' pages are let in (CORS) → a change
+//! must come from a page of ours → the screen.
 
 use crate::{assets, hall::Halls, live, screens, tls::TlsFiles};
 use axum::{
@@ -18,7 +18,7 @@ use okno_client::Client;
 use socket2::{SockRef, TcpKeepalive};
 use std::{
     io,
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -48,6 +48,7 @@ const HANDSHAKES_MAX: usize = 64;
 /// Sent by the script and the worker: a redirection comes as this header of an ordinary answer, because they cannot see it else.
 pub const QUIET: HeaderName = HeaderName::from_static("okno-quiet");
 pub const LOCATION: HeaderName = HeaderName::from_static("okno-location");
+const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
 /// What a server of pages is told.
 #[derive(Debug, Clone, Default)]
@@ -56,6 +57,8 @@ pub struct Settings {
     pub addresses: Vec<String>,
     /// What cookies are for, such as "mfc.example"; empty: one host only.
     pub domain: String,
+    /// Proxies whose `X-Forwarded-For` is believed.
+    pub proxies: Vec<IpAddr>,
     /// `None`: plain HTTP, for loopback addresses.
     pub tls: Option<TlsFiles>,
     /// Offer signing in through ESIA.
@@ -137,7 +140,37 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .layer(others)
         .layer(middleware::from_fn_with_state(app.clone(), headers))
         .layer(CompressionLayer::new())
+        .layer(middleware::from_fn_with_state(app.clone(), behind_proxies))
         .with_state(app)
+}
+
+/// Whatever reads [`Remote`] after this gets the browser's address, not its proxy's.
+async fn behind_proxies(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
+    if let Some(&ConnectInfo(Remote(peer))) = request.extensions().get::<ConnectInfo<Remote>>()
+        && let Some(browser) = forwarded_for(&app.settings.proxies, peer.ip(), request.headers())
+    {
+        request.extensions_mut().insert(ConnectInfo(Remote(SocketAddr::new(browser, 0))));
+    }
+    next.run(request).await
+}
+
+/// Each proxy appends the address that it was asked from, so the last one that is no proxy of ours is the browser's, and what
+/// stands before it anybody may have written. `None`: the peer is no such proxy, or names nobody.
+fn forwarded_for(proxies: &[IpAddr], peer: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
+    let trusted = |address: IpAddr| proxies.iter().any(|own| own.to_canonical() == address.to_canonical());
+    if !trusted(peer) {
+        return None;
+    }
+    let lines = headers.get_all(FORWARDED_FOR).into_iter().rev();
+    for entry in lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')) {
+        let entry = std::str::from_utf8(entry).ok()?.trim();
+        // Some proxies add the port.
+        let address = entry.parse::<IpAddr>().or_else(|_| entry.parse::<SocketAddr>().map(|both| both.ip())).ok()?;
+        if !trusted(address) {
+            return Some(address.to_canonical());
+        }
+    }
+    None
 }
 
 /// Nothing but our own files runs, loads or frames our pages. Pages talk to all nodes.

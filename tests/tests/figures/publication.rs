@@ -29,6 +29,9 @@ impl Got {
     }
 }
 
+/// The reader that the nodes trust as their proxy.
+const PROXY: u8 = 9;
+
 /// From the loopback address that ends in `reader`; `more` are whole lines of the head.
 async fn get(pages: SocketAddr, reader: u8, path: &str, more: &str) -> Got {
     let socket = TcpSocket::new_v4().unwrap();
@@ -51,7 +54,11 @@ async fn asked(cluster: &Cluster) -> f64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices() {
-    let cluster = Cluster::start(3).await;
+    let mut cluster = Cluster::prepare(3);
+    cluster.set("web", "proxies", vec![format!("127.0.0.{PROXY}")]);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
     queue::levelled(&cluster).await;
     let officer = cluster.officer();
     let (open, done) = tokio::join!(accepted(&officer, 1, "8 900 000-00-01"), issued(&officer, 2));
@@ -162,6 +169,16 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     );
     assert!(refusals.iter().all(|got| got.status == 429 && got.header("retry-after") == "1"));
     assert_eq!(get(pages, 5, "/public", "").await.status, 200, "others read on");
+    // Behind the proxy it is the same reader, whatever they write before their address; and only the proxy is believed.
+    for (peer, chain) in [(PROXY, "127.0.0.4"), (PROXY, "127.0.0.4:5000, 127.0.0.9"), (4, "127.0.0.9")] {
+        let heads: Vec<_> = (0..50).map(|n| format!("x-forwarded-for: 192.0.2.{n}, {chain}\r\n")).collect();
+        let all = futures::future::join_all(heads.iter().map(|head| get(pages, peer, "/public", head))).await;
+        assert!(all.iter().any(|got| got.status == 429), "{peer}: {chain}");
+    }
+    for n in 0..100 {
+        let head = format!("x-forwarded-for: 127.0.0.4\r\nx-forwarded-for: 192.0.2.{n}\r\n");
+        assert_eq!(get(pages, PROXY, "/public", &head).await.status, 200, "its other visitors read on");
+    }
     assert_eq!(get(pages, 4, "/sign-in", "").await.status, 200, "only what is published is limited");
     assert!(asked(&cluster).await - before <= 1.0 + begun.elapsed().as_secs_f64() / 30.0);
 }
