@@ -6,7 +6,7 @@ use super::{
     gather::{Gathering, Journal, case_events, steps},
 };
 use crate::{
-    case::{self, ExchangeState, Opening, State, Step, StepKind, StepRecord, ways::Means},
+    case::{self, AskingState, ExchangeState, Opening, State, Step, StepKind, StepRecord, ways::Means},
     exchange::{Content, sha256},
     queue::{self, Move, Moved, TicketRef, TicketState},
     registry::AnyEvent,
@@ -159,8 +159,8 @@ struct Course<'a> {
     ready: Option<Date>,
     /// Numbers of the requests that have gone to channels.
     sent: BTreeSet<u32>,
-    /// Its set went through a channel: that request was the fact.
-    set_sent: bool,
+    /// The ask by which its set went through a channel, unless that has failed: its request was the fact.
+    set_sent: Option<u32>,
 }
 
 /// Tells the facts of a case's commit at `index`. Its whole history is gone through, for the fact before them.
@@ -225,13 +225,19 @@ impl<'a> Course<'a> {
                     if let ExchangeState::Sent { at_ms } = exchange.state
                         && self.sent.insert(exchange.number)
                     {
-                        self.set_sent |= exchange.kind == case::handover::SET_KIND;
+                        if exchange.kind == case::handover::SET_KIND { self.set_sent = Some(exchange.asking); }
                         facts.push(
                             Fact::new("request-sent", at_ms)
                                 .with("way", "electronic")
                                 .with("kind", &exchange.kind),
                         );
                     }
+                }
+                // By the ask, not by its requests: of several channels one may be enough.
+                if let Some(asking) = &dealt.asking
+                    && matches!(asking.state, AskingState::Failed { .. })
+                {
+                    self.set_sent.take_if(|number| *number == asking.number);
                 }
             }
             _ => {}
@@ -248,7 +254,7 @@ impl<'a> Course<'a> {
         match (&step.step, step.step.kind()) {
             (_, StepKind::Accept) => vec![fact("application"), fact("service-started")],
             (Step::Suspend { reason, .. }, _) => vec![fact("on-hold").with("reason", reason)],
-            (_, StepKind::SendToAuthority) if !std::mem::take(&mut self.set_sent) => {
+            (_, StepKind::SendToAuthority) if self.set_sent.take().is_none() => {
                 vec![fact("request-sent").with("way", "courier")]
             }
             (_, StepKind::ReceiveResult) => {

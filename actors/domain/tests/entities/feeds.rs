@@ -342,18 +342,42 @@ fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
         expires_ms: None,
     };
     let process =
-        Process { module: "smev".into(), service: "paper".into(), asks: vec![ask], claimed: Vec::new() };
+        Process { module: "smev".into(), service: "paper".into(), asks: vec![ask.clone()], claimed: Vec::new() };
     scene.world.processes(&[Arc::new(process)]).unwrap();
     let case = scene.open(person(), None);
     scene.steps(&case, [Step::Accept]);
     scene.install(FACTS, true);
     let body = AskBody { subject: "Запрос".into(), key: "k".into(), body: Content(b"{}".to_vec()) };
-    scene.officer().case(&case, &case::Command::Ask { code: "all".into(), bodies: vec![body; 3] }).unwrap();
+    scene.officer().case(&case, &case::Command::Ask { code: "all".into(), bodies: vec![body.clone(); 3] }).unwrap();
     assert_eq!(scene.batch(Source::Facts).items, []);
     assert_eq!(scene.work(&done()).len(), 3);
     let facts = scene.told(Source::Facts);
     assert_eq!(story(&facts), ["request-sent electronic", "request-sent electronic < request-sent"]);
     assert_eq!([&facts[0]["details"]["kind"], &facts[1]["details"]["kind"]], ["fns.egrul", "fns.egrip"]);
+
+    // A set that is taken has gone once; one that is refused goes again, by courier.
+    let requests = vec![AskRequest { channel: "smev".into(), kind: case::handover::SET_KIND.into() }];
+    let asks = vec![Ask { code: "set".into(), requests, blocking: false, ..ask }];
+    let process = Process { module: "smev".into(), service: "paper".into(), asks, claimed: Vec::new() };
+    scene.world.processes(&[Arc::new(process)]).unwrap();
+    let refused = Said::Reject { reason: "не та форма".into(), body: None };
+    for (said, expected) in [(done(), &["electronic"][..]), (refused, &["electronic", "courier"][..])] {
+        let case = scene.open(person(), None);
+        scene.steps(&case, [Step::Accept]);
+        let service = scene.world.catalogue.service("paper").unwrap();
+        let documents = scene.world.cases[&case].state.set(service, case::set::Way::Channel).documents;
+        let (code, reason) = ("set".into(), "донесут".into());
+        let dispatch = case::handover::Dispatch { code, reason, documents, bodies: vec![body.clone()] };
+        scene.officer().case(&case, &case::Command::SendSet(Box::new(dispatch))).unwrap();
+        assert_eq!(scene.work(&said).len(), 1);
+        if said != done() {
+            scene.steps(&case, [Step::SendToAuthority { register_number: "1".into() }]);
+        }
+        assert_eq!(scene.world.cases[&case].state.state(), case::State::AtAuthority);
+        let facts = scene.told(Source::Facts);
+        let ways: Vec<_> = facts.iter().filter_map(|fact| fact["details"]["way"].as_str()).collect();
+        assert_eq!(ways, expected);
+    }
 }
 
 #[test]
