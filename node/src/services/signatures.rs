@@ -85,13 +85,24 @@ impl Backend {
         told: &v1::KindRequest,
     ) -> Result<(KindsAsk, String), Failure> {
         let world = self.query.world();
-        let (kind, fields) =
-            self.kind_request(filling(context, (case.id(), case), &world.catalogue, &world.directory), told)?;
+        let snils = self.own_snils(context)?;
+        let (kind, fields) = self.kind_request(
+            filling((context, &snils), (case.id(), case), &world.catalogue, &world.directory),
+            told,
+        )?;
         let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
         self.expect_not_open(case, (kind, &fields), None)?;
         let (rows, body) = (crate::convert::desk::told(kind, &fields, false), kind.body(&fields));
         let text = self.named(case, |named| named.unsent(kind, &rows, &body.body.0, &context.caller().id));
         Ok((KindsAsk { kinds: vec![kind.code.clone()], bodies: vec![body], order: AskOrder::Parallel }, text))
+    }
+
+    /// The caller's СНИЛС as an administrator has entered it; empty: none is, or the caller is no person.
+    pub(super) fn own_snils(&self, context: &CallContext) -> Result<String, Failure> {
+        match self.role_of_caller(context) {
+            Some(_) => self.signatory(&context.caller().id),
+            None => Ok(String::new()),
+        }
     }
 
     /// The caller's role, if they are a person of the directory.

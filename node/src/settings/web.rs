@@ -2,7 +2,11 @@
 
 use okno_domain::directory::Role;
 use okno_settings::{Wrong, between, section};
-use std::{net::{IpAddr, SocketAddr}, path::PathBuf, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
 
 section! {
     /// Pages for browsers: officers, kiosks, boards, applicants. The node serves them itself.
@@ -39,7 +43,10 @@ fn sound(web: &WebSection) -> Result<(), Wrong> {
         }
     }
     if web.proxy_addresses().len() != web.proxies.len() {
-        return Err(Wrong::new("proxies", "expected IP addresses without a port or a mask, such as \"10.0.0.5\""));
+        return Err(Wrong::new(
+            "proxies",
+            "expected IP addresses without a port or a mask, such as \"10.0.0.5\"",
+        ));
     }
     let no_files = web.certificate.as_os_str().is_empty() || web.key.as_os_str().is_empty();
     if no_files && web.listen.is_some_and(|address| !address.ip().is_loopback()) {

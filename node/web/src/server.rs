@@ -165,7 +165,8 @@ fn forwarded_for(proxies: &[IpAddr], peer: IpAddr, headers: &HeaderMap) -> Optio
     for entry in lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')) {
         let entry = std::str::from_utf8(entry).ok()?.trim();
         // Some proxies add the port.
-        let address = entry.parse::<IpAddr>().or_else(|_| entry.parse::<SocketAddr>().map(|both| both.ip())).ok()?;
+        let address =
+            entry.parse::<IpAddr>().or_else(|_| entry.parse::<SocketAddr>().map(|both| both.ip())).ok()?;
         if !trusted(address) {
             return Some(address.to_canonical());
         }

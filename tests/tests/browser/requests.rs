@@ -125,12 +125,17 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
 
     // A person's account: ЕСИА refuses a document, the officer mends it. Then the exchange is paused.
     let case = channel::accepted_case(&desk, 9999).await.expect("a case");
-    clerk.go(&format!("{home}/cases/{case}/ask/esia.register/1")).await;
+    let form = format!("{home}/cases/{case}/ask/esia.register/1");
+    clerk.go(&form).await;
+    clerk.see("#ask .lacking", "записывает администратор").await;
+    let (person_id, snils) = (people::OFFICER.into(), "12345678964".into());
+    cluster.admin().call(v1::PutSignatoryRequest { meta: None, person_id, snils }).await.expect("a СНИЛС");
+    clerk.go(&form).await;
     assert_eq!(clerk.value("f.birth_date").await, "29.02.1980");
     clerk.click("[name='f.gender'] [value=M]").await;
     clerk.fill("f.phone", "8 900 000-00-01").await;
-    clerk.fill("f.operator_snils", "123-456-789 64").await;
-    clerk.see("[data-holds=snils] .right", "ошибок не видно").await;
+    clerk.see("#ask dd", "12345678964").await;
+    clerk.see("[data-holds=phone] .right", "ошибок не видно").await;
     clerk.is_accessible().await;
     picture(&cluster, &clerk, "account").await;
     clerk.press("Отправить запрос").await;

@@ -256,11 +256,17 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     }
 
     // The applicant's account: only what the case does not know is typed.
-    let own = [("phone", "8 900 000-00-09"), ("operator_snils", "123-456-789 64")];
+    let own = [("phone", "8 900 000-00-09"), ("operator_snils", "112-233-445 95")];
+    let unknown = work.send(vec![request("esia.confirm", &own)], false).await.unwrap_err();
+    assert_eq!(unknown.reason(), "FIELD_INVALID");
+    assert!(format!("{unknown:?}").contains("operator_snils"), "{unknown:?}");
+    let (person_id, snils) = (people::OFFICER.into(), "123-456-789 64".into());
+    cluster.admin().call(v1::PutSignatoryRequest { meta: None, person_id, snils }).await.unwrap();
     let registered = work.asks(request("esia.register", &[own[0], own[1], ("gender", "мужской")])).await;
     assert_eq!(registered.summary, "Учётная запись зарегистрирована");
     let sent = rig.received().await.pop().unwrap()["xml"].as_str().unwrap().to_owned();
     assert!(sent.contains(">Посетителев<") && sent.contains("+7(900)0000009"), "{sent}");
+    assert!(sent.contains("SnilsOperator>123-456-789 64<"), "the officer's own, whatever is typed: {sent}");
     assert_eq!(work.asks(request("esia.confirm", &own)).await.summary, "Учётная запись подтверждена");
     assert_eq!(work.asks(request("esia.restore", &own)).await.summary, "Доступ восстановлен");
     let refused = work.asks(request("esia.restore", &[own[0], own[1], ("number", "009999")])).await;

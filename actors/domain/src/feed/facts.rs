@@ -225,7 +225,9 @@ impl<'a> Course<'a> {
                     if let ExchangeState::Sent { at_ms } = exchange.state
                         && self.sent.insert(exchange.number)
                     {
-                        if exchange.kind == case::handover::SET_KIND { self.set_sent = Some(exchange.asking); }
+                        if exchange.kind == case::handover::SET_KIND {
+                            self.set_sent = Some(exchange.asking);
+                        }
                         facts.push(
                             Fact::new("request-sent", at_ms)
                                 .with("way", "electronic")

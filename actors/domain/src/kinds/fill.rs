@@ -11,7 +11,10 @@ use crate::{
 use jiff::civil::Date;
 use std::collections::BTreeMap;
 
-const SOURCES: [&str; 30] = [
+/// The source that only an administrator gives a value to.
+pub(super) const OFFICER_SNILS: &str = "officer.snils";
+
+const SOURCES: [&str; 31] = [
     "applicant.name",
     "applicant.last_name",
     "applicant.first_name",
@@ -42,6 +45,7 @@ const SOURCES: [&str; 30] = [
     "office.name",
     "officer.id",
     "officer.name",
+    OFFICER_SNILS,
 ];
 
 pub(super) fn is_known(fill: &str) -> bool {
@@ -64,6 +68,8 @@ pub struct Filling<'a> {
     pub applicant: usize,
     /// Id of who asks.
     pub officer: &'a str,
+    /// Their СНИЛС as an administrator has entered it; empty: none is.
+    pub officer_snils: &'a str,
     pub now_ms: i64,
     pub catalogue: &'a Catalogue,
     pub directory: &'a Directory,
@@ -192,6 +198,7 @@ impl<'a> Filling<'a> {
             "office.code" => head.office.clone(),
             "office.name" => office?.name.clone(),
             "officer.id" => self.officer.to_owned(),
+            OFFICER_SNILS => self.officer_snils.to_owned(),
             "officer.name" => self.directory.person(self.officer)?.name.clone(),
             _ => {
                 let today = local_date(self.now_ms, office.map_or(0, |office| office.utc_offset_minutes));

@@ -1,6 +1,6 @@
 //! From what an officer typed to a request, and from a request back to words.
 
-use super::{DataKind, EXTRAS, Field, Filling, Holds, PAGE, VALUE_MAX, payers, text};
+use super::{DataKind, EXTRAS, Field, Filling, Holds, PAGE, VALUE_MAX, fill::OFFICER_SNILS, payers, text};
 use crate::{
     case::{AskBody, Case},
     catalogue::Text,
@@ -189,7 +189,44 @@ impl Holds {
     }
 }
 
+fn no_snils() -> Text {
+    text(
+        "ваш СНИЛС не записан: попросите администратора записать его в разделе «Сотрудники»",
+        "your own SNILS, which an administrator enters under People",
+    )
+}
+
+impl Field {
+    /// It holds the СНИЛС of whoever sends, and no other.
+    fn is_officers(&self) -> bool {
+        self.fixed && self.fill == OFFICER_SNILS
+    }
+}
+
 impl DataKind {
+    /// An earlier request as the filling's officer sends it: under their own СНИЛС, whoever sent it first.
+    pub fn again(&self, mut earlier: Request, filling: &Filling<'_>) -> Result<Request, Faults> {
+        let mut faults = Faults::default();
+        for field in self.fields.iter().filter(|field| field.is_officers()) {
+            match field.holds.read(filling.officer_snils) {
+                Ok(value) if !filling.officer_snils.is_empty() => {
+                    drop(earlier.0.insert(field.name.clone(), value))
+                }
+                _ if field.required => faults.add(field, no_snils()),
+                _ => drop(earlier.0.remove(&field.name)),
+            }
+        }
+        if faults.0.is_empty() { Ok(earlier) } else { Err(faults) }
+    }
+
+    /// Do two requests ask the same, whoever sends them?
+    pub fn asks_the_same(&self, one: &Request, other: &Request) -> bool {
+        let mut names = one.0.keys().chain(other.0.keys());
+        names.all(|name| {
+            one.0.get(name) == other.0.get(name) || self.field(name).is_some_and(Field::is_officers)
+        })
+    }
+
     pub fn field(&self, name: &str) -> Option<&Field> {
         self.fields.iter().find(|field| field.name == name)
     }
@@ -217,6 +254,7 @@ impl DataKind {
             match value.map(read) {
                 Some(Ok(value)) => drop(request.insert(field.name.clone(), value)),
                 Some(Err(fault)) => faults.add(field, fault),
+                None if field.required && field.is_officers() => faults.add(field, no_snils()),
                 None if field.required && field.fixed => {
                     faults.add(field, text("в деле этого пока нет", "a case that has it"));
                 }

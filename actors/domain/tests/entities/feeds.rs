@@ -341,14 +341,21 @@ fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
         mandatory: false,
         expires_ms: None,
     };
-    let process =
-        Process { module: "smev".into(), service: "paper".into(), asks: vec![ask.clone()], claimed: Vec::new() };
+    let process = Process {
+        module: "smev".into(),
+        service: "paper".into(),
+        asks: vec![ask.clone()],
+        claimed: Vec::new(),
+    };
     scene.world.processes(&[Arc::new(process)]).unwrap();
     let case = scene.open(person(), None);
     scene.steps(&case, [Step::Accept]);
     scene.install(FACTS, true);
     let body = AskBody { subject: "Запрос".into(), key: "k".into(), body: Content(b"{}".to_vec()) };
-    scene.officer().case(&case, &case::Command::Ask { code: "all".into(), bodies: vec![body.clone(); 3] }).unwrap();
+    scene
+        .officer()
+        .case(&case, &case::Command::Ask { code: "all".into(), bodies: vec![body.clone(); 3] })
+        .unwrap();
     assert_eq!(scene.batch(Source::Facts).items, []);
     assert_eq!(scene.work(&done()).len(), 3);
     let facts = scene.told(Source::Facts);

@@ -105,6 +105,7 @@ impl Scene {
             case_id: &self.id,
             applicant: 0,
             officer: "anna",
+            officer_snils: "12345678964",
             now_ms: *now_ms,
             catalogue,
             directory,
@@ -251,12 +252,18 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
 
     let scene = Scene::of("paper", [person()]);
     let account =
-        scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "123-456-789 64")]);
+        scene.sent("esia.restore", &[("phone", "8 (900) 000-00-01"), ("operator_snils", "112-233-445 95")]);
     let expected = json!({
         "snils": "11223344595", "last_name": "Образцов", "first_name": "Пётр", "document": "passport", "series": "00 01",
         "number": "000002", "phone": "+79000000001", "operator_snils": "12345678964",
     });
-    assert_eq!(account, expected);
+    assert_eq!(account, expected, "the officer's own СНИЛС, whatever is typed");
+    let kind = scene.world.catalogue.data_kind("esia.restore").unwrap().1;
+    let first = || scene.request("esia.restore", &[("phone", "8 900 000-00-01")]).unwrap();
+    let by = |officer_snils| kind.again(first(), &Filling { officer_snils, ..scene.filling() });
+    let colleagues = by("11223344595").unwrap();
+    assert_eq!(kind.written(&colleagues)["operator_snils"].replace(['-', ' '], ""), "11223344595");
+    assert!(kind.asks_the_same(&first(), &colleagues) && by("").is_err());
     // A draft has no number, and nobody can type one.
     let result = [("to", "MFC99"), ("outcome", "Отказ"), ("text", "нет"), ("number", "1"), ("document", "1")];
     let faults = ["number: в деле этого пока нет", "document: выберите документ дела, у которого есть файлы"];

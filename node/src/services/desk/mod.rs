@@ -53,13 +53,13 @@ fn asked(case: &Case) -> impl Iterator<Item = &Exchange> {
 }
 
 pub(super) fn filling<'a>(
-    context: &'a CallContext,
+    (context, officer_snils): (&'a CallContext, &'a str),
     (case_id, case): (&'a str, &'a Case),
     catalogue: &'a Catalogue,
     directory: &'a Directory,
 ) -> Filling<'a> {
     let (officer, now_ms) = (&context.caller().id, now(context).at_ms);
-    Filling { case, case_id, applicant: 0, officer, now_ms, catalogue, directory }
+    Filling { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory }
 }
 
 /// A request with only those attachments that its fields name. What an officer has signed goes with that one request and no other.
@@ -99,7 +99,7 @@ impl Backend {
         for one in asked(case).filter(|one| one.kind == kind.code && Some(one.body.sha256) != hash) {
             let open =
                 case.requests().any(|request| request.number == one.number && request.answered_ms.is_none());
-            if open && self.sent_fields(one)?.as_ref() == Some(fields) {
+            if open && self.sent_fields(one)?.is_some_and(|sent| kind.asks_the_same(&sent, fields)) {
                 return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
             }
         }
@@ -119,8 +119,8 @@ impl Backend {
             let (_, kind) = case.askable(&earlier.kind, catalogue).map_err(Failure::Refused)?;
             let fields = self.sent_fields(earlier)?.ok_or_else(body_forgotten)?;
             return match (told.next_page, kind.paged) {
-                (false, _) => Ok((kind, Ok(fields))),
-                (true, true) => Ok((kind, Ok(fields.next_page()))),
+                (false, _) => Ok((kind, kind.again(fields, &filling))),
+                (true, true) => Ok((kind, kind.again(fields.next_page(), &filling))),
                 (true, false) => Err(Failure::field(
                     "next_page",
                     "у такого ответа нет страниц",
@@ -157,7 +157,8 @@ async fn propose(
     if !case.state().takes_documents() {
         return Ok(v1::ProposeRequestsResponse { meta, ..Default::default() });
     }
-    let filling = filling(&context, (&id, case), &world.catalogue, &world.directory);
+    let snils = backend.own_snils(&context)?;
+    let filling = filling((&context, &snils), (&id, case), &world.catalogue, &world.directory);
     let scanned =
         case.documents().filter(|one| case.scan(one.number).is_some_and(|scan| !scan.files.is_empty()));
     let documents: Vec<_> = scanned
@@ -217,7 +218,8 @@ async fn check(
     backend.read_point(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (world, english) = (backend.query.world(), english(&context));
-    let filling = filling(&context, (&id, &read.value), &world.catalogue, &world.directory);
+    let snils = backend.own_snils(&context)?;
+    let filling = filling((&context, &snils), (&id, &read.value), &world.catalogue, &world.directory);
     let mut answer =
         v1::CheckRequestResponse { meta: backend.read_meta_at(read.applied_index), ..Default::default() };
     match backend.kind_request(filling, &message.request.unwrap_or_default())? {
@@ -248,7 +250,8 @@ async fn ask(
     backend.needs_level(&context, level::STATE).await?;
     backend.read_point(&context, None).await?;
     let (case, world) = (backend.readable_case(&context, &target.id)?.value, backend.query.world());
-    let filling = filling(&context, (&target.id, &case), &world.catalogue, &world.directory);
+    let snils = backend.own_snils(&context)?;
+    let filling = filling((&context, &snils), (&target.id, &case), &world.catalogue, &world.directory);
     let order = if message.sequential { AskOrder::Sequential } else { AskOrder::Parallel };
     let mut all = KindsAsk { kinds: Vec::new(), bodies: Vec::new(), order };
     for told in &message.requests {

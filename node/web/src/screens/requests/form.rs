@@ -75,6 +75,9 @@ pub(super) async fn show(
             @if fixed.iter().any(|one| !value(one).is_empty()) {
                 dl { @for one in fixed.iter().filter(|one| !value(one).is_empty()) { dt { (one.label) } dd { (value(one)) } } }
             }
+            @for one in fixed.iter().filter(|one| one.required && value(one).is_empty()) {
+                p.note.lacking { (one.label) ": " (l.t("пока нет, без этого запрос не уйдёт. ", "not there yet, and the request needs it. ")) (one.hint) }
+            }
             div.fields { @for (place, one) in open.iter().enumerate() {
                 @let filled = !value(one).is_empty() && proposal.values.get(&one.name).is_some_and(|known| known == value(one));
                 (input(l, &kind, one, (value(one), filled), (&action, place, place == first)))
