@@ -92,7 +92,8 @@ impl Chart {
     fn top(&self) -> f64 {
         let values = self.marks.iter().flat_map(|mark| mark.values.iter().flatten());
         let top = values.map(|value| value.number).chain(self.norm.iter().map(|norm| norm.number));
-        Some(top.fold(0.0, f64::max)).filter(|top| *top > 0.0).unwrap_or(1.0)
+        // What reads as nought must not be a long bar.
+        top.fold(1.0, f64::max)
     }
 
     fn is_beyond(&self, value: &Value) -> bool {
