@@ -111,10 +111,12 @@ class Journal:
                 if not cleared:
                     overdue()
         for request in line.get("requests") or filter(None, [line.get("request")]):
+            if request.get("kind", "").startswith("gar."):
+                continue
             if request["answered_ms"] is None and request["number"] not in case["requests"]:
                 kind = request.get("kind", "")
                 asked = kind.split(".")[0] if "." in kind else request["authority"].strip()
-                case["requests"][request["number"]] = {"asked": asked, "detail": kind}
+                case["requests"][request["number"]] = {"detail": kind} if kind == "document-set" else {"asked": asked, "detail": kind}
                 note("request", **case["requests"][request["number"]])
             elif request["answered_ms"] is not None and request["number"] in case["requests"]:
                 answered = event == "step" or request.get("outcome") == "answered"

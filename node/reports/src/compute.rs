@@ -168,7 +168,7 @@ impl Sum {
             How::Average(_) => Some(unit.of(self.sum / i64::try_from(self.count).ok()?)),
             How::Within(_, percent) => self.within(percent).map(|value| unit.of(value)),
             How::Bucket(_, percent) => self.within(percent).map(|value| unit.of(upper_ms(bucket(value)))),
-            How::Plan => Some((self.sum as f64 / plan::PARTS as f64).round()),
+            How::Plan => Some(self.sum as f64 / plan::PARTS as f64),
         }
     }
 }

@@ -353,9 +353,13 @@ impl Known {
     ) {
         let place = self.open.iter().position(|open| open.number == request.number);
         match (request.answered_ms, place) {
+            // Addresses are looked up in a file beside the connector: no authority is asked.
+            (None, None) if kind.starts_with("gar.") => {}
             (None, None) => {
                 // One channel serves many authorities, whose kinds of data are called `fns.egrul`.
                 let authority = kind.split_once('.').map_or(request.authority.trim(), |(owner, _)| owner);
+                // A set goes to the authority of its service.
+                let authority = if kind == case::handover::SET_KIND { "" } else { authority };
                 let authority: String = authority.chars().take(AUTHORITY_MAX).collect();
                 let open = Open { number: request.number, authority, kind: kind.to_owned() };
                 let fact = self.fact(FactKind::Requested, at);

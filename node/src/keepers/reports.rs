@@ -35,6 +35,9 @@ const SAVE_EVERY: Duration = Duration::from_secs(60);
 pub const ENTRIES: usize = 256;
 /// Entries between two writes of facts, while it catches up.
 const ROUND_ENTRIES: usize = 16 * ENTRIES;
+/// After each read, so that a second's work is done in pieces that hold up no command; not while it is so many entries behind.
+const REST: Duration = Duration::from_millis(2);
+const CATCHING_UP: u64 = 20_000;
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(10);
 /// After a power cut the store may be ahead of the database, which applies the rest in a moment.
 const AHEAD_FOR: Duration = Duration::from_secs(20);
@@ -184,6 +187,9 @@ impl Figures {
                     none => none.insert(Extractor::new(&past, through)?),
                 };
                 through = past.read(through, |entry| extractor.take(entry, &past, &mut facts))?;
+                if applied - place.index < CATCHING_UP {
+                    thread::sleep(REST);
+                }
             }
             if through > place.index {
                 store.add(&facts, place_at(journal, through)?)?;

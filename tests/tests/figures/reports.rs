@@ -234,9 +234,12 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
         let request = receipts::mark(&officer.case(&fact.case_id).await.unwrap(), [mark; 5], "");
         cluster.desk("kiosk", "hall-tikhaya").call(request).await.unwrap();
     }
-    assert_eq!(cells(&officer, query("marks", "")).await["queue"]["mark_average"], Some(4.0));
+    assert_eq!(ask(&officer, query("marks", "")).await.unwrap_err(), "ACCESS_DENIED");
+    let listed = officer.call(proto::ListReportsRequest::default()).await.unwrap().reports;
+    assert!(!listed.is_empty() && listed.iter().all(|report| report.code != "marks"));
+    assert_eq!(cells(&admin, query("marks", "")).await["queue"]["mark_average"], Some(4.0));
     assert_eq!(
-        officer.call(open(query("marks", ""), "marks", "queue")).await.unwrap_err().reason(),
+        admin.call(open(query("marks", ""), "marks", "queue")).await.unwrap_err().reason(),
         "FIELD_INVALID"
     );
     assert_as_the_script_counts(&cluster).await;
@@ -384,6 +387,8 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
     put(cluster, "partner", "code = 'taxes'\nauthorities = 'fns'").await.done();
     assert_eq!(rows(&bank, "office").await, [BUSY_OFFICE, "total"]);
     assert_eq!(rows(&taxes, "service").await, ["fns.inn", "total"]);
+    assert_eq!(ask(&bank, query("marks", "")).await.unwrap_err(), "ACCESS_DENIED");
+    ask(&bank, proto::ReportQuery { to: day(-1), ..query("marks", "") }).await.expect("days that are over");
     assert_eq!(ask(&taxes, query("cases", "officer")).await.unwrap_err(), "ACCESS_DENIED");
     let open = proto::ListReportFactsRequest {
         query: Some(query("cases", "")),

@@ -11,7 +11,7 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_reports::{
-    Definition, Period, Question, Sight, View,
+    Definition, FactKind, Period, Question, Sight, View,
     definition::{self, FILTERS_MAX},
     dimension::{Base, Dimension, Filter},
     plan::Plan,
@@ -56,6 +56,31 @@ pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting)
             Scope::Offices(offices) => Sight::Some { offices, authorities: Vec::new() },
         }),
     }
+}
+
+/// The same report before and after a visitor's minute at the kiosk would tell that visitor's marks (R-I11). So officers see none, and
+/// partners, whose people may sit at the window, only days that are over everywhere.
+pub fn expect_marks_open(
+    kind: Kind,
+    id: &str,
+    report: &Definition,
+    period: Option<Period>,
+    directory: &Directory,
+) -> Result<(), Failure> {
+    if !report.kinds().contains(&FactKind::Mark) {
+        return Ok(());
+    }
+    let offset = directory.offices().map(|office| office.utc_offset_minutes).min().unwrap_or(0);
+    let (russian, english) = match kind {
+        Kind::Operator if directory.person(id).is_none_or(|person| person.role == Role::Officer) => {
+            ("Оценки качества сотрудникам не показываются", "officers are not shown quality marks")
+        }
+        Kind::Partner if period.is_some_and(|period| period.to >= local_date(now_ms(), offset)) => {
+            ("Оценки качества показываются по вчерашний день", "quality marks are shown until yesterday")
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english))
 }
 
 pub fn definition(reporting: &Reporting, typed: &str) -> Result<Definition, Refusal> {

@@ -84,8 +84,10 @@ impl Backend {
         let period = asked::period(&query.from, &query.to, &world.directory)?;
         let view = self.figures().view(self.cluster.applied_index()).await?;
         let meta = self.read_meta_at(view.index());
+        let caller = context.caller().clone();
         let answer = self.figures().run(move || {
             let asked = Asked::new(query, period, &reporting, &world, sight, Some(&view))?;
+            asked::expect_marks_open(caller.kind, &caller.id, &asked.report, Some(period), &world.directory)?;
             work(&asked, &view, words(language, &world))
         });
         Ok((answer.await?, meta))
@@ -102,11 +104,15 @@ impl ReportService for Reports {
             let (sight, reporting) = backend.report_sight(&context, message.read.as_ref()).await?;
             let info =
                 |report: &Definition| convert::info(report, &sight, context.language == Language::English);
+            let (caller, world) = (context.caller(), backend.query.world());
+            let open = |report: &Definition| {
+                asked::expect_marks_open(caller.kind, &caller.id, report, None, &world.directory).is_ok()
+            };
             let reports = backend.long_read(|| {
                 let own =
                     reporting.settings(Sort::Report).filter_map(|one| Definition::parse(&one.text).ok());
-                let shipped = definition::shipped().iter().map(|(report, _)| info(report));
-                Ok(shipped.chain(own.map(|report| info(&report))).collect())
+                let shipped = definition::shipped().iter().map(|(report, _)| report.clone());
+                Ok(shipped.chain(own).filter(open).map(|report| info(&report)).collect())
             })?;
             Ok(v1::ListReportsResponse { meta: backend.read_meta(), reports })
         };
