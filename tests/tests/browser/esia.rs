@@ -14,6 +14,7 @@ const NAMESAKE: &str = "1000000004";
 async fn centre() -> (Cluster, Rig) {
     let mut cluster = Cluster::prepare(3);
     let rig = Rig::prepare(&cluster, &[]).await;
+    cluster.set("web", "second_factor", vec!["administrator"]);
     let script = "openssl x509 -in system.pem -outform der | openssl dgst -engine gost -md_gost12_256 -r";
     let hash = Command::new("sh").args(["-c", script]).current_dir(&rig.keys).output().unwrap().stdout;
     let hash = String::from_utf8_lossy(&hash[..64]).into_owned();
