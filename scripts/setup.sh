@@ -29,6 +29,8 @@ have openssl || missing="$missing openssl"
 have pkg-config || missing="$missing pkg-config"
 [ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
 openssl engine gost >/dev/null 2>&1 || missing="$missing libengine-gost-openssl"
+# `make vectors` holds our messages against the state's schemas with libxml2.
+have xmllint || missing="$missing libxml2-utils"
 # The tests of alert rules call promtool, which Debian packs with Prometheus itself.
 have promtool || unpacked="$unpacked prometheus"
 # The tests of power supplies watch a made-up one through Network UPS Tools.

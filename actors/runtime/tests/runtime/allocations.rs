@@ -14,7 +14,7 @@ use std::{
 
 /// Allocations of one `AddDocument`: to authorise, decide and encode it; to apply it to a store in memory. A change of either figure
 /// is explained in its commit.
-const RECORDED: (u64, u64) = (0, 0);
+const RECORDED: (u64, u64) = (80, 45);
 /// Maps grow in steps, so the mean of many is taken.
 const COMMANDS: u64 = 200;
 

@@ -464,6 +464,10 @@ fn every_record_is_as_it_always_was() {
                 crate::reporting_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::kinds_samples::add(&mut written);
             }
+            // Some samples are made at the level that they came with.
+            for (what, records) in written.0.values_mut() {
+                records.iter_mut().for_each(|record| *record = again(*what, level, record));
+            }
             written
         });
         // Timers and bodies have one form at all levels, whoever has them.
