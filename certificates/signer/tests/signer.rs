@@ -1,5 +1,10 @@
 //! The program behind its socket: against its own conformance test, recorded signatures and the `openssl` program.
 
+#![allow(
+    clippy::unwrap_used,
+    reason = "helpers of tests: a panic is the failure of the test that calls them"
+)]
+
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixListener;

@@ -16,7 +16,8 @@ async fn centre() -> (Cluster, Rig) {
     let rig = Rig::prepare(&cluster, &[]).await;
     cluster.set("web", "second_factor", vec!["administrator"]);
     let script = "openssl x509 -in system.pem -outform der | openssl dgst -engine gost -md_gost12_256 -r";
-    let hash = Command::new("sh").args(["-c", script]).current_dir(&rig.keys).output().unwrap().stdout;
+    let hash =
+        Command::new("sh").args(["-c", script]).current_dir(&rig.keys).output().expect("a shell").stdout;
     let hash = String::from_utf8_lossy(&hash[..64]).into_owned();
     for node in cluster.ids() {
         let esia = json!({
@@ -27,7 +28,7 @@ async fn centre() -> (Cluster, Rig) {
             "client_certificate_hash": hash,
             "certificates": [rig.keys.join("smev.pem"), rig.keys.join("esia.pem")],
         });
-        cluster.set_of(node, "web", "esia", toml::Value::try_from(esia).unwrap());
+        cluster.set_of(node, "web", "esia", toml::Value::try_from(esia).expect("plain values"));
     }
     cluster.start_all();
     cluster.wait_ready().await;

@@ -54,7 +54,7 @@ fn is(verdict: &Verdict, kind: &str, words: &str) {
         Verdict::Complete { summary, .. } => ("complete", summary.as_str()),
         Verdict::Fail { reason, .. } => ("fail", reason.as_str()),
         Verdict::Reject { reason, .. } => ("reject", reason.as_str()),
-        Verdict::Ask(_) => ("ask", ""),
+        Verdict::Ask(_) | Verdict::Await | Verdict::Postpone(_) => ("later", ""),
     };
     assert!(found == kind && said.contains(words), "expected {kind} with {words:?}: {verdict:?}");
 }

@@ -233,7 +233,7 @@ impl<'a> Turn<'a> {
     ) {
         self.remember(message);
         self.release(&message.outside.files);
-        self.spend(files.len() * size_of::<FileId>());
+        self.spend(size_of_val(files));
         self.spend(2 * FRAME_BYTES + summary.len() + 2 * outcome.reason().len());
         self.leave(message.sequence);
         self.changed.insert(message.sequence, None);

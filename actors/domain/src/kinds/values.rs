@@ -42,13 +42,11 @@ impl Faults {
     }
 }
 
+/// A length that a number may have, and the check of such a one.
+type Form = (u8, fn(&str) -> validators::Check);
+
 /// A number of one of two lengths with its check digits.
-fn checked(
-    typed: &str,
-    name: &str,
-    only: u8,
-    checks: [(u8, fn(&str) -> validators::Check); 2],
-) -> Result<Value, Text> {
+fn checked(typed: &str, name: &str, only: u8, checks: [Form; 2]) -> Result<Value, Text> {
     let digits = typed::digits(typed);
     let allowed: Vec<_> = checks.into_iter().filter(|(length, _)| only == 0 || *length == only).collect();
     let numeric = digits.bytes().all(|byte| byte.is_ascii_digit());

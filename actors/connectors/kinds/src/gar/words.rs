@@ -117,7 +117,7 @@ pub(super) fn of(text: &str) -> Words {
             pieces.next_if(|next| is_number(next));
         } else if let Some(kind) = kind(&piece) {
             found.kinds.push(kind);
-        } else if !may_be_kind && !(piece.len() == 6 && piece.bytes().all(|byte| byte.is_ascii_digit())) {
+        } else if !(may_be_kind || (piece.len() == 6 && piece.bytes().all(|byte| byte.is_ascii_digit()))) {
             found.words.push(piece);
         }
     }

@@ -1,5 +1,10 @@
 //! Modules, schemas and addresses, without a cluster.
 
+#![allow(
+    clippy::unwrap_used,
+    reason = "helpers of tests: a panic is the failure of the test that calls them"
+)]
+
 mod addresses;
 mod answers;
 mod requests;
