@@ -257,7 +257,7 @@ mod tests {
     /// Everything in quotes that looks like a code, in the files where failures are made.
     fn codes_in_sources() -> BTreeSet<String> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-        let mut files: Vec<_> = ["front.rs", "failure.rs", "forms.rs", "identity.rs"]
+        let mut files: Vec<_> = ["front.rs", "failure.rs", "forms.rs", "identity.rs", "signer.rs"]
             .iter()
             .map(|file| root.join(file))
             .collect();
@@ -274,7 +274,7 @@ mod tests {
             let text = text.split("#[cfg(test)]\nmod ").next().unwrap_or_default();
             for quoted in text.split('"').skip(1).step_by(2) {
                 let form_ok = quoted.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
-                if form_ok && quoted.len() > 4 && quoted != "CARGO_PKG_VERSION" {
+                if form_ok && quoted.len() > 4 && !["CARGO_PKG_VERSION", "OKTMO"].contains(&quoted) {
                     found.insert(quoted.to_owned());
                 }
             }

@@ -6,6 +6,7 @@ use super::{
     digests::{Digests, Views},
     fatal::EXIT_IO,
     hub::Hub,
+    pace::Pace,
     system,
 };
 use crate::{
@@ -58,6 +59,7 @@ impl ApplyThread {
     }
 
     fn slices(&mut self) -> Result<(), StorageError> {
+        let mut pace = Pace::default();
         loop {
             let applied = self.state.lock().mark().index;
             let Some(watermark) = self.hub.apply.wait(applied) else { return Ok(()) };
@@ -71,7 +73,7 @@ impl ApplyThread {
             count.apply_slices.fetch_add(1, Relaxed);
             count.applied.fetch_add(slice.entries.len() as u64, Relaxed);
             self.applied(&slice)?;
-            if slice.last >= watermark {
+            if pace.is_busy(began) && slice.last >= watermark {
                 self.hub.apply.rest(APPLY_REST, || self.hub.table.lock().is_awaited());
             }
         }

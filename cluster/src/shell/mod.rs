@@ -19,6 +19,7 @@ pub mod fatal;
 pub mod hub;
 pub mod inbox;
 pub mod inlet;
+pub mod pace;
 pub mod peers;
 pub mod raft_log;
 pub mod raft_thread;

@@ -4,7 +4,7 @@
 //! - While the link is down nothing waits: messages are dropped, calls are answered `NotSent`.
 //! - A call is in `forwards` (never left) or in `sent` (left on the present link), and is answered exactly once:
 //!   `NotSent` from the first, its reply or `Unknown` from the second.
-//! - Messages leave in their order. Those that no commit waits for may wait [`LINGER`] for the next frame.
+//! - Messages leave in their order. On a busy link, those that no commit waits for may wait [`LINGER`] for the next frame.
 //! - Everything is bounded by the constants of `settings`.
 
 use super::{ForwardError, ForwardRefusal, Gossip, Inlet, wire};
@@ -12,6 +12,7 @@ use crate::settings::{
     APPENDS_IN_FLIGHT_MAX, FORWARDS_MAX, FRAME_BYTES_MAX, LINGER, PEER_QUEUE_BYTES_MAX,
     PEER_QUEUE_MESSAGES_MAX,
 };
+use crate::shell::{pace::Pace, system};
 use bytes::Bytes;
 use okno_proto::okno::peer::v1 as pb;
 use parking_lot::Mutex;
@@ -41,6 +42,8 @@ struct State {
     next_id: u64,
     /// The time of what lingers runs.
     lingering: bool,
+    /// Of appends.
+    pace: Pace,
 }
 
 #[derive(Default)]
@@ -61,7 +64,9 @@ impl PeerQueue {
     pub fn push(&self, messages: impl Iterator<Item = Message>) -> bool {
         let (mut dropped, mut urgent, spare) = (0, false, self.spare.load(Relaxed));
         let mut state = self.state.lock();
+        let mut appends = false;
         for message in messages {
+            appends |= message.get_msg_type() == MessageType::MsgAppend;
             urgent |=
                 message.get_msg_type() != MessageType::MsgAppend || !(spare || message.entries.is_empty());
             if state.link == 0
@@ -74,6 +79,7 @@ impl PeerQueue {
                 state.messages.push_back(message);
             }
         }
+        urgent |= !(appends && state.pace.is_busy(system::monotonic()));
         // One who catches up must not wait, nor run out of the appends that raft allows under way.
         urgent |= state.bytes >= LINGER_BYTES_MAX || state.messages.len() >= LINGER_MESSAGES_MAX;
         let begins = !urgent && !std::mem::replace(&mut state.lingering, true);

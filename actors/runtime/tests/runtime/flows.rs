@@ -294,10 +294,12 @@ async fn lists_have_pages() {
     }
     let none = CaseFilter::State { state: State::Issued, office: None };
     assert_eq!(query.list_cases(&none, None, 3).expect("readable").cases.len(), 0);
+    // Numbers of cases are still being given meanwhile.
+    let before = query.applied().0;
     let changes = query.changes(0, 1_000).expect("readable");
     let changed: BTreeSet<_> = changes.changes.iter().map(|change| &change.key).collect();
     assert_eq!(changed.iter().filter(|key| key.kind() == "case").count(), 7);
-    assert_eq!(changes.through, query.applied().0);
+    assert!(changes.through >= before, "{} is before {before}", changes.through);
     let of_cases = rows::Table::ALL.iter().filter(|table| match table {
         rows::Table::CaseByApplicant
         | rows::Table::CaseByOffice
