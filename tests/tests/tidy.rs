@@ -58,7 +58,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     ),
     ("okno-drills", &["okno-proto", "okno-client", "okno-connectors", "okno-checks"]),
     ("okno-chaos", &["okno-checks", "okno-sim", "okno-drills"]),
-    ("okno-tests", &["okno-proto", "okno-client", "okno-drills"]),
+    ("okno-tests", &["okno-proto", "okno-client", "okno-drills", "okno-signing"]),
 ];
 
 /// Crates that must stay free of I/O, clocks and the network: what they may not depend on, by name.
