@@ -76,7 +76,7 @@ prove: setup-drills ## the whole proof: every mutant, 20,000 seeds, every drill 
 	$(BIN)/okno-chaos sim --seeds 20000
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
-bench: dist ## Okno and etcd in turns: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 7 minutes
+bench: dist ## Okno and etcd in turns: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 6 minutes
 	@sh scripts/setup.sh bench
 	python3 scripts/bench.py $(DIST) versus
 
