@@ -22,7 +22,7 @@ async fn centre() -> (Cluster, Rig) {
     for node in cluster.ids() {
         let esia = json!({
             "url": format!("http://{}", rig.http),
-            "client_id": "OKNO",
+            "client_id": okno_tests::rig::ESIA_CLIENT,
             "redirect_uri": format!("{}/esia/back", home(&cluster, node)),
             "generation": if node == 1 { 2 } else { 1 },
             "client_certificate_hash": hash,
