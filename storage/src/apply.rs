@@ -56,6 +56,8 @@ pub(crate) struct Position {
     pub term: u64,
     pub chain: [u8; 32],
     pub time_ms: i64,
+    /// The replicated feature level.
+    pub level: u32,
 }
 
 /// What this batch changed, as far as the checks of its later entries need it.
@@ -154,6 +156,7 @@ impl<'a> Step<'a> {
             term: entry.term,
             outcome_code: code,
             time_ms: self.at.time_ms,
+            level: self.at.level,
             commit,
             rest,
             chain,
@@ -380,7 +383,7 @@ impl<'a> Step<'a> {
                 };
                 // The level never falls, because records written at it must stay readable.
                 if *level > current {
-                    self.overlay.level = Some(*level);
+                    (self.overlay.level, self.at.level) = (Some(*level), *level);
                     self.batch.put(Cf::Meta, keys::LEVEL.to_vec(), rows::level(*level)?);
                 }
             }

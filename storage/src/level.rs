@@ -11,7 +11,7 @@ use crate::planted::{self, Mutant};
 
 /// Highest feature level this release knows. The domain marks what came with a level: fields with `Since`, events and
 /// messages with their `level`.
-pub const FEATURE_LEVEL: u32 = 7;
+pub const FEATURE_LEVEL: u32 = 8;
 
 /// What the first release writes and every later one reads. A cluster below it, whose founders stopped within their first
 /// second, is raised to it before it takes work.
@@ -19,6 +19,9 @@ pub const BASE: u32 = 3;
 
 /// From which on members can be moved to other addresses.
 pub const MOVES: u32 = 5;
+
+/// From which on the journal keeps a commit's request id and its own time.
+pub const REQUESTS_IN_JOURNAL: u32 = 8;
 
 /// The form of all commits but notes.
 pub(crate) const COMMIT_VERSION: u16 = 1;

@@ -35,6 +35,7 @@ pub mod rocks;
 mod rows;
 mod schema;
 pub mod scrub;
+pub mod share;
 pub mod slot;
 pub mod snapshot;
 pub mod state;

@@ -6,7 +6,7 @@ use crate::{
     codec::{self, corrupt, kind},
     commit::{Commit, CommitId, EntityKey, MemberRecord, Message, MessageKey, Record, RecordTag},
     error::StorageError,
-    schema,
+    level, schema,
     state::{JournalEntry, RememberedRequest},
 };
 use bytes::Bytes;
@@ -81,11 +81,23 @@ struct JournalV1<'a> {
     events: Option<[u8; 32]>,
 }
 
+/// What the second form of a journal row has behind the facts of the first. Only rows with events have that form.
+#[derive(Serialize, Deserialize)]
+struct JournalV2 {
+    /// Replicated time less the commit's own.
+    earlier_ms: i64,
+    request: Option<[u8; 16]>,
+}
+
+const JOURNAL_VERSION_2: u16 = 2;
+
 /// What the journal says about one log entry.
 pub(crate) struct JournalFacts<'a> {
     pub term: u64,
     pub outcome_code: u8,
     pub time_ms: i64,
+    /// The replicated feature level.
+    pub level: u32,
     pub commit: Option<&'a Commit>,
     pub rest: [u8; 32],
     pub chain: [u8; 32],
@@ -109,25 +121,43 @@ pub(crate) fn journal(facts: &JournalFacts<'_>) -> Result<Vec<u8>, StorageError>
         chain: facts.chain,
         events: facts.section.is_empty().then_some(facts.events),
     };
-    let mut out = codec::open_frame(224 + facts.section.len());
+    let mut out = codec::open_frame(256 + facts.section.len());
     let length_at = out.len();
     out.extend_from_slice(&[0; 4]);
-    codec::encode_into(&mut out, &v1)?;
+    let second = !facts.section.is_empty() && facts.level >= level::REQUESTS_IN_JOURNAL;
+    if second {
+        let v2 = JournalV2 {
+            earlier_ms: facts.commit.map_or(0, |commit| facts.time_ms.saturating_sub(commit.time_ms)),
+            request: origin
+                .and_then(|origin| origin.request.as_ref())
+                .map(|request| request.key.id.into_bytes()),
+        };
+        codec::encode_into(&mut out, &(v1, v2))?;
+    } else {
+        codec::encode_into(&mut out, &v1)?;
+    }
     let length = u32::try_from(out.len() - length_at - 4).unwrap_or(u32::MAX);
     out[length_at..length_at + 4].copy_from_slice(&length.to_be_bytes());
     out.extend_from_slice(facts.section);
-    codec::seal(&mut out, RecordTag { kind: kind::JOURNAL, version: VERSION });
+    codec::seal(
+        &mut out,
+        RecordTag { kind: kind::JOURNAL, version: if second { JOURNAL_VERSION_2 } else { VERSION } },
+    );
     Ok(out)
 }
 
 pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, StorageError> {
     const WHAT: &str = "journal row";
-    let (_version, payload) = codec::unframe_own(WHAT, bytes, kind::JOURNAL, VERSION)?;
+    let (version, payload) = codec::unframe_own(WHAT, bytes, kind::JOURNAL, JOURNAL_VERSION_2)?;
     let (length, rest) = payload.split_first_chunk::<4>().ok_or_else(|| corrupt(WHAT, "no length"))?;
     let (facts, section) = rest
         .split_at_checked(u32::from_be_bytes(*length) as usize)
         .ok_or_else(|| corrupt(WHAT, "facts are longer than the row"))?;
-    let v1: JournalV1<'_> = codec::decode(WHAT, facts)?;
+    let (v1, v2): (JournalV1<'_>, JournalV2) = if version == JOURNAL_VERSION_2 {
+        codec::decode(WHAT, facts)?
+    } else {
+        (codec::decode(WHAT, facts)?, JournalV2 { earlier_ms: 0, request: None })
+    };
     let (events, events_hash) = match v1.events {
         Some(hash) => (Vec::new(), hash),
         None => (schema::decode_events(WHAT, &bytes.slice_ref(section))?, crate::apply::hash(section)),
@@ -141,6 +171,8 @@ pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, S
         term: v1.term,
         outcome_code: v1.outcome,
         time_ms: v1.time_ms,
+        decided_ms: v1.time_ms.saturating_sub(v2.earlier_ms),
+        request: v2.request.map(Uuid::from_bytes),
         entity,
         commit: CommitId { term: v1.commit.0, counter: v1.commit.1 },
         principal: v1.principal.to_owned(),

@@ -59,7 +59,12 @@ pub struct JournalEntry {
     pub index: u64,
     pub term: u64,
     pub outcome_code: u8,
+    /// Replicated time: it never goes back from one row to the next.
     pub time_ms: i64,
+    /// The commit's own time. Far before `time_ms` if an office decided it alone; equal to it below feature level 8.
+    pub decided_ms: i64,
+    /// Id of the request that its events answer; known from feature level 8 on.
+    pub request: Option<uuid::Uuid>,
     pub entity: Option<EntityKey>,
     pub commit: CommitId,
     pub principal: String,
@@ -179,6 +184,7 @@ impl StateStore {
             term: self.mark.term,
             chain: self.mark.chain,
             time_ms: self.mark.time_ms,
+            level: self.shared.level.load(Ordering::Acquire),
         };
         let engine = self.shared.engine.clone();
         let mut slice = AppliedSlice {

@@ -2,13 +2,13 @@
 
 use crate::{
     codec::{self, corrupt},
-    commit::{EntityKey, MemberRecord, Message, MessageKey, Record, TimerKey},
+    commit::{EntityKey, MemberRecord, Message, MessageKey, Record, RequestKey, TimerKey},
     engine::{Cf, Read},
     error::StorageError,
     keys,
     members::Members,
     rows,
-    state::{AppliedMark, JournalEntry, Shared, StoredEntity},
+    state::{AppliedMark, JournalEntry, RememberedRequest, Shared, StoredEntity},
 };
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
@@ -191,6 +191,11 @@ impl StateView {
             Some(bytes) => Ok(Some(Some(codec::unframe(&bytes)?))),
             None => Ok(None),
         }
+    }
+
+    /// A remembered request, as of this view.
+    pub fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError> {
+        self.read.get(Cf::Request, &keys::request(key))?.map(|row| rows::parse_request(&row)).transpose()
     }
 
     /// Journal rows of one entity with index > `after`, oldest first.

@@ -50,6 +50,22 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
             "okno-signing",
         ],
     ),
+    ("okno-sealed", &["okno-storage"]),
+    (
+        "okno-office",
+        &[
+            "okno-settings",
+            "okno-certificates",
+            "okno-proto",
+            "okno-client",
+            "okno-domain",
+            "okno-storage",
+            "okno-sealed",
+            "okno-runtime",
+            "okno-web",
+            "okno-node",
+        ],
+    ),
     ("okno-web", &["okno-certificates", "okno-proto", "okno-client"]),
     ("okno-checks", &[]),
     (

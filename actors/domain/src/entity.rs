@@ -8,7 +8,14 @@
 //! Laws, each a property test: `load(root, parts) == fold(events)`; an event's `touched` names every part whose
 //! value it changes; only the rows of the root and of touched parts may change with an event.
 
-use crate::{catalogue::Catalogue, directory::Directory, level, message::Message};
+use crate::{
+    catalogue::Catalogue,
+    directory::Directory,
+    level,
+    message::Message,
+    outpost::{Footing, Retelling, Told},
+    refusal::{MESSAGE_UNEXPECTED, refuse},
+};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{collections::BTreeMap, fmt, sync::Arc};
 use uuid::Uuid;
@@ -51,7 +58,8 @@ pub struct Origin {
 pub struct Context<'a> {
     /// The deciding entity.
     pub this: &'a EntityRef,
-    /// Stamped by the leader, milliseconds since the Unix epoch; never before an earlier decision of this entity.
+    /// Stamped by the leader, milliseconds since the Unix epoch; never before an earlier decision of this entity. In
+    /// [`Entity::retell`] it is the time in the office, which may be.
     pub now_ms: i64,
     pub origin: &'a Origin,
     /// Derives from the request: the same on a retry. Use with [`Context::fresh_id`].
@@ -213,6 +221,15 @@ pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     /// The feature level from which on the event may be written.
     fn level(_event: &Self::Event) -> u32 {
         level::BASE
+    }
+    /// What a decision of an office that works alone rests on; asked before its events are folded.
+    fn footing(&self, _command: Option<&Self::Command>) -> Footing {
+        Footing::default()
+    }
+    /// Takes in what an office has done to this entity alone ([`crate::outpost`]). `context` has the time, the origin and the
+    /// request id of then, and catalogue and directory of now. A refusal becomes a task that keeps the entry.
+    fn retell(&self, _told: &Told<'_>, _context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
+        Err(refuse(MESSAGE_UNEXPECTED).with("message", "told"))
     }
     /// The reply of a decision that answers nobody (messages, timers).
     fn no_reply() -> Self::Reply;

@@ -20,6 +20,8 @@ pub const CALENDARS: u32 = 5;
 pub const PAPERS: u32 = 6;
 /// From this level on there are checked signatures, kinds of data, links to ESIA, feeds to the state and quality marks.
 pub const STATE: u32 = 7;
+/// From this level on offices have machines of their own, and tell what they did alone.
+pub const OFFICES: u32 = 8;
 
 /// May a cluster at `level` have what needs the level `needed`?
 pub const fn allows(level: u32, needed: u32) -> bool {

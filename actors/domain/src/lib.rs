@@ -35,6 +35,7 @@ pub mod mark;
 pub mod message;
 pub mod notice;
 pub mod number;
+pub mod outpost;
 pub mod people;
 pub mod planted;
 pub mod queue;

@@ -7,10 +7,12 @@ use crate::{
     exchange::{ChannelAnswer, ChannelRequest, Letter},
     level,
     number::CaseNumber,
+    outpost,
     queue::TicketRef,
     transfer,
 };
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// Everything one entity can tell another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +70,15 @@ pub enum Message {
     TransferOrder(Box<transfer::Order>),
     /// Case → transfer register: where it stands, when it was told something or somebody has moved it.
     TransferReport(Box<transfer::Report>),
+    /// Outpost → case, queue, draft or account: what the office did to it alone. It goes to `Entity::retell`, not to `receive`.
+    /// Answered by [`Message::Retold`].
+    Told(Arc<outpost::Entry>),
+    /// Its answer, with a task if a person has to look.
+    Retold(Option<Arc<outpost::Finding>>),
+    /// Outpost → queue: the office's machine keeps the hall from now on, or no longer. Answered by [`Message::AloneNoted`].
+    Alone(bool),
+    /// Queue → outpost.
+    AloneNoted(bool),
 }
 
 /// What a message means for the flow between two entities.
@@ -96,6 +107,8 @@ impl Message {
             | Self::NumberWanted
             | Self::BlockWanted
             | Self::FileHeld { .. }
+            | Self::Told(_)
+            | Self::Alone(_)
             | Self::FileReleased => MessageRole::Request,
             Self::Refused { .. }
             | Self::TransferReport(_)
@@ -108,6 +121,8 @@ impl Message {
             | Self::BodiesForgotten { .. }
             | Self::NumberGiven { .. }
             | Self::BlockGiven { .. }
+            | Self::Retold(_)
+            | Self::AloneNoted(_)
             | Self::FileNoted => MessageRole::Answer,
         }
     }
@@ -146,6 +161,10 @@ impl Message {
             Self::FileHeld { .. } => "file-held",
             Self::FileReleased => "file-released",
             Self::FileNoted => "file-noted",
+            Self::Told(_) => "told",
+            Self::Retold(_) => "retold",
+            Self::Alone(_) => "alone",
+            Self::AloneNoted(_) => "alone-noted",
         }
     }
 
@@ -174,6 +193,7 @@ impl Message {
                 level::NUMBERS
             }
             Self::FileHeld { .. } | Self::FileReleased | Self::FileNoted => level::PAPERS,
+            Self::Told(_) | Self::Retold(_) | Self::Alone(_) | Self::AloneNoted(_) => level::OFFICES,
         }
     }
 }

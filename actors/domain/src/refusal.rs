@@ -470,6 +470,27 @@ reasons! {
     DRAFT_CHANGED FailedPrecondition
         "Черновик тем временем изменил кто-то другой"
         "Somebody else has changed the draft meanwhile; details name its revision";
+    OFFICE_ALONE FailedPrecondition
+        "Офис работает без связи, его очередь ведёт офисный сервер. Откройте страницы по адресу офисного сервера. Если он неисправен, руководитель офиса может его отключить"
+        "The office's machine keeps its queue while the line is down: work there, or give the machine up";
+    LINE_NEEDED FailedPrecondition
+        "Для этого нужна связь с центром. Повторите, когда она восстановится"
+        "The office works alone, and this needs the cluster: repeat it when the line is back";
+    OFFICE_MACHINE_FENCED PermissionDenied
+        "Этот офисный сервер отключён от системы. Обратитесь к администратору"
+        "The machine is not the office's any more: its generation was given up, or a copy of it has started since";
+    OFFICE_MACHINE_UNKNOWN NotFound
+        "У офиса нет такого сервера"
+        "The office has no machine of this generation, or none in a state that allows this";
+    OFFICE_INVITATION_WRONG PermissionDenied
+        "Код приглашения неверен, уже использован или устарел"
+        "The code of the invitation is wrong, used or older than a day";
+    OFFICE_TELLING_WAITS FailedPrecondition
+        "Центр ещё разбирает то, что офис передал раньше"
+        "The cluster takes no more of the office's journal now: earlier entries or too many tasks wait";
+    OFFICE_TASK_UNKNOWN NotFound
+        "Такого расхождения нет, или его уже разобрали"
+        "The office has no open task of this number";
 }
 
 /// Characters of one detail: enough for any code or list of codes.

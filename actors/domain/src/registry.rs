@@ -187,6 +187,7 @@ registry! { $
     18 "mark" mark::Mark;
     20 "reporting" reporting::Reporting;
     21 "signatory" signatory::Signatory;
+    22 "outpost" outpost::Outpost;
 }
 
 impl From<Kind> for u8 {

@@ -8,6 +8,7 @@
 //! - `intake` the gate of a node that must take in less · `end` why a node cannot go on
 //! - `world` catalogue and directory as applied
 //! - `attendance` which workstations attend their windows · `channels` the clocks of deliveries to connectors, and who is attached
+//! - `office` an office's own machine: its copy, its journal and its line, and the cluster's side of that line
 //! - `shell` actix actors and tasks around the cores; the only module that imports actix
 //! - `gateway` where calls enter, `course` its pure half · `query` reads, `accounts`, `books`, `places` and `behind` their lists,
 //!   `entries` who changed the directory · `runtime` puts it all together
@@ -38,6 +39,7 @@ pub mod gateway;
 pub mod intake;
 pub mod load;
 mod marks;
+pub mod office;
 mod places;
 pub mod query;
 pub mod runtime;

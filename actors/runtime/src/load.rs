@@ -65,7 +65,10 @@ fn part<E: Registered>(name: &[u8], record: &Record) -> Result<(String, E::Part)
     Ok((name.to_owned(), codec::decode::<E::Part>(What::Part(E::KIND), record)?))
 }
 
-fn from_stored<E: Registered>(id: &str, stored: &StoredEntity) -> Result<LoadedState<E>, CodecError> {
+pub(crate) fn from_stored<E: Registered>(
+    id: &str,
+    stored: &StoredEntity,
+) -> Result<LoadedState<E>, CodecError> {
     let root = codec::decode::<E::Root>(What::Root(E::KIND), &stored.root)?;
     let mut timers = Vec::new();
     let mut parts = Vec::with_capacity(stored.parts.len());

@@ -93,6 +93,7 @@ pub struct CasePage {
 #[derive(Debug, Clone, PartialEq)]
 pub struct HistoryEntry {
     pub index: u64,
+    /// When it was decided: in the office, if that was alone.
     pub time_ms: i64,
     pub commit: CommitId,
     pub origin: Origin,
@@ -112,7 +113,10 @@ pub struct OwnHistoryEntry {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
     pub index: u64,
+    /// Replicated time: it never goes back from one change to the next.
     pub time_ms: i64,
+    /// When it was decided: days earlier, if an office did that alone.
+    pub decided_ms: i64,
     /// Absent for entities of the cluster itself.
     pub entity: Option<EntityRef>,
     pub key: EntityKey,
@@ -385,7 +389,7 @@ impl Snapshot {
             .map(|row| {
                 Ok(HistoryEntry {
                     index: row.index,
-                    time_ms: row.time_ms,
+                    time_ms: row.decided_ms,
                     commit: row.commit,
                     origin: origin(&row),
                     events: events(entity.kind, &key, &row)?,
@@ -428,6 +432,7 @@ impl Snapshot {
             changes.push(Change {
                 index: row.index,
                 time_ms: row.time_ms,
+                decided_ms: row.decided_ms,
                 entity,
                 key,
                 origin: origin(&row),

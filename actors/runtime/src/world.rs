@@ -85,6 +85,11 @@ impl Worlds {
         self.reader.as_ref().map_or(self.fixed_level, StateReader::level)
     }
 
+    /// The applied state; `None` in a world that stays as it is.
+    pub(crate) const fn reader(&self) -> Option<&StateReader> {
+        self.reader.as_ref()
+    }
+
     /// From now on nobody is given a world older than `index`.
     pub fn require(&self, index: u64) {
         self.required.fetch_max(index, Ordering::AcqRel);

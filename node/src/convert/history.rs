@@ -64,6 +64,9 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
             "signatory changed".into(),
             [],
         ),
+        AnyEvent::Outpost(_) => {
+            told("outpost_changed", language, "Офисный сервер".into(), "office's machine".into(), [])
+        }
         AnyEvent::Mark(_) => {
             told("mark_changed", language, "Оценка качества".into(), "quality mark".into(), [])
         }

@@ -1,5 +1,6 @@
 //! Pages in a real browser on three real nodes. One test is one story, with a cluster of its own.
 
+mod alone;
 mod day;
 mod esia;
 mod failover;

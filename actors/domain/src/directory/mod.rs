@@ -294,7 +294,7 @@ impl Entity for Directory {
         message: &Message,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        if source.kind != Kind::Queue || *message != Message::BlockWanted {
+        if !matches!(source.kind, Kind::Queue | Kind::Outpost) || *message != Message::BlockWanted {
             return Err(refuse(MESSAGE_UNEXPECTED)
                 .with("message", message.name())
                 .with("source", source.to_string()));

@@ -6,10 +6,12 @@
 //!   `head` is the id of the last of those commits that had events.
 //! - `seq` counts the activation's proposals. Each carries `base`, the head before it, so that apply fences
 //!   everything that was built on a failed commit.
-//! - `last_ms` never decreases: a decision is never stamped before an earlier one of the entity.
+//! - `last_ms` never decreases: a decision is never stamped before an earlier one of the entity. What an office tells
+//!   keeps the time at which it was decided there.
 //! - Once `failed`, every input is answered [`CellOutput::Failed`]: events that cannot be folded are never proposed.
 
 mod propose;
+mod retell;
 
 pub use propose::principal_text;
 
@@ -172,6 +174,16 @@ impl<E: Registered> Cell<E> {
         &self.state
     }
 
+    /// The id of the last commit with events, speculative ones included.
+    pub(crate) const fn head(&self) -> CommitId {
+        self.head
+    }
+
+    /// Timers that are set, as far as commits with events have written them down.
+    pub(crate) fn timers(&self) -> &[TimerKey] {
+        &self.timers
+    }
+
     fn step(&mut self, input: &CellInput, env: &CellEnv) -> CellOutput {
         #[cfg(feature = "mutants")]
         carry_over_planted();
@@ -229,6 +241,9 @@ impl<E: Registered> Cell<E> {
                         "The message cannot be read by this version",
                     ));
                 };
+                if let DomainMessage::Told(entry) = &content {
+                    return self.retell((message, &source), entry, &world, now_ms, env);
+                }
                 let context = Context {
                     this: &self.this,
                     now_ms,

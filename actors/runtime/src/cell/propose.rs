@@ -11,7 +11,7 @@ use memchr::memmem;
 use okno_domain::{
     entity::{Decision, EventMeta, Input, Origin, Refusal, RefusalClass, Row, TimerChange as DomainTimer},
     message::{Message as DomainMessage, MessageRole},
-    registry::Registered,
+    registry::{AnyCommand, Registered},
     rows,
 };
 use okno_storage::{
@@ -37,21 +37,36 @@ const FRAME_BYTES: usize = 512;
 /// What led to a decision.
 pub(super) enum Trigger<'a> {
     Call(&'a CallWork),
-    Message { message: &'a Message, content: &'a DomainMessage, origin: &'a Origin },
-    Timer { timer: &'a TimerKey, origin: &'a Origin },
+    Message {
+        message: &'a Message,
+        content: &'a DomainMessage,
+        origin: &'a Origin,
+    },
+    Timer {
+        timer: &'a TimerKey,
+        origin: &'a Origin,
+    },
+    /// An entry of an office's journal, with the origin and the request of then.
+    Told {
+        message: &'a Message,
+        origin: &'a Origin,
+        request: Option<&'a RequestRef>,
+        command: Option<&'a AnyCommand>,
+    },
 }
 
 impl Trigger<'_> {
     fn origin(&self) -> &Origin {
         match self {
             Self::Call(call) => &call.origin,
-            Self::Message { origin, .. } | Self::Timer { origin, .. } => origin,
+            Self::Message { origin, .. } | Self::Timer { origin, .. } | Self::Told { origin, .. } => origin,
         }
     }
 
     fn request(&self) -> Option<&RequestRef> {
         match self {
             Self::Call(call) => Some(&call.request),
+            Self::Told { request, .. } => *request,
             Self::Message { .. } | Self::Timer { .. } => None,
         }
     }
@@ -59,7 +74,8 @@ impl Trigger<'_> {
     fn hops(&self) -> u16 {
         match self {
             Self::Message { message, .. } => message.hops.saturating_add(1),
-            Self::Call(_) | Self::Timer { .. } => 0,
+            // What it sends begins a chain, as its call did.
+            Self::Call(_) | Self::Timer { .. } | Self::Told { .. } => 0,
         }
     }
 }
@@ -103,7 +119,7 @@ fn frame(
         rows: Vec::new(),
         sent: Vec::new(),
         consumed: match trigger {
-            Trigger::Message { message, .. } => vec![message.key.clone()],
+            Trigger::Message { message, .. } | Trigger::Told { message, .. } => vec![message.key.clone()],
             _ => Vec::new(),
         },
         timers: match trigger {
@@ -206,7 +222,8 @@ impl<E: Registered> Cell<E> {
         env: &CellEnv,
         commit_refusal: bool,
     ) -> CellOutput {
-        if !commit_refusal {
+        // Who retells makes a task of it, and remembers nothing under the request.
+        if !commit_refusal || matches!(trigger, Trigger::Told { .. }) {
             return CellOutput::Refused { refusal, decided_on: self.seq, at_once: false, spoiled: false };
         }
         let id = CommitId { term: self.term, counter: env.counter.next() };
@@ -235,7 +252,7 @@ impl<E: Registered> Cell<E> {
                 });
             }
             Trigger::Timer { timer, .. } => self.timers.retain(|known| known != *timer),
-            Trigger::Message { .. } | Trigger::Call(_) => {}
+            Trigger::Message { .. } | Trigger::Call(_) | Trigger::Told { .. } => {}
         }
         self.last_ms = now_ms;
         let reply = trigger.request().and(reply);
@@ -324,6 +341,9 @@ impl<E: Registered> Cell<E> {
                     answered = true;
                     Some(message.key.clone())
                 }
+                Trigger::Told { message, .. } if matches!(send.message, DomainMessage::Retold(_)) => {
+                    Some(message.key.clone())
+                }
                 _ => None,
             };
             // A later answer has its place as well: the entity that gives it bounds how many requests it holds.
@@ -353,6 +373,9 @@ impl<E: Registered> Cell<E> {
             },
             Trigger::Message { content, .. } => Input::Message(content),
             Trigger::Timer { .. } => Input::Timer,
+            Trigger::Told { command, .. } => {
+                command.and_then(E::command_of).map_or(Input::Timer, Input::Command)
+            }
         };
         let kept = self.state.kept(&input, &decision.events);
         let tag = What::Body.tag();

@@ -547,6 +547,13 @@ impl<H> Shard<H> {
         }
         match outcome {
             ProposalOutcome::Applied { index } => self.applied(item, reply, index, fx),
+            // What an office told met its own request, which came over the line before it broke. The message is still there.
+            ProposalOutcome::Duplicate { .. }
+            | ProposalOutcome::Fenced { reason: FenceReason::RequestReused, .. }
+                if matches!(*item.work, Work::Message(_)) =>
+            {
+                self.redo(&key, item, now, env, fx);
+            }
             ProposalOutcome::Duplicate { index, reply } => {
                 self.answer(item, Answer::Done { reply: Some(reply), index }, fx);
             }

@@ -99,8 +99,8 @@ const SWEEP_MAX: usize = 512;
 /// Pause between rounds of letting go.
 const SWEEP_MS: u64 = 1_000;
 /// How far ahead of replicated time a request id may lie, and how old it may be (request memory).
-const REQUEST_AHEAD_MS: i64 = 5 * 60 * 1_000;
-const REQUEST_WINDOW_MS: i64 = 7 * 24 * 3_600 * 1_000;
+pub(crate) const REQUEST_AHEAD_MS: i64 = 5 * 60 * 1_000;
+pub(crate) const REQUEST_WINDOW_MS: i64 = 7 * 24 * 3_600 * 1_000;
 
 /// What a shard may read.
 pub trait ShardEnv {

@@ -1,0 +1,150 @@
+//! Generations of an office's machine: inviting, joining, starting, and fencing all others.
+
+use super::{Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
+use crate::{
+    entity::Refusal,
+    exchange::{BodyRef, Content, sha256},
+    refusal::{
+        FIELD_INVALID, OFFICE_INVITATION_WRONG, OFFICE_MACHINE_FENCED, OFFICE_MACHINE_UNKNOWN,
+        OFFICE_UNKNOWN, refuse,
+    },
+    time::DAY_MS,
+};
+use uuid::Uuid;
+
+/// How long an invitation is good.
+const INVITATION_MS: i64 = DAY_MS;
+/// Generations of one office: a new machine every month for eighty years.
+const GENERATIONS_MAX: u64 = 1_000;
+/// Bytes of the secret of a disk.
+const SECRET_BYTES: usize = 32;
+
+impl Outpost {
+    /// What a pass is worth.
+    pub fn judge(&self, pass: &Pass) -> Verdict {
+        let proven = |machine: &&Machine| machine.proof == sha256(&pass.machine);
+        let Some(machine) = self.machine(pass.generation).filter(proven) else { return Verdict::Fenced };
+        match machine.stage {
+            Stage::Invited | Stage::GivenUp => Verdict::Fenced,
+            // Whichever copy of the disk it is: somebody has looked at it and wants its journal.
+            Stage::Admitted => Verdict::Admitted,
+            Stage::InCharge if pass.starts > machine.starts => Verdict::Unattached,
+            Stage::InCharge if (pass.starts, pass.start) == (machine.starts, machine.start) => {
+                Verdict::InCharge
+            }
+            Stage::InCharge => Verdict::Fenced,
+        }
+    }
+}
+
+impl Work<'_> {
+    pub(super) fn invite(&mut self, code: &[u8; 32], reserve: u32) -> Result<(), Refusal> {
+        let office = self.outpost.office();
+        if self.context.directory.office(office).is_none() {
+            return Err(refuse(OFFICE_UNKNOWN).with("office", office));
+        }
+        if reserve > RESERVE_MAX {
+            return Err(refuse(FIELD_INVALID).with("reserve", format!("at most {RESERVE_MAX}")));
+        }
+        if self.root.generation >= GENERATIONS_MAX {
+            return Err(refuse(FIELD_INVALID).with("generations", format!("at most {GENERATIONS_MAX}")));
+        }
+        self.fence();
+        self.root.generation += 1;
+        self.root.reserve = if reserve == 0 { RESERVE } else { reserve };
+        self.put(Machine {
+            generation: self.root.generation,
+            stage: Stage::Invited,
+            since_ms: self.context.now_ms,
+            proof: *code,
+            starts: 0,
+            start: Uuid::nil(),
+            secret: None,
+            knows: 0,
+            told: 0,
+            told_ms: self.context.now_ms,
+            anew: false,
+        });
+        Ok(())
+    }
+
+    pub(super) fn give_up(&mut self) -> Result<(), Refusal> {
+        if !self.outpost.machines().any(|machine| machine.stage != Stage::GivenUp) {
+            return Err(refuse(OFFICE_MACHINE_UNKNOWN).with("office", self.outpost.office()));
+        }
+        self.fence();
+        Ok(())
+    }
+
+    /// Gives every generation up.
+    fn fence(&mut self) {
+        for machine in self.outpost.machines().filter(|machine| machine.stage != Stage::GivenUp) {
+            self.put(Machine { stage: Stage::GivenUp, since_ms: self.context.now_ms, ..machine.clone() });
+        }
+        self.root.blocks.clear();
+        self.bring_back();
+    }
+
+    pub(super) fn admit(&mut self, generation: u64) -> Result<(), Refusal> {
+        let joined = |machine: &&Machine| machine.stage == Stage::GivenUp && machine.secret.is_some();
+        let machine = self.outpost.machine(generation).filter(joined).ok_or_else(|| {
+            refuse(OFFICE_MACHINE_UNKNOWN)
+                .with("generation", generation.to_string())
+                .with("expected", "one that has joined and was given up")
+        })?;
+        self.put(Machine {
+            stage: Stage::Admitted,
+            since_ms: self.context.now_ms,
+            anew: true,
+            ..machine.clone()
+        });
+        Ok(())
+    }
+
+    pub(super) fn claim(&mut self, code: &[u8; 32], pass: &Pass, secret: &Content) -> Result<(), Refusal> {
+        let (now_ms, proof) = (self.context.now_ms, sha256(&pass.machine));
+        if self.outpost.in_charge().is_some_and(|machine| machine.proof == proof) {
+            // Its answer was lost.
+            return Ok(());
+        }
+        let invited = |machine: &&Machine| {
+            machine.stage == Stage::Invited
+                && machine.proof == *code
+                && now_ms < machine.since_ms + INVITATION_MS
+        };
+        let machine = self.outpost.machine(self.root.generation).filter(invited);
+        let machine = machine.ok_or_else(|| refuse(OFFICE_INVITATION_WRONG))?;
+        if secret.0.len() != SECRET_BYTES {
+            return Err(refuse(FIELD_INVALID).with("secret", format!("{SECRET_BYTES} bytes")));
+        }
+        self.put(Machine {
+            stage: Stage::InCharge,
+            since_ms: now_ms,
+            proof,
+            starts: pass.starts,
+            start: pass.start,
+            secret: Some(BodyRef::of(self.context.this, machine.generation, secret)),
+            ..machine.clone()
+        });
+        self.want_numbers();
+        Ok(())
+    }
+
+    pub(super) fn attach(&mut self, pass: &Pass, written: Option<u64>, knows: u32) -> Result<(), Refusal> {
+        let verdict = self.outpost.judge(pass);
+        let machine = self.outpost.machine(pass.generation).filter(|_| verdict != Verdict::Fenced);
+        let machine = machine.ok_or_else(|| refuse(OFFICE_MACHINE_FENCED))?;
+        if verdict == Verdict::Admitted {
+            return Ok(());
+        }
+        if written.is_some_and(|written| written < machine.told) {
+            // An old image of the disk: it would give sequences and case numbers a second time.
+            self.fence();
+            return Ok(());
+        }
+        self.put(Machine { starts: pass.starts, start: pass.start, knows, ..machine.clone() });
+        // After a restore the cluster gives its blocks again in another series: those of before stay good.
+        self.want_numbers();
+        Ok(())
+    }
+}

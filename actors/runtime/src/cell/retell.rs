@@ -1,0 +1,161 @@
+//! An entry of an office's journal becomes a commit of its entity, with the time, the origin and the request of then.
+//!
+//! Invariant: the message is consumed by one commit, which answers it. What does not come into force goes back whole.
+
+use super::{Cell, CellEnv, CellOutput, message_request_id, principal_text, propose::Trigger};
+use crate::{
+    course,
+    end::End,
+    shard::{REQUEST_AHEAD_MS, REQUEST_WINDOW_MS, request_time_ms},
+    world::World,
+};
+use okno_domain::{
+    entity::{Context, Decision, EntityRef, Fence, Kind, Origin, Refusal, Send},
+    message::Message as DomainMessage,
+    outpost::{Doubt, Entry, Finding, Retelling, Told},
+    refusal::{ACCESS_DENIED, refuse},
+    registry::Registered,
+};
+use okno_storage::{
+    commit::{Message, PRINCIPAL_BYTES_MAX, RequestKey, RequestRef, TIMER_NAME_BYTES_MAX},
+    error::StorageError,
+};
+use std::sync::Arc;
+
+/// Who gives commands at an office's machine.
+const IN_AN_OFFICE: [&str; 6] = ["operator", "workstation", "kiosk", "board", "web", "node"];
+/// Commits of an entity that are searched for a request that memory has dropped. One that crossed the breaking line is among
+/// the first behind the office's copy.
+const SEARCHED_MAX: usize = 256;
+
+/// What the cluster knows of an entry's request.
+#[derive(Default)]
+struct Known {
+    repeated: bool,
+    /// To be remembered: it is not yet, and a caller could still repeat it.
+    new: Option<RequestRef>,
+}
+
+impl<E: Registered> Cell<E> {
+    pub(super) fn retell(
+        &mut self,
+        (message, source): (&Message, &EntityRef),
+        entry: &Arc<Entry>,
+        world: &World,
+        now_ms: i64,
+        env: &CellEnv,
+    ) -> CellOutput {
+        let refusal = if source.kind == Kind::Outpost && is_plain(entry) {
+            let known = match self.known(entry, now_ms, env) {
+                Ok(known) => known,
+                Err(error) => return CellOutput::Blind { end: End::of("request memory", &error) },
+            };
+            let context = Context {
+                this: &self.this,
+                now_ms: entry.at_ms,
+                origin: &entry.origin,
+                request_id: entry
+                    .request
+                    .as_ref()
+                    .map_or_else(|| message_request_id(message), |request| request.id),
+                catalogue: &world.catalogue,
+                directory: &world.directory,
+                level: env.worlds.level(),
+                fence: Fence { generation: (env.generation)(), term: self.term },
+            };
+            let told = Told { office: &source.id, entry, repeated: known.repeated, now_ms };
+            match self.state.retell(&told, &context) {
+                Ok(retelling) => match self.take_over((message, source), entry, retelling, known, env) {
+                    CellOutput::Refused { refusal, spoiled: false, .. } => refusal,
+                    output => return output,
+                },
+                Err(refusal) => refusal,
+            }
+        } else {
+            refuse(ACCESS_DENIED)
+        };
+        self.give_back((message, source), entry, refusal, now_ms, env)
+    }
+
+    fn take_over(
+        &mut self,
+        (message, source): (&Message, &EntityRef),
+        entry: &Arc<Entry>,
+        Retelling { mut decision, command, doubt }: Retelling<E>,
+        known: Known,
+        env: &CellEnv,
+    ) -> CellOutput {
+        let stands = doubt.as_ref().is_none_or(|doubt| doubt.stands);
+        // Messages that leave with this commit need not stand in it twice.
+        let kept = || {
+            if stands {
+                Arc::new(Entry { sends: Vec::new(), ..Entry::clone(entry) })
+            } else {
+                Arc::clone(entry)
+            }
+        };
+        decision.sends.push(answer(source, doubt.map(|doubt| Finding { entry: kept(), doubt })));
+        let command = command.map(E::command_into);
+        let request = known.new.as_ref().filter(|_| stands);
+        let trigger = Trigger::Told { message, origin: &entry.origin, request, command: command.as_ref() };
+        let last_ms = self.last_ms;
+        let output = self.propose(decision, trigger, entry.at_ms, env, true);
+        self.last_ms = last_ms.max(self.last_ms);
+        output
+    }
+
+    fn give_back(
+        &mut self,
+        (message, source): (&Message, &EntityRef),
+        entry: &Arc<Entry>,
+        refusal: Refusal,
+        now_ms: i64,
+        env: &CellEnv,
+    ) -> CellOutput {
+        let finding = Finding { entry: Arc::clone(entry), doubt: Doubt::refused(refusal) };
+        let sends = vec![answer(source, Some(finding))];
+        let decision = Decision { events: Vec::new(), reply: E::no_reply(), sends, timers: Vec::new() };
+        let origin = Origin { principal: env.node.clone(), workstation: String::new() };
+        self.propose(
+            decision,
+            Trigger::Told { message, origin: &origin, request: None, command: None },
+            now_ms,
+            env,
+            true,
+        )
+    }
+
+    fn known(&self, entry: &Entry, now_ms: i64, env: &CellEnv) -> Result<Known, StorageError> {
+        let (Some(request), Some(reader)) = (&entry.request, env.worlds.reader()) else {
+            return Ok(Known::default());
+        };
+        let Some(made_ms) = request_time_ms(request.id) else { return Ok(Known::default()) };
+        let key = RequestKey { id: request.id, principal: principal_text(&entry.origin) };
+        if let Some(known) = reader.request(&key)? {
+            let repeated = known.hash == request.hash && course::refusal_in(&known.reply).is_none();
+            return Ok(Known { repeated, new: None });
+        }
+        if made_ms >= now_ms - REQUEST_WINDOW_MS {
+            let new =
+                (made_ms <= now_ms + REQUEST_AHEAD_MS).then_some(RequestRef { key, hash: request.hash });
+            return Ok(Known { repeated: false, new });
+        }
+        let Some(after) = request.perhaps_after else { return Ok(Known::default()) };
+        let since = reader.view().history(&self.key, after, SEARCHED_MAX)?;
+        let repeated = since.iter().any(|row| row.request == Some(key.id) && row.principal == key.principal);
+        Ok(Known { repeated, new: None })
+    }
+}
+
+fn answer(source: &EntityRef, finding: Option<Finding>) -> Send {
+    Send { target: source.clone(), message: DomainMessage::Retold(finding.map(Arc::new)) }
+}
+
+/// Its names are such as a commit can hold, and its caller one who works in an office.
+fn is_plain(entry: &Entry) -> bool {
+    let origin = &entry.origin;
+    let timer = |name: &String| (1..=TIMER_NAME_BYTES_MAX).contains(&name.len()) && !name.contains('\0');
+    IN_AN_OFFICE.contains(&origin.principal.kind.as_str())
+        && principal_text(origin).len().max(origin.workstation.len()) <= PRINCIPAL_BYTES_MAX
+        && entry.timers.iter().all(|(name, _)| timer(name))
+}

@@ -1,0 +1,257 @@
+//! An office's copy of its share: frames wait until they are level with the cluster, and then become entities.
+//!
+//! While the office is alone they go on waiting. When it has told all, what it changed is undone and they are applied: the
+//! cluster's outcome takes the place of its own.
+
+use super::{
+    Office,
+    disk::{self, JOURNAL, PENDING, Phase, UNDO},
+    share::{BY_PARTS, CLOSED, body_of, kind_of},
+    wire::{Frame, Piece},
+};
+use crate::{
+    codec::{self, TIMERS_PART, What},
+    load::{from_stored, unreadable},
+    timers::REQUEST_ROWS_MS,
+};
+use okno_domain::{
+    case,
+    entity::{Entity, Kind, Row},
+    outpost::has_account,
+    rows::{self, Table},
+    time::DAY_MS,
+    with_kind,
+};
+use okno_storage::{
+    codec::frame,
+    commit::{CommitId, EntityKey},
+    engine::{Batch, Cf, Sync},
+    error::StorageError,
+    keys, share,
+    state::{AppliedMark, RememberedRequest, StoredEntity},
+};
+
+/// Keys that one write undoes: bounds memory after ten days alone.
+const UNDONE_AT_ONCE: usize = 4_096;
+/// How long a closed case stays: its last papers may still be printed.
+const CLOSED_KEPT_MS: i64 = 2 * DAY_MS;
+/// How long entries stay that the cluster has: one that is restored from a backup is told them again.
+const TOLD_KEPT_MS: i64 = 7 * DAY_MS;
+/// Closed cases of each state, and entries, that are looked at in one tidying.
+const TIDIED_MAX: usize = 2_048;
+
+impl Office {
+    /// Keeps a frame. Whoever calls this applies what waits once it is level.
+    pub(super) fn keep(&mut self, frame: &Frame) -> Result<(), StorageError> {
+        let mut batch = Batch::default();
+        if frame.fresh {
+            batch.delete_range(Cf::Log, vec![PENDING], vec![PENDING + 1]);
+            self.saved.pending = 0;
+            if self.saved.phase == Phase::Linked {
+                self.saved.copied = None;
+            }
+        }
+        (self.saved.origin, self.saved.place) = (frame.place.origin, Some(frame.place.clone()));
+        if frame.fresh || !frame.pieces.is_empty() || !frame.answered.is_empty() {
+            batch.put(Cf::Log, disk::key(PENDING, self.saved.pending), disk::encode(frame)?);
+            self.saved.pending += 1;
+            self.save(batch, Sync::No)?;
+        }
+        Ok(())
+    }
+
+    /// Makes the entities the cluster's. Each write leaves what a start can go on from.
+    pub(super) fn swap(&mut self) -> Result<(), StorageError> {
+        let index = self.saved.place.as_ref().map(|place| place.index);
+        if self.saved.phase == Phase::Linked && self.saved.pending == 0 {
+            // Nothing of the office's has changed. The disk learns of the index with the next change.
+            self.saved.copied = index;
+            return Ok(());
+        }
+        let was_alone = self.saved.phase != Phase::Linked;
+        (self.saved.phase, self.queue) = (Phase::Swapping, None);
+        if was_alone {
+            self.undo()?;
+        }
+        let mut directory = was_alone;
+        while let Some((key, bytes)) = disk::rows(&*self.engine, &[PENDING], &[PENDING + 1], 1)?.pop() {
+            let frame: Frame = disk::decode(&bytes)?;
+            directory |= frame.pieces.iter().any(|piece| kind_of(&piece.entity) == Kind::Directory);
+            if frame.fresh {
+                self.save(emptied(), Sync::No)?;
+            }
+            let mut batch = self.written(&frame)?;
+            batch.delete(Cf::Log, key);
+            self.save(batch, Sync::No)?;
+        }
+        let mut batch = Batch::default();
+        // Indexes go on from the cluster's, so that what is decided here is newer than what was copied.
+        let mark = self.state.reader().view().mark()?;
+        let mark = AppliedMark {
+            index: mark.index.max(index.unwrap_or(0)) + 1,
+            time_ms: self.saved.heard_ms,
+            ..mark
+        };
+        share::put_mark(&mut batch, &mark, self.saved.level)?;
+        self.save(batch, Sync::No)?;
+        self.world_at = mark.index;
+        let batch = if directory && index.is_some() { self.strangers()? } else { Batch::default() };
+        (self.saved.phase, self.saved.pending, self.saved.copied, self.saved.alone_ms) =
+            (Phase::Linked, 0, index, 0);
+        self.save(batch, Sync::Yes)
+    }
+
+    fn undo(&mut self) -> Result<(), StorageError> {
+        loop {
+            let mut batch = Batch::default();
+            for (undo, held) in disk::rows(&*self.engine, &[UNDO], &[UNDO + 1], UNDONE_AT_ONCE)? {
+                let cf = if undo[1] == Cf::Entity as u8 { Cf::Entity } else { Cf::Row };
+                match held.split_first() {
+                    Some((1, value)) => batch.put(cf, undo[2..].to_vec(), value.to_vec()),
+                    _ => batch.delete(cf, undo[2..].to_vec()),
+                }
+                batch.delete(Cf::Log, undo);
+            }
+            if batch.is_empty() {
+                for cf in [Cf::Journal, Cf::Outbox, Cf::Timer] {
+                    batch.delete_range(cf, Vec::new(), keys::END.to_vec());
+                }
+                batch.delete_range(Cf::Row, keys::TABLE_RESERVED.to_be_bytes().to_vec(), keys::END.to_vec());
+                return self.save(batch, Sync::No);
+            }
+            self.save(batch, Sync::No)?;
+        }
+    }
+
+    fn written(&self, frame: &Frame) -> Result<Batch, StorageError> {
+        let mut batch = Batch::default();
+        for (at, piece) in frame.pieces.iter().enumerate() {
+            // The rows that go are read from the store: of two whole pieces of an entity the later one alone is written.
+            if !frame.pieces[at + 1..].iter().any(|later| later.whole && later.entity == piece.entity) {
+                self.put(piece, &mut batch)?;
+            }
+        }
+        for answered in &frame.answered {
+            let known = RememberedRequest { hash: answered.hash, reply: answered.reply.clone(), index: 0 };
+            share::put_request(&mut batch, &answered.key, &known)?;
+        }
+        Ok(batch)
+    }
+
+    fn put(&self, piece: &Piece, batch: &mut Batch) -> Result<(), StorageError> {
+        let entity = &piece.entity;
+        if piece.whole {
+            self.remove(entity, batch)?;
+        }
+        let Some((index, root)) = &piece.root else { return Ok(()) };
+        share::put_root(batch, entity, *index, root);
+        for (name, record) in &piece.parts {
+            match record {
+                Some(record) => {
+                    batch.put(Cf::Entity, keys::part(entity, name), frame(record.tag, &record.body))
+                }
+                None => batch.delete(Cf::Entity, keys::part(entity, name)),
+            }
+        }
+        for (number, record) in &piece.bodies {
+            batch.put(Cf::Row, row_key(&rows::body(*number), entity), frame(record.tag, &record.body));
+        }
+        if !BY_PARTS.contains(&kind_of(entity)) {
+            let parts = piece.parts.iter().filter_map(|(name, record)| Some((name.clone(), record.clone()?)));
+            let (key, root, parts) = (entity.clone(), root.clone(), parts.collect());
+            for row in rows_of(&StoredEntity { key, head: CommitId::NONE, head_index: *index, root, parts })?
+            {
+                batch.put(Cf::Row, row_key(&row, entity), Vec::new());
+            }
+        }
+        Ok(())
+    }
+
+    fn remove(&self, entity: &EntityKey, batch: &mut Batch) -> Result<(), StorageError> {
+        let kind = kind_of(entity);
+        if !BY_PARTS.contains(&kind)
+            && let Some(stored) = self.state.reader().view().entity(entity)?
+        {
+            for row in
+                rows_of(&stored)?.into_iter().chain(body_of(kind, entity, &stored.root)?.map(rows::body))
+            {
+                batch.delete(Cf::Row, row_key(&row, entity));
+            }
+        }
+        let (from, to) = keys::entity_range(entity);
+        batch.delete_range(Cf::Entity, from, to);
+        Ok(())
+    }
+
+    /// Removes the accounts of those who no longer work here.
+    fn strangers(&self) -> Result<Batch, StorageError> {
+        self.env.worlds.require(self.world_at);
+        let (world, mut batch) = (self.env.worlds.current()?, Batch::default());
+        for entity in self.state.reader().view().entities(Kind::Account.name(), None, usize::MAX)? {
+            if !has_account(&world.directory, &self.office, entity.id()) {
+                self.remove(&entity, &mut batch)?;
+            }
+        }
+        Ok(batch)
+    }
+
+    /// Forgets a file that was stored here, once the cluster has it. Call it while calls go to the cluster.
+    pub fn forget_file(&mut self, id: &str) -> Result<(), StorageError> {
+        let mut batch = Batch::default();
+        if let Ok(entity) = EntityKey::parse(&format!("{}/{id}", Kind::File.name())) {
+            self.remove(&entity, &mut batch)?;
+        }
+        self.engine.write(batch, Sync::No)
+    }
+
+    /// Removes what is no longer needed: closed cases, old requests, entries that the cluster has had for long.
+    pub(super) fn tidy(&mut self, now_ms: i64) -> Result<(), StorageError> {
+        let (view, mut batch) = (self.state.reader().view(), Batch::default());
+        for state in CLOSED {
+            let (from, to) = ([state.number()], [state.number() + 1]);
+            for (_, entity) in view.rows(Table::CaseByState.number(), &from, &to, None, TIDIED_MAX)? {
+                let Some((_, root)) = view.root(&entity)? else { continue };
+                let root: case::Root = codec::decode(What::Root(Kind::Case), &root)
+                    .map_err(|error| unreadable(&entity, &error))?;
+                if root.changed_ms < now_ms - CLOSED_KEPT_MS {
+                    self.remove(&entity, &mut batch)?;
+                }
+            }
+        }
+        drop(view);
+        batch.delete_range(Cf::Request, Vec::new(), keys::request_from(now_ms - REQUEST_ROWS_MS));
+        let last = self.saved.told.min(self.saved.removed + TIDIED_MAX as u64);
+        if last > self.saved.removed
+            && self.entry(last)?.is_some_and(|(_, entry)| entry.at_ms < now_ms - TOLD_KEPT_MS)
+        {
+            batch.delete_range(Cf::Log, vec![JOURNAL], disk::key(JOURNAL, last + 1));
+            self.saved.removed = last;
+        }
+        self.save(batch, Sync::No)
+    }
+}
+
+/// Empties the copy. Files stay: the cluster may not have them yet.
+fn emptied() -> Batch {
+    let (mut batch, (files, behind)) = (Batch::default(), keys::kind_range(Kind::File.name()));
+    batch.delete_range(Cf::Entity, Vec::new(), files);
+    batch.delete_range(Cf::Entity, behind, keys::END.to_vec());
+    for cf in [Cf::Row, Cf::Request] {
+        batch.delete_range(cf, Vec::new(), keys::END.to_vec());
+    }
+    batch
+}
+
+fn row_key(row: &Row, entity: &EntityKey) -> Vec<u8> {
+    keys::row(row.table.number(), &row.key, entity)
+}
+
+/// The rows by which an entity is found.
+fn rows_of(stored: &StoredEntity) -> Result<Vec<Row>, StorageError> {
+    let names = stored.parts.iter().filter(|(name, _)| name.as_ref() != TIMERS_PART);
+    let names: Vec<_> =
+        names.filter_map(|(name, _)| std::str::from_utf8(name).ok()).map(Some).chain([None]).collect();
+    let found = with_kind!(kind_of(&stored.key), E => from_stored::<E>(stored.key.id(), stored)
+        .map(|loaded| names.iter().flat_map(|name| loaded.state.rows(*name)).collect()));
+    found.map_err(|error| unreadable(&stored.key, &error))
+}

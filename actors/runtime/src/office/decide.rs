@@ -1,0 +1,412 @@
+//! Deciding alone: the cluster's own cells and apply, one command after the other, with an entry of the journal for each commit.
+//!
+//! Invariants: a commit and its entry are one write; a caller is answered after its commit and all that followed from it here are
+//! on the disk; nothing is decided for another office.
+
+use super::{
+    DECIDED, Now, Office, Route,
+    disk::{self, Beside, JOURNAL, Phase},
+};
+use crate::{
+    call::{self, Answer, Call, CallResult, Cause},
+    cell::{AnyCell, Cell, CellInput, CellOutput},
+    codec::{self, What},
+    course,
+    load::{cell_of, unreadable},
+    shard::request_time_ms,
+    sys,
+    work::{Work, entity_key, entity_ref},
+};
+use bytes::Bytes;
+use okno_domain::{
+    account::{self, Account},
+    case::{self, Case},
+    draft::Draft,
+    entity::{EntityRef, Kind, Origin},
+    file::File,
+    message::Message as DomainMessage,
+    number::CaseNumber,
+    outpost::{Deed, Done, ENTRY_BYTES_MAX, Entry, Far, Request},
+    queue::Queue,
+    refusal::{LINE_NEEDED, WORK_LIMIT, refuse},
+    registry::{AnyCommand, Registered},
+    time::MINUTE_MS,
+};
+use okno_storage::{
+    commit::{Commit, CommitId, EntityKey, Message, MessageKey, Outcome, SystemOp, TimerChange},
+    engine::{Batch, Cf, Sync},
+    error::StorageError,
+    keys,
+    log::{EntryKind, LogEntry},
+};
+use std::sync::Arc;
+
+/// A request id made up to this long after the cluster was last heard may have reached it: clocks differ.
+const CROSSED_WITHIN_MS: i64 = 10 * MINUTE_MS;
+/// How old the time that readers see may be.
+const TIME_EVERY_MS: i64 = 30_000;
+/// Messages read at a time.
+const PAGE: usize = 256;
+
+/// What a cell has proposed, with the entry for it.
+struct Proposal {
+    commit: Commit,
+    data: Bytes,
+    entry: Option<Entry>,
+}
+
+impl Office {
+    /// Decides a command. What needs others is refused as `LINE_NEEDED`; unless the route is [`Route::Here`], nothing is applied.
+    /// An error is the disk's, and final.
+    pub fn call(&mut self, call: Call, now: Now) -> Result<CallResult, StorageError> {
+        let kind = call.target.kind;
+        let answer = self.answer(call, now)?;
+        self.publish()?;
+        Ok(course::result(kind, answer))
+    }
+
+    fn answer(&mut self, call: Call, now: Now) -> Result<Answer, StorageError> {
+        if self.route(now) != Route::Here {
+            return Ok(Answer::NotApplied(Cause::NoLeader));
+        }
+        let origin = Origin { principal: call.principal, workstation: call.workstation };
+        let named = (call.request_id, call.hash);
+        let work = match course::call_work(origin, named, &call.target, call.command, u64::MAX) {
+            Ok(work) => work,
+            Err(refusal) => return Ok(Answer::Refused(*refusal)),
+        };
+        if let Work::Call(call) = &work {
+            if let Some(known) = self.state.reader().view().request(&call.request.key)? {
+                let same = known.hash == call.request.hash;
+                let done = Answer::Done { reply: Some(known.reply), index: self.state.mark().index };
+                return Ok(if same { done } else { Answer::Refused(call::reused()) });
+            }
+            if !self.decides(&call.entity, &call.command) {
+                return Ok(Answer::Refused(refuse(LINE_NEEDED)));
+            }
+        }
+        let now_ms = self.stamp(now);
+        let answer = self.step(work, now_ms)?;
+        self.deliver(now_ms)?;
+        Ok(answer)
+    }
+
+    fn decides(&self, entity: &EntityKey, command: &AnyCommand) -> bool {
+        use account::Command::{Fail, SignIn, SignOut, Use};
+        match command {
+            AnyCommand::Case(case::Command::Open(opening)) => opening.office == *self.office,
+            // The copy has no cases of others, and no accounts of theirs.
+            AnyCommand::Case(_) | AnyCommand::File(_) => true,
+            AnyCommand::Account(command) => {
+                matches!(command, SignIn(_) | SignOut { .. } | Use { .. } | Fail { .. })
+            }
+            AnyCommand::Queue(_) => entity.id() == &*self.office,
+            AnyCommand::Draft(_) => {
+                entity.id().split_once(':').is_some_and(|(office, _)| office == &*self.office)
+            }
+            _ => false,
+        }
+    }
+
+    /// The line has lapsed: from now on the office decides.
+    pub(super) fn go_alone(&mut self, now: Now) -> Result<(), StorageError> {
+        (self.saved.phase, self.saved.alone_ms) = (Phase::Alone, self.saved.heard_ms);
+        self.resume()?;
+        if self.route(now) != Route::Here {
+            return self.save(Batch::default(), Sync::Yes);
+        }
+        // The copy may be of a moment at which the cluster held the queue's timers: this sets them all anew.
+        let (from, to) = (self.own(Kind::Outpost)?, self.own(Kind::Queue)?);
+        let now_ms = self.stamp(now);
+        let commit = self.bare(from, CommitId::NONE, now_ms);
+        let commit = self.sending(commit, to, None, &DomainMessage::Alone(false))?;
+        self.apply(&commit, Beside::default())?;
+        self.deliver(now_ms)?;
+        self.publish()
+    }
+
+    /// Reads what was written beside apply, and finds the messages that a crash has left.
+    pub(super) fn resume(&mut self) -> Result<(), StorageError> {
+        self.state.reload()?;
+        self.env.worlds.require(self.world_at);
+        self.generation.store(self.saved.origin, std::sync::atomic::Ordering::Relaxed);
+        let (view, mut after) = (self.state.reader().view(), None);
+        loop {
+            let found = view.outbox(after.as_ref(), PAGE)?;
+            let Some(last) = found.last() else { break };
+            after = Some(last.key.clone());
+            self.messages.extend(found.into_iter().filter(|message| is_near(&message.key)));
+        }
+        self.messages.make_contiguous().sort_by_key(|message| (message.key.commit, message.key.place));
+        Ok(())
+    }
+
+    /// Fires the queue's timers. Those of cases are told, and fire in the cluster: what they do needs others.
+    pub(super) fn fire(&mut self, now: Now) -> Result<(), StorageError> {
+        let now_ms = self.stamp(now);
+        self.deliver(now_ms)?;
+        let set = self.with_queue(|_, queue| Ok(queue.timers().to_vec()))?;
+        for timer in set.into_iter().flatten().filter(|timer| timer.due_ms <= now_ms) {
+            if self.engine.get(Cf::Timer, &keys::timer(&timer))?.is_some() {
+                self.step(Work::Timer(timer), now_ms)?;
+                self.deliver(now_ms)?;
+            }
+        }
+        if now_ms - self.state.mark().time_ms >= TIME_EVERY_MS {
+            let commit = self.bare(sys::key_of(&SystemOp::Time), CommitId::NONE, now_ms);
+            self.apply(&Commit { system: Some(SystemOp::Time), ..commit }, Beside::default())?;
+        }
+        self.publish()
+    }
+
+    /// Delivers what cases and the queue tell each other. A chain ends within the cell's bound of hops.
+    fn deliver(&mut self, now_ms: i64) -> Result<(), StorageError> {
+        while let Some(message) = self.messages.pop_front() {
+            if codec::decode(What::Message, &message.record) == Ok(DomainMessage::NumberWanted) {
+                self.give_number(&message, now_ms)?;
+            } else {
+                self.step(Work::Message(message), now_ms)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The cluster goes on giving the queue's numbers to the portal's cases; the office has blocks of its own.
+    fn give_number(&mut self, wanted: &Message, now_ms: i64) -> Result<(), StorageError> {
+        let Some(base) = self.with_queue(|_, queue| Ok(queue.head()))? else { return Ok(()) };
+        let next = self.free_numbers().next().map(|(series, places)| (series, places.start));
+        let answer = match next.and_then(|(series, place)| CaseNumber::of(series, place).zip(next)) {
+            Some((number, (series, place))) => {
+                self.saved.number = (series, place + 1);
+                DomainMessage::NumberGiven { number }
+            }
+            None => DomainMessage::Refused {
+                reason: WORK_LIMIT.code.to_owned(),
+                of: Box::new(DomainMessage::NumberWanted),
+            },
+        };
+        let commit = Commit {
+            consumed: vec![wanted.key.clone()],
+            ..self.bare(wanted.key.target.clone(), base, now_ms)
+        };
+        let commit = self.sending(commit, wanted.key.source.clone(), Some(wanted.key.clone()), &answer)?;
+        self.apply(&commit, Beside::default()).map(drop)
+    }
+
+    /// Series and places of the case numbers at hand, in the order in which they are given.
+    pub(super) fn free_numbers(&self) -> impl Iterator<Item = (u64, std::ops::Range<u64>)> {
+        let next = self.saved.number;
+        let left = self.saved.blocks.iter().filter(move |block| (block.series, block.to) > next);
+        left.map(move |block| (block.series, (block.series, block.from).max(next).1..block.to))
+    }
+
+    fn step(&mut self, work: Work, now_ms: i64) -> Result<Answer, StorageError> {
+        let input = CellInput { work: Arc::new(work), stamp_ms: now_ms, commit_refusal: false };
+        let Some(this) = entity_ref(input.work.entity()) else { return Ok(Answer::Gone) };
+        let answer = match this.kind {
+            Kind::Queue => self.with_queue(|office, queue| office.run(queue, &input))?,
+            Kind::Case => self.once::<Case>(this, &input)?,
+            Kind::Draft => self.once::<Draft>(this, &input)?,
+            Kind::Account => self.once::<Account>(this, &input)?,
+            Kind::File => self.once::<File>(this, &input)?,
+            _ => Some(Answer::Refused(refuse(LINE_NEEDED))),
+        };
+        Ok(answer.unwrap_or(Answer::NotApplied(Cause::EntityFailed)))
+    }
+
+    fn load<E: Registered>(&self, this: EntityRef) -> Result<Option<Cell<E>>, StorageError> {
+        let loaded = cell_of::<E>(&self.state.reader().view(), this.clone(), self.term)?;
+        Ok(loaded
+            .inspect_err(|reason| tracing::error!(entity = %this, reason, "an entity cannot be loaded"))
+            .ok())
+    }
+
+    fn once<E: Registered>(
+        &mut self,
+        this: EntityRef,
+        input: &CellInput,
+    ) -> Result<Option<Answer>, StorageError> {
+        self.load::<E>(this)?.map(|mut cell| self.run(&mut cell, input)).transpose()
+    }
+
+    /// The queue stays in memory, because it is large. `None`: it cannot be loaded.
+    fn with_queue<T>(
+        &mut self,
+        with: impl FnOnce(&mut Self, &mut Cell<Queue>) -> Result<T, StorageError>,
+    ) -> Result<Option<T>, StorageError> {
+        let queue = match self.queue.take() {
+            Some(queue) => Some(queue),
+            None => self.load(EntityRef { kind: Kind::Queue, id: self.office.to_string() })?.map(Box::new),
+        };
+        let Some(mut queue) = queue else { return Ok(None) };
+        self.spoiled = false;
+        let result = with(self, &mut queue)?;
+        self.queue = (!self.spoiled).then_some(queue);
+        Ok(Some(result))
+    }
+
+    fn run<E: Registered>(&mut self, cell: &mut Cell<E>, input: &CellInput) -> Result<Answer, StorageError> {
+        let command = match &*input.work {
+            Work::Call(call) => E::command_of(&call.command),
+            _ => None,
+        };
+        let footing = cell.state().footing(command);
+        let output = cell.handle(input, &self.env);
+        // Unless its proposal is applied, the cell is ahead of the disk.
+        self.spoiled = !matches!(output, CellOutput::Refused { spoiled: false, .. });
+        let (data, reply) = match output {
+            CellOutput::Proposed { data, reply, .. } => (data, reply),
+            CellOutput::Refused { refusal, .. } => return Ok(Answer::Refused(refusal)),
+            CellOutput::NotNow(cause) => return Ok(Answer::NotApplied(cause)),
+            CellOutput::Blind { end } => {
+                return Err(StorageError::Corrupt { what: "office's copy", detail: format!("{end:?}") });
+            }
+            CellOutput::Failed { reason } => {
+                tracing::error!(entity = %input.work.entity(), reason, "a decision failed");
+                return Ok(Answer::NotApplied(Cause::EntityFailed));
+            }
+        };
+        let commit = Commit::decode(&data)?;
+        let entry = self.entry_of::<E>(&commit, &input.work)?.map(|entry| Entry { footing, ..entry });
+        let Some(index) = self.write_down(Proposal { commit, data, entry })? else {
+            return Ok(Answer::Refused(call::too_large()));
+        };
+        self.spoiled = false;
+        Ok(Answer::Done { reply, index })
+    }
+
+    /// `None`: there is nothing to tell. A file is told by its bytes.
+    fn entry_of<E: Registered>(&self, commit: &Commit, work: &Work) -> Result<Option<Entry>, StorageError> {
+        let from_outpost =
+            matches!(work, Work::Message(message) if message.key.source.kind() == Kind::Outpost.name());
+        if commit.events.is_empty() || !DECIDED.contains(&E::KIND) || from_outpost {
+            return Ok(None);
+        }
+        let damaged = |error| unreadable(&commit.entity, &error);
+        let events =
+            commit.events.iter().map(|record| codec::decode(What::Event(E::KIND), record).map(E::event_into));
+        let reply = commit
+            .replies
+            .first()
+            .map(|known| codec::decode(What::Reply(E::KIND), &known.reply).map(E::reply_into));
+        let call = if let Work::Call(call) = work { Some(call) } else { None };
+        let done = Done {
+            command: call.map(|call| call.command.clone()),
+            events: events.collect::<Result<_, _>>().map_err(damaged)?,
+            reply: reply.transpose().map_err(damaged)?,
+        };
+        let mut sends = Vec::new();
+        for sent in commit.sent.iter().filter(|sent| !is_near(&sent.key)) {
+            let message = codec::decode(What::Message, &sent.record).map_err(damaged)?;
+            sends.extend(entity_ref(&sent.key.target).zip(Far::of(message)));
+        }
+        let timers = commit.timers.iter().filter_map(|change| match change {
+            TimerChange::Set(timer) => Some((timer.name.clone(), Some(timer.due_ms))),
+            TimerChange::Clear(timer) => Some((timer.name.clone(), None)),
+            TimerChange::Fire(_) => None,
+        });
+        let crossed = |made_ms: i64| made_ms <= self.saved.alone_ms + CROSSED_WITHIN_MS;
+        Ok(Deed::of(E::KIND, done).map(|deed| Entry {
+            sequence: self.saved.written + 1,
+            at_ms: commit.time_ms,
+            entity: commit.entity.id().to_owned(),
+            origin: call.map_or_else(
+                || Origin { principal: self.env.node.clone(), workstation: String::new() },
+                |call| call.origin.clone(),
+            ),
+            request: call.map(|call| Request {
+                id: call.request.key.id,
+                hash: call.request.hash,
+                perhaps_after: self
+                    .saved
+                    .copied
+                    .filter(|_| request_time_ms(call.request.key.id).is_some_and(crossed)),
+            }),
+            footing: Default::default(),
+            deed,
+            sends,
+            timers: timers.collect(),
+        }))
+    }
+
+    /// `None`: its entry could not be told.
+    fn write_down(
+        &mut self,
+        Proposal { commit, data, entry }: Proposal,
+    ) -> Result<Option<u64>, StorageError> {
+        let mut beside =
+            Beside { batch: Batch::default(), undone: commit.entity.kind() != Kind::File.name() };
+        if let Some(entry) = entry {
+            let bytes = codec::encode_wire_at(self.env.worlds.level(), &entry).ok();
+            let Some(bytes) = bytes.filter(|bytes| bytes.len() <= ENTRY_BYTES_MAX) else { return Ok(None) };
+            let counts = entry.request.is_some() && matches!(entry.deed, Deed::Case(_) | Deed::Queue(_));
+            self.saved.things += u64::from(counts);
+            (self.saved.written, self.saved.stamp_ms) = (entry.sequence, entry.at_ms);
+            let row = [&self.saved.things.to_be_bytes()[..], &bytes].concat();
+            beside.batch.put(Cf::Log, disk::key(JOURNAL, entry.sequence), row);
+        }
+        self.apply_bytes(data, beside).map(Some)
+    }
+
+    fn own(&self, kind: Kind) -> Result<EntityKey, StorageError> {
+        let key = entity_key(&EntityRef { kind, id: self.office.to_string() });
+        key.map_err(|error| StorageError::Corrupt { what: "office's code", detail: error.to_string() })
+    }
+
+    fn bare(&self, entity: EntityKey, base: CommitId, now_ms: i64) -> Commit {
+        Commit::bare(entity, CommitId { term: self.term, counter: self.env.counter.next() }, base, now_ms)
+    }
+
+    fn sending(
+        &self,
+        mut commit: Commit,
+        target: EntityKey,
+        answers: Option<MessageKey>,
+        message: &DomainMessage,
+    ) -> Result<Commit, StorageError> {
+        let record = codec::encode_at(What::Message, self.env.worlds.level(), message)
+            .map_err(|why| StorageError::Corrupt { what: "message", detail: format!("{why:?}") })?;
+        let key = MessageKey { target, source: commit.entity.clone(), commit: commit.id, place: 0 };
+        commit.sent.push(Message { key, hops: 1, answers, record });
+        Ok(commit)
+    }
+
+    fn apply(&mut self, commit: &Commit, beside: Beside) -> Result<u64, StorageError> {
+        self.apply_bytes(commit.encode()?, beside)
+    }
+
+    fn apply_bytes(&mut self, data: Bytes, mut beside: Beside) -> Result<u64, StorageError> {
+        beside.batch.put(Cf::Log, disk::SAVED.to_vec(), disk::encode(&self.saved)?);
+        *self.recorder.beside.lock() = beside;
+        let index = self.state.mark().index + 1;
+        let slice =
+            self.state.apply(&[LogEntry { index, term: self.term, kind: EntryKind::Normal, data }], index)?;
+        for applied in &slice.entries {
+            if applied.outcome != Outcome::Applied {
+                return Err(StorageError::Corrupt {
+                    what: "office's copy",
+                    detail: format!("{applied:?} came to nothing"),
+                });
+            }
+            self.messages.extend(applied.sent.iter().filter(|sent| is_near(&sent.key)).cloned());
+        }
+        self.unpublished.push(Arc::new(slice));
+        Ok(index)
+    }
+
+    /// Syncs what was applied, and then tells those who watch.
+    fn publish(&mut self) -> Result<(), StorageError> {
+        if !self.unpublished.is_empty() {
+            self.save(Batch::default(), Sync::Yes)?;
+        }
+        for slice in self.unpublished.drain(..) {
+            let _nobody = self.watchers.send(slice);
+        }
+        Ok(())
+    }
+}
+
+/// Is it delivered in the office? All others wait in an entry.
+fn is_near(key: &MessageKey) -> bool {
+    matches!((key.source.kind(), key.target.kind()), ("case" | "outpost", "queue") | ("queue", "case"))
+}

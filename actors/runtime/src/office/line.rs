@@ -1,0 +1,354 @@
+//! The line as an office counts it: what to ask next, when it is alone, and when calls go to the cluster again.
+//!
+//! Safety rests on no clock here. An office that goes alone too early only has more to tell.
+
+use super::{
+    Now, Office,
+    disk::{self, JOURNAL, PENDING, Phase},
+    wire::{Ask, Frame, Said, Standing},
+};
+use crate::codec;
+use okno_domain::{
+    level,
+    outpost::{ALONE_MAX_MS, ENTRIES_MAX, Entry, Keeping, Telling, Verdict},
+    time::{HOUR_MS, MINUTE_MS},
+};
+use okno_storage::{
+    engine::{Batch, Cf, Sync},
+    error::StorageError,
+};
+use std::sync::Arc;
+
+/// How long a node holds back an answer without news.
+pub const PULL_WAIT_MS: u64 = 400;
+/// Silence after which an office is alone: longer than an election, and a second short of the 3 s that a clerk may wait.
+pub const SILENT_MS: u64 = 2_000;
+/// Silence after which the leader counts an office as alone. Later than the office, which says so itself when it tells.
+pub const LEASE_MS: u64 = 5_000;
+/// How long calls wait for a reunion before the office goes on alone, and how long it then stays so.
+const HOLD_MS: u64 = 5_000;
+/// Entries that may be untold when calls begin to wait: one telling.
+const LAST_ENTRIES: u64 = 64;
+/// Bytes at which a telling ends.
+const TELLING_BYTES: usize = 64 * 1024;
+/// Clocks that differ by less are taken to agree: an answer's way is in the difference.
+const SAME_TIME_MS: i64 = 2_000;
+
+/// Where a call goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Route {
+    Cluster,
+    /// To the office's own services.
+    Here,
+    /// Nowhere yet: ask again in a moment. It lasts some round trips, and five seconds at most.
+    Wait,
+    /// Nowhere: this is not the office's machine.
+    Fenced,
+    /// Nowhere: the cluster has not been heard for ten days.
+    TooLong,
+}
+
+/// How an office gets on, for its pages and its figures.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Status {
+    pub route: Route,
+    /// Since when it is alone, milliseconds since the Unix epoch.
+    pub alone_since_ms: Option<i64>,
+    /// The cluster was heard within [`SILENT_MS`].
+    pub line_up: bool,
+    /// The copy is whole: it could work alone.
+    pub ready: bool,
+    /// The cluster writes forms that this program cannot read. Until it is replaced, the office only passes calls through.
+    pub outdated: bool,
+    /// Entries that the cluster does not have, and those of them that are somebody's step with a case or in the hall.
+    pub untold: u64,
+    pub things: u64,
+    /// Case numbers at hand.
+    pub numbers: u64,
+    /// As the cluster said last.
+    pub tasks_open: u32,
+}
+
+/// What the program forgets when it ends.
+#[derive(Debug, Default)]
+pub(super) struct Line {
+    /// On the steady clock: the last good answer or byte of one, or else the start.
+    alive_ms: u64,
+    standing: Option<Standing>,
+    attached: bool,
+    /// The last frame was level, and no long telling has followed it.
+    level: bool,
+    /// The last telling brought nothing.
+    stalled: bool,
+    telling: bool,
+    /// Calls wait until then.
+    held_until_ms: Option<u64>,
+    /// No reunion is tried before then.
+    rests_until_ms: u64,
+    /// The last stamp, and the steady clock then.
+    stamped: Option<(i64, u64)>,
+    /// The cluster's time when the disk was last told it, and when it was last tidied.
+    noted_ms: i64,
+    tidied_ms: i64,
+}
+
+impl Line {
+    pub fn new(now: Now) -> Self {
+        Self { alive_ms: now.steady_ms, ..Self::default() }
+    }
+}
+
+impl Office {
+    /// Where calls go now. Call [`Office::tick`] first.
+    pub fn route(&self, now: Now) -> Route {
+        match self.saved.phase {
+            _ if self.saved.fenced => Route::Fenced,
+            _ if self.line.held_until_ms.is_some_and(|until_ms| now.steady_ms < until_ms) => Route::Wait,
+            Phase::Alone if self.time(now) - self.saved.heard_ms > ALONE_MAX_MS => Route::TooLong,
+            Phase::Alone => Route::Here,
+            Phase::Linked | Phase::Swapping => Route::Cluster,
+        }
+    }
+
+    /// May an answer leave that the cluster gave at this index? Nobody is shown what the office would not know if the line broke
+    /// now. If the route is [`Route::Here`] before that, the call is to be made again, here.
+    pub fn has_copied(&self, index: u64) -> bool {
+        self.saved.phase == Phase::Linked && self.saved.copied.is_none_or(|copied| copied >= index)
+    }
+
+    /// An error is the disk's, and final; so it is for all that follows.
+    pub fn status(&self, now: Now) -> Result<Status, StorageError> {
+        let saved = &self.saved;
+        let before =
+            if saved.told < saved.written { self.things_before(saved.told + 1)? } else { saved.things };
+        Ok(Status {
+            route: self.route(now),
+            alone_since_ms: (saved.phase == Phase::Alone).then_some(saved.alone_ms),
+            line_up: self.line.standing.is_some() && !self.is_silent(now),
+            ready: saved.copied.is_some(),
+            outdated: self.is_outdated(),
+            untold: saved.written - saved.told,
+            things: saved.things - before,
+            numbers: self.free_numbers().map(|(_, places)| places.end - places.start).sum(),
+            tasks_open: self.line.standing.as_ref().map_or(0, |standing| standing.tasks_open),
+        })
+    }
+
+    /// Lets time pass: ends a lease, fires timers. Call it every 100 ms or so.
+    pub fn tick(&mut self, now: Now) -> Result<(), StorageError> {
+        let silent = self.is_silent(now);
+        if self.line.held_until_ms.take_if(|until_ms| silent || now.steady_ms >= *until_ms).is_some() {
+            self.line.rests_until_ms = if silent { 0 } else { now.steady_ms + HOLD_MS };
+        }
+        self.line.level &= !silent;
+        if silent && self.saved.phase == Phase::Linked && self.saved.copied.is_some() {
+            self.go_alone(now)?;
+        }
+        if self.route(now) == Route::Here { self.fire(now) } else { Ok(()) }
+    }
+
+    /// Bytes of an answer are arriving. A long one on a narrow line is no silence.
+    pub fn hears(&mut self, now: Now) {
+        self.line.alive_ms = now.steady_ms;
+    }
+
+    /// The next ask, encoded. Its answer goes to [`Office::heard`]; after none, ask again. Pause for a second first while the
+    /// route is [`Route::Fenced`] and nothing is untold.
+    pub fn ask(&mut self, now: Now) -> Result<bytes::Bytes, StorageError> {
+        let ask = self.choose(now)?;
+        self.line.telling = matches!(ask, Ask::Tell(_));
+        let encoded = ask.encode(self.saved.level.max(level::OFFICES));
+        encoded.ok_or_else(|| StorageError::Corrupt {
+            what: "office's journal",
+            detail: "an entry cannot be told".into(),
+        })
+    }
+
+    fn choose(&mut self, now: Now) -> Result<Ask, StorageError> {
+        let pass = self.pass.clone();
+        let Some(standing) = self.line.standing.as_ref().filter(|_| self.line.attached) else {
+            return Ok(Ask::Attach { pass, written: Some(self.saved.written) });
+        };
+        let (in_charge, keeping) = (standing.verdict == Verdict::InCharge, standing.keeping);
+        let untold = self.saved.written - self.saved.told;
+        let apart = self.saved.phase == Phase::Alone || keeping != Keeping::Cluster;
+        let near = in_charge && self.line.level && untold <= LAST_ENTRIES && !self.line.stalled;
+        if apart && near && now.steady_ms >= self.line.rests_until_ms {
+            self.line.held_until_ms.get_or_insert(now.steady_ms + HOLD_MS);
+        }
+        let held = self.line.held_until_ms.is_some();
+        let due = if held {
+            untold > 0 || keeping == Keeping::Office
+        } else {
+            untold > 0 && (untold > LAST_ENTRIES || self.line.level || !in_charge)
+        };
+        if due && !std::mem::take(&mut self.line.stalled) {
+            let entries = self.untold()?;
+            let last = held && entries.len() as u64 == untold;
+            self.line.level &= untold <= LAST_ENTRIES;
+            let (oldest, numbers_below) = (self.saved.told == self.saved.removed, self.saved.number);
+            return Ok(Ask::Tell(Box::new(Telling { pass, entries, oldest, numbers_below, last })));
+        }
+        self.line.stalled = false;
+        let place = self.saved.place.clone();
+        Ok(Ask::Pull { pass, place, wait: !held && (self.line.level || !apart) })
+    }
+
+    /// Takes in the answer to the last ask.
+    pub fn heard(&mut self, Said { standing, frame, .. }: Said, now: Now) -> Result<(), StorageError> {
+        let newer = |known: &Standing| (known.origin, known.index) > (standing.origin, standing.index);
+        if self.line.standing.as_ref().is_some_and(newer) {
+            // Of a node that lags.
+            return Ok(());
+        }
+        let before = self.saved.clone();
+        self.hears(now);
+        self.line.attached = matches!(standing.verdict, Verdict::InCharge | Verdict::Admitted);
+        if standing.verdict != Verdict::Unattached {
+            self.saved.fenced = standing.verdict != Verdict::InCharge;
+        }
+        if self.line.attached {
+            self.take_standing(&standing, now);
+        }
+        self.line.stalled =
+            self.line.telling && self.saved.told == before.told && self.saved.told < self.saved.written;
+        let (keeping, in_charge) = (standing.keeping, standing.verdict == Verdict::InCharge);
+        self.line.standing = Some(standing);
+        let saved = &self.saved;
+        let changed =
+            (saved.fenced, saved.told, &saved.blocks) != (before.fenced, before.told, &before.blocks);
+        if changed || saved.heard_ms.abs_diff(self.line.noted_ms) >= MINUTE_MS.unsigned_abs() {
+            self.line.noted_ms = saved.heard_ms;
+            self.save(Batch::default(), Sync::Yes)?;
+        }
+        if in_charge
+            && self.saved.told < self.saved.written
+            && self.saved.phase == Phase::Linked
+            && self.saved.copied.is_some()
+        {
+            // The cluster was restored, and lacks what it had been told.
+            self.go_alone(now)?;
+        }
+        match frame {
+            Some(frame) => self.take_frame(&frame, keeping),
+            None => Ok(()),
+        }
+    }
+
+    fn take_standing(&mut self, standing: &Standing, now: Now) {
+        let saved = &mut self.saved;
+        let offset_ms = standing.now_ms - now.wall_ms;
+        saved.offset_ms = if offset_ms.abs() < SAME_TIME_MS { 0 } else { offset_ms };
+        saved.heard_ms = standing.now_ms;
+        if saved.stamp_ms > standing.now_ms + MINUTE_MS {
+            // The machine's clock had run ahead.
+            (saved.stamp_ms, self.line.stamped) = (standing.now_ms, None);
+        }
+        saved.told = standing.told.map_or(saved.told, |told| told.clamp(saved.removed, saved.written));
+        if standing.verdict == Verdict::InCharge {
+            saved.blocks.clone_from(&standing.blocks);
+            saved.blocks.sort_by_key(|block| (block.series, block.from));
+        }
+        if standing.level <= okno_storage::level::known() {
+            saved.level = standing.level;
+        }
+    }
+
+    fn take_frame(&mut self, frame: &Frame, keeping: Keeping) -> Result<(), StorageError> {
+        let outdated = self.is_outdated();
+        if !outdated {
+            self.keep(frame)?;
+        } else if self.saved.phase == Phase::Linked {
+            // Its place goes on, so that the share is not fetched again and again. A newer program begins anew.
+            self.forget_copy()?;
+            self.saved.place = Some(frame.place.clone());
+        }
+        self.line.level = frame.level || outdated;
+        let told = self.saved.told == self.saved.written && keeping == Keeping::Cluster;
+        let reunited = self.line.level && told && self.line.held_until_ms.take().is_some();
+        if outdated {
+            return if reunited { self.forget_copy() } else { Ok(()) };
+        }
+        if reunited || (frame.level && self.saved.phase == Phase::Linked) {
+            self.swap()?;
+            if self.saved.heard_ms - self.line.tidied_ms >= HOUR_MS {
+                self.line.tidied_ms = self.saved.heard_ms;
+                self.tidy(self.saved.heard_ms)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn forget_copy(&mut self) -> Result<(), StorageError> {
+        if self.saved.copied.is_none() && self.saved.origin == 0 {
+            return Ok(());
+        }
+        (self.saved.place, self.saved.origin, self.saved.phase) = (None, 0, Phase::Swapping);
+        let mut batch = Batch::default();
+        batch.delete_range(Cf::Log, vec![PENDING], vec![PENDING + 1]);
+        self.save(batch, Sync::No)?;
+        self.swap()
+    }
+
+    fn is_outdated(&self) -> bool {
+        self.line.standing.as_ref().is_some_and(|standing| standing.level > okno_storage::level::known())
+    }
+
+    const fn is_silent(&self, now: Now) -> bool {
+        now.steady_ms.saturating_sub(self.line.alive_ms) >= SILENT_MS
+    }
+
+    /// The cluster's time as far as the machine can tell, milliseconds since the Unix epoch. It goes on when the machine's
+    /// clock is set back.
+    pub fn time(&self, now: Now) -> i64 {
+        let passed = |(stamp_ms, steady_ms): (i64, u64)| {
+            stamp_ms.saturating_add_unsigned(now.steady_ms.saturating_sub(steady_ms))
+        };
+        let clock_ms = now.wall_ms + self.saved.offset_ms;
+        let floor_ms = self.saved.stamp_ms.max(self.saved.heard_ms);
+        // Only then: two clocks of one machine drift apart a little.
+        let steady_ms =
+            self.line.stamped.map(passed).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
+        steady_ms.unwrap_or(clock_ms).max(floor_ms)
+    }
+
+    pub(super) fn stamp(&mut self, now: Now) -> i64 {
+        let stamp_ms = self.time(now);
+        self.line.stamped = Some((stamp_ms, now.steady_ms));
+        stamp_ms
+    }
+
+    /// An entry of the journal, and its size in bytes.
+    pub(super) fn entry(&self, sequence: u64) -> Result<Option<(usize, Entry)>, StorageError> {
+        let Some(row) = self.engine.get(Cf::Log, &disk::key(JOURNAL, sequence))? else { return Ok(None) };
+        let entry =
+            codec::decode_wire(row.get(8..).unwrap_or_default()).map_err(|error| disk::damaged(&error))?;
+        Ok(Some((row.len(), entry)))
+    }
+
+    /// The next entries that the cluster does not have: one telling.
+    pub fn untold(&self) -> Result<Vec<Arc<Entry>>, StorageError> {
+        let (mut entries, mut bytes) = (Vec::new(), 0);
+        for sequence in (self.saved.told + 1..=self.saved.written).take(ENTRIES_MAX) {
+            let missing = || StorageError::Corrupt {
+                what: "office's journal",
+                detail: format!("entry {sequence} is missing"),
+            };
+            let (size, entry) = self.entry(sequence)?.ok_or_else(missing)?;
+            bytes += size;
+            if bytes > TELLING_BYTES && !entries.is_empty() {
+                break;
+            }
+            entries.push(Arc::new(entry));
+        }
+        Ok(entries)
+    }
+
+    /// Things that were done before an entry.
+    fn things_before(&self, sequence: u64) -> Result<u64, StorageError> {
+        let row = self.engine.get(Cf::Log, &disk::key(JOURNAL, sequence.max(self.saved.removed + 2) - 1))?;
+        let counted =
+            row.as_ref().and_then(|row| row.first_chunk()).map_or(0, |things| u64::from_be_bytes(*things));
+        Ok(if sequence == 1 { 0 } else { counted })
+    }
+}

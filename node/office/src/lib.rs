@@ -1,0 +1,1 @@
+//! The program of an office's own machine.

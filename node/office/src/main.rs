@@ -1,0 +1,3 @@
+//! `okno-office`.
+
+fn main() {}

@@ -1,0 +1,1 @@
+//! The encrypted store of an office's machine, and how its key is kept.

@@ -1,0 +1,1 @@
+//! An office whose line is cut in the middle of a reception, as its people see it.

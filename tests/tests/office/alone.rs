@@ -1,0 +1,1 @@
+//! A reception that the line's end does not end.

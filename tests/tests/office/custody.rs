@@ -1,0 +1,1 @@
+//! What lies on the machine's disk, and who opens it.

@@ -1,0 +1,1 @@
+//! Second machines, stolen ones, and those that come back late.

@@ -1,0 +1,1 @@
+//! Lines that are narrow, silent or flapping, and clusters that change meanwhile.

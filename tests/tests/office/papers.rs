@@ -1,0 +1,1 @@
+//! Scans and printed forms of an office that is alone.
