@@ -281,6 +281,40 @@ fn load(text: &str) -> MemoryEngine {
     engine
 }
 
+/// From level 8 on, rows with events keep their commit's own time and its request's id. The level counts from the entry behind the
+/// one that raises it, however the log is cut into batches.
+#[test]
+fn journal_rows_of_version_2() {
+    let told = |counter, name: &str, time_ms| {
+        let commit = Commit { time_ms, ..moving(name, 1, counter, CommitId::NONE, "accepted") };
+        asked(commit, request(1_000_000, counter.try_into().expect("small"), "operator/anna", 1), "reply")
+    };
+    let raise = system("level", 1, 3, SystemOp::Level { level: level::REQUESTS_IN_JOURNAL });
+    let commits =
+        [told(1, "case/a", 9_000_000), told(2, "case/b", 1_000_000), raise, told(4, "case/c", 1_000_000)];
+    let log: Vec<LogEntry> = commits.iter().zip(1..).map(|(commit, index)| entry(index, 1, commit)).collect();
+    let (made, one_by_one) = (MemoryEngine::new(), MemoryEngine::new());
+    apply_all(&mut common::open(&made), &log);
+    for entry in &log {
+        apply_all(&mut common::open(&one_by_one), std::slice::from_ref(entry));
+    }
+    let text = golden("store_v2.txt", &dump(&made));
+    assert_eq!(
+        [dump(&made), dump(&one_by_one)],
+        [text.clone(), text.clone()],
+        "version 2 is what this release writes"
+    );
+
+    let state = StateStore::open(Arc::new(load(&text)), genesis()).expect("version 2 opens for ever");
+    let rows = state.reader().view().journal(0, 9).expect("reads");
+    let id =
+        commits[3].origin.as_ref().and_then(|origin| origin.request.as_ref()).map(|request| request.key.id);
+    assert!(id.is_some());
+    assert_eq!((rows[1].time_ms, rows[1].decided_ms, rows[1].request), (9_000_000, 9_000_000, None));
+    assert_eq!((rows[3].time_ms, rows[3].decided_ms, rows[3].request), (9_000_000, 1_000_000, id));
+    assert_eq!(rows[3].events, commits[3].events);
+}
+
 #[test]
 fn a_store_of_version_1() {
     let made = MemoryEngine::new();

@@ -20,6 +20,7 @@ mod laws;
 mod marks;
 mod notices;
 mod numbers;
+mod outposts;
 mod queue_changes;
 mod queue_days;
 mod queue_durable;

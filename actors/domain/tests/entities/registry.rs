@@ -40,6 +40,7 @@ fn numbers_and_names_are_stable() {
             (18, "mark"),
             (20, "reporting"),
             (21, "signatory"),
+            (22, "outpost"),
         ]
     );
     for kind in Kind::ALL {

@@ -224,7 +224,8 @@ impl Source<'_> {
             }
         }
         for (entity, names) in touched {
-            if kind_of(&entity) == Kind::Directory {
+            // Not for a block of case numbers, which changes the root alone. The part of timers is always named.
+            if kind_of(&entity) == Kind::Directory && names.len() > 1 {
                 self.accounts(making)?;
             }
             let part = |name: Bytes| Ok((name.clone(), self.view().part(&entity, &name)?));

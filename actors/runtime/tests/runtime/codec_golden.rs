@@ -215,6 +215,7 @@ fn since(what: What) -> u32 {
             Kind::Account | Kind::Draft => 4,
             Kind::Case | Kind::Queue | Kind::Catalogue | Kind::Directory | Kind::Channel => BASE,
             Kind::Mark | Kind::Feed | Kind::Reporting | Kind::Signatory => 7,
+            Kind::Outpost => 8,
             _ => 6,
         },
         _ => BASE,
@@ -463,6 +464,9 @@ fn every_record_is_as_it_always_was() {
                 crate::feed_samples::all(level).into_iter().for_each(|record| written.add(record));
                 crate::reporting_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::kinds_samples::add(&mut written);
+            }
+            if level >= okno_domain::level::OFFICES {
+                crate::office_samples::records().into_iter().for_each(|record| written.add(record));
             }
             // Some samples are made at the level that they came with.
             for (what, records) in written.0.values_mut() {

@@ -21,6 +21,8 @@ mod later_samples;
 mod mark_samples;
 mod node;
 mod notice_samples;
+mod office;
+mod office_samples;
 mod probe;
 mod register_samples;
 mod reporting_samples;

@@ -1,0 +1,300 @@
+//! An office's machine over the real runtime: its copy, its journal, and the reunion.
+
+use crate::world::{World, admin, anna, applied, document, open_command};
+use okno_domain::{
+    case::{self, Case, Step},
+    entity::{EntityRef, Kind, Principal},
+    exchange::Content,
+    ids,
+    outpost::{self, Keeping, Outpost, Pass, Verdict},
+    queue::{self, Purpose, Queue},
+    registry::{AnyCommand, AnyReply},
+    time::{DAY_MS, HOUR_MS},
+};
+use okno_runtime::{
+    Call, CallResult,
+    office::{Ask, Asked, Now, Office, Owners, Route, SILENT_MS, Said, Source},
+};
+use okno_storage::{commit::SystemOp, memory::MemoryEngine};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::{Duration, Instant},
+};
+use uuid::Uuid;
+
+const OFFICE: &str = "tikhaya";
+
+fn of(kind: Kind) -> EntityRef {
+    EntityRef { kind, id: OFFICE.into() }
+}
+
+/// A cluster, and an office's machine whose line the test carries by hand.
+struct Scene {
+    world: World,
+    disk: MemoryEngine,
+    office: Office,
+    pass: Pass,
+    steady_ms: u64,
+}
+
+impl Scene {
+    /// With a machine that has joined and has its copy.
+    async fn new() -> Self {
+        let mut settings = crate::world::settings(1);
+        settings.generation = Arc::new(|| 1);
+        let world = World::with(settings);
+        world.furnish().await;
+        let invite = outpost::Command::Invite { code: [1; 32], reserve: 1_000 };
+        world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(invite)).await;
+        let pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::from_u128(1) };
+        let disk = MemoryEngine::new();
+        let now = Now { wall_ms: world.log.clock_ms.load(Ordering::SeqCst), steady_ms: 0 };
+        let office = Office::open(Arc::new(disk.clone()), OFFICE, pass.clone(), now).expect("empty");
+        let mut scene = Self { world, disk, office, pass: pass.clone(), steady_ms: 0 };
+        let claim = Ask::Claim { code: [1; 32], pass, secret: Content(vec![3; 32]) };
+        let said = scene.answer(&claim.encode(8).expect("small")).await;
+        assert_eq!((said.standing.verdict, said.standing.generation), (Verdict::InCharge, 1));
+        scene
+            .talk_until(|office, now| office.status(now).is_ok_and(|it| it.ready && it.numbers >= 2_000))
+            .await;
+        scene
+    }
+
+    fn now(&self) -> Now {
+        Now { wall_ms: self.world.log.clock_ms.load(Ordering::SeqCst), steady_ms: self.steady_ms }
+    }
+
+    async fn answer(&self, ask: &[u8]) -> Said {
+        let asked = Asked::decode(ask).expect("own");
+        if let Some(command) = asked.command() {
+            let machine = Principal { kind: "office".into(), id: OFFICE.into() };
+            let call = self.world.call_as(&machine, &of(Kind::Outpost), AnyCommand::Outpost(command));
+            self.world.runtime.gateway.call(call).await;
+        }
+        let query = &self.world.runtime.query;
+        let source = Source {
+            snapshot: &query.snapshot().expect("readable"),
+            directory: &query.world().directory,
+            owners: &Owners::default(),
+            office: OFFICE,
+            origin: 1,
+            now_ms: self.now().wall_ms,
+        };
+        Said::decode(&source.answer(&asked.ask).expect("readable").encode().expect("small")).expect("own")
+    }
+
+    async fn talk_until(&mut self, enough: impl Fn(&Office, Now) -> bool) {
+        let until = Instant::now() + Duration::from_secs(60);
+        loop {
+            let now = self.now();
+            let ask = self.office.ask(now).expect("readable");
+            let said = self.answer(&ask).await;
+            self.office.heard(said, now).expect("writable");
+            if enough(&self.office, now) {
+                return;
+            }
+            assert!(Instant::now() < until, "{:?}", self.office.status(now));
+        }
+    }
+
+    async fn reunite(&mut self) {
+        self.talk_until(|office, now| office.route(now) == Route::Cluster).await;
+    }
+
+    async fn copy_all(&mut self) {
+        let index = self.world.runtime.query.applied().0;
+        self.talk_until(|office, _| office.has_copied(index)).await;
+    }
+
+    fn cut(&mut self) {
+        self.steady_ms += SILENT_MS;
+        self.office.tick(self.now()).expect("writable");
+        assert_eq!(self.office.route(self.now()), Route::Here);
+    }
+
+    /// The power goes: what was not synced is lost.
+    fn restart(&mut self) {
+        self.disk = self.disk.crash(0);
+        self.pass = Pass { starts: self.pass.starts + 1, ..self.pass.clone() };
+        self.office =
+            Office::open(Arc::new(self.disk.clone()), OFFICE, self.pass.clone(), self.now()).expect("whole");
+    }
+
+    fn here(&mut self, call: &Call) -> AnyReply {
+        match self.office.call(call.clone(), self.now()).expect("writable") {
+            CallResult::Done { reply, .. } => reply,
+            other => panic!("{:?}: {other:?}", call.command),
+        }
+    }
+
+    fn give(&mut self, target: &EntityRef, command: AnyCommand) -> AnyReply {
+        let call = self.world.call_as(&anna(), target, command);
+        self.here(&call)
+    }
+
+    /// A ticket, a call, a case with a document, accepted.
+    fn receive(&mut self) -> EntityRef {
+        let take = queue::Command::TakeTicket {
+            purpose: Purpose::Apply,
+            service: "paper".into(),
+            category: String::new(),
+        };
+        let AnyReply::Queue(given) = self.give(&of(Kind::Queue), AnyCommand::Queue(take)) else {
+            panic!("a queue's")
+        };
+        let (ticket, window) = (given.ticket().expect("given").ticket.clone(), || "1".to_owned());
+        for command in [
+            queue::Command::CallNext { window: window() },
+            queue::Command::Begin { ticket: ticket.clone(), window: window() },
+        ] {
+            self.give(&of(Kind::Queue), AnyCommand::Queue(command));
+        }
+        let request = self.world.request();
+        let case = EntityRef { kind: Kind::Case, id: ids::case_id(&anna(), request) };
+        let open = self.world.call_with(
+            &anna(),
+            &case,
+            AnyCommand::Case(open_command(Some(ticket.clone()))),
+            request,
+        );
+        self.here(&open);
+        self.give(&case, document("паспорт"));
+        self.give(&case, AnyCommand::Case(case::Command::Advance { step: Step::Accept }));
+        let finish =
+            queue::Command::Finish { ticket, window: window(), outcome: queue::VisitOutcome::Served };
+        self.give(&of(Kind::Queue), AnyCommand::Queue(finish));
+        case
+    }
+
+    fn in_office(&self, case: &EntityRef) -> Case {
+        applied(&self.office.reader(), &case.id)
+    }
+
+    fn in_cluster(&self, case: &EntityRef) -> Case {
+        applied(&self.world.log.reader, &case.id)
+    }
+
+    fn outpost(&self) -> Outpost {
+        applied(&self.world.log.reader, OFFICE)
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_accepted_alone_arrives_as_it_stands_on_paper() {
+    let mut scene = Scene::new().await;
+    scene.cut();
+    let accepted_ms = scene.now().wall_ms;
+    let mut cases: Vec<_> = (0..20).map(|_| scene.receive()).collect();
+    scene.restart();
+    cases.push(scene.receive());
+    let on_paper: Vec<_> = cases.iter().map(|case| scene.in_office(case)).collect();
+    let mut numbers: Vec<_> =
+        on_paper.iter().map(|case| case.head().shown_number().expect("accepted")).collect();
+    numbers.dedup();
+    assert_eq!(numbers.len(), cases.len());
+    assert_eq!(scene.office.status(scene.now()).expect("readable").things, 7 * 21);
+
+    scene.world.log.pass_ms(2 * HOUR_MS);
+    scene.reunite().await;
+    for (case, on_paper) in cases.iter().zip(on_paper) {
+        let told = scene.in_cluster(case);
+        assert_eq!((told.head().number, &told.head().due), (on_paper.head().number, &on_paper.head().due));
+        assert!(told.documents().eq(on_paper.documents()) && told.steps().eq(on_paper.steps()));
+        let history = scene.world.runtime.query.history(case, 0, 99).expect("readable");
+        assert_eq!((history[0].time_ms, &history[0].origin.principal), (accepted_ms, &anna()));
+    }
+    let outpost = scene.outpost();
+    assert_eq!((outpost.head().keeping, outpost.tasks().count()), (Keeping::Cluster, 0));
+    scene.copy_all().await;
+    assert!(cases.iter().all(|case| scene.in_office(case) == scene.in_cluster(case)));
+    let [here, there] =
+        [&scene.office.reader(), &scene.world.log.reader].map(|reader| applied::<Queue>(reader, OFFICE));
+    assert_eq!(there.tickets().count(), 21);
+    assert!(here.tickets().eq(there.tickets()));
+    scene.world.stop().await;
+}
+
+/// The cluster does it and its answer is lost: before the copy has it, after that, and longer ago than requests are remembered.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_crossed_the_breaking_line_is_done_once() {
+    for (copied, days) in [(false, 0), (true, 0), (false, 9)] {
+        let mut scene = Scene::new().await;
+        let case = scene.world.open(None).await;
+        scene.copy_all().await;
+        let crossing = scene.world.call_as(&anna(), &case, document("первый"));
+        let CallResult::Done { reply, .. } = scene.world.runtime.gateway.call(crossing.clone()).await else {
+            panic!("done")
+        };
+        if copied {
+            scene.copy_all().await;
+        }
+        scene.cut();
+        assert_eq!(scene.here(&crossing), reply);
+        scene.world.log.pass_ms(days * DAY_MS);
+        let later = scene.world.call_as(&anna(), &case, document("второй"));
+        let reply = scene.here(&later);
+        if days > 0 {
+            scene
+                .world
+                .system(&admin(), SystemOp::PurgeRequests { before_ms: scene.now().wall_ms - 8 * DAY_MS })
+                .await;
+        }
+        scene.reunite().await;
+        let notes =
+            || scene.in_cluster(&case).documents().map(|document| document.note.clone()).collect::<Vec<_>>();
+        assert_eq!(notes(), ["первый", "второй"], "copied: {copied}, days: {days}");
+        let again = scene.world.runtime.gateway.call(later).await;
+        assert!(matches!(&again, CallResult::Done { reply: same, .. } if *same == reply), "{again:?}");
+        assert_eq!(notes().len(), 2, "what was told is remembered under its own id");
+        scene.world.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn after_ten_days_it_decides_nothing_and_still_tells() {
+    let mut scene = Scene::new().await;
+    scene.cut();
+    let case = scene.receive();
+    scene.world.log.pass_ms(outpost::ALONE_MAX_MS + 1);
+    assert_eq!(scene.office.route(scene.now()), Route::TooLong);
+    let call = scene.world.call_as(&anna(), &case, document("поздно"));
+    assert!(matches!(scene.office.call(call, scene.now()), Ok(CallResult::NotApplied { .. })));
+    scene.reunite().await;
+    assert_eq!(scene.in_cluster(&case).documents().count(), 1);
+    scene.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_that_was_given_up_tells_only_when_it_is_admitted() {
+    let mut scene = Scene::new().await;
+    scene.cut();
+    let case = scene.receive();
+    let number = scene.in_office(&case).head().number;
+    scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(outpost::Command::GiveUp)).await;
+    scene.talk_until(|office, now| office.route(now) == Route::Fenced).await;
+    scene.restart();
+    assert_eq!(scene.office.route(scene.now()), Route::Fenced, "also without its line");
+    assert!(scene.in_cluster(&case).head().opened.is_none());
+
+    let admit = outpost::Command::Admit { generation: 1 };
+    scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(admit)).await;
+    scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
+    crate::world::eventually("the case is accepted", || scene.in_cluster(&case).head().shown_number()).await;
+    assert_eq!(scene.in_cluster(&case).head().number, number);
+    assert_eq!(
+        (scene.office.route(scene.now()), scene.outpost().head().keeping),
+        (Route::Fenced, Keeping::Cluster)
+    );
+    scene.world.stop().await;
+}
+
+#[test]
+fn what_is_no_ask_is_refused() {
+    let pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::nil() };
+    let good = Ask::Attach { pass: pass.clone(), written: Some(3) }.encode(8).expect("small");
+    assert!(Asked::decode(&good).is_ok());
+    assert!((0..good.len() / 2).all(|length| Asked::decode(&good[..length]).is_err()));
+    assert!(Said::decode(&good).is_err());
+    let huge = Ask::Claim { code: [0; 32], pass, secret: Content(vec![0; 1 << 20]) };
+    assert_eq!(huge.encode(8), None);
+}

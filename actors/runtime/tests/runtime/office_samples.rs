@@ -1,0 +1,163 @@
+//! One of everything that an outpost stores, for the golden records. Entries hold commands, so those are stored forms too.
+
+use crate::{
+    bench::origin,
+    node::START_MS,
+    probe::ticket,
+    world::{document, open_command},
+};
+use okno_domain::{
+    account,
+    case::{self, Step},
+    draft,
+    entity::{EntityRef, Kind},
+    exchange::{BodyRef, Content},
+    level::OFFICES,
+    message::Message,
+    outpost::{
+        self, Block, Deed, Done, Doubt, Entry, Far, Finding, Footing, Keeping, Machine, Request, Stage, Task,
+        Why,
+    },
+    queue::{self, Purpose},
+    registry::AnyCommand,
+};
+use okno_runtime::codec::{self, What};
+use okno_storage::commit::Record;
+use serde::Serialize;
+use std::sync::Arc;
+use uuid::Uuid;
+
+fn encoded(what: What, value: &impl Serialize) -> Record {
+    codec::encode_at(what, OFFICES, value).expect("small")
+}
+
+fn deeds() -> Vec<Deed> {
+    let AnyCommand::Case(add) = document("пример") else { panic!("a case's") };
+    let of_cases = [
+        open_command(Some(ticket())),
+        add,
+        case::Command::Advance { step: Step::Accept },
+        case::Command::TakeOver,
+    ];
+    let of_cases = of_cases.map(|command| {
+        let events = vec![case::Event::DocumentRemoved { number: 1 }];
+        Deed::Case(Done { command: Some(command), events, reply: Some(case::Reply::DocumentRemoved) })
+    });
+    let (purpose, service, category) = (Purpose::Apply, String::from("paper"), String::from("veterans"));
+    let of_queues = [
+        queue::Command::TakeTicket { purpose, service: service.clone(), category: category.clone() },
+        queue::Command::Finish { ticket: ticket(), window: "1".into(), outcome: queue::VisitOutcome::Served },
+        queue::Command::Book {
+            purpose, service, category, slot_ms: START_MS, reference: "пример".into()
+        },
+    ];
+    let of_queues = of_queues.map(|command| {
+        Deed::Queue(Done { command: Some(command), events: vec![queue::Event::Woke], reply: None })
+    });
+    let put = draft::Command::Put { text: Content("текст".into()), revision: 2 };
+    let used = account::Event::Used { session: "0a".into() };
+    let others = [
+        Deed::Draft(Done {
+            command: Some(put),
+            events: vec![draft::Event::Removed],
+            reply: Some(draft::Reply::Revision(3)),
+        }),
+        Deed::Account(Done {
+            command: Some(account::Command::Use { session: "0a".into() }),
+            events: vec![used],
+            reply: None,
+        }),
+    ];
+    of_cases.into_iter().chain(of_queues).chain(others).collect()
+}
+
+pub fn records() -> Vec<Record> {
+    let this = EntityRef { kind: Kind::Outpost, id: "tikhaya".into() };
+    let far = [
+        Far::RequestWithdrawn { id: "m-1".into() },
+        Far::ForgetBodies { numbers: vec![1] },
+        Far::FileHeld { office: "tikhaya".into() },
+        Far::FileReleased,
+    ];
+    let entry = |deed| {
+        Arc::new(Entry {
+            sequence: 7,
+            at_ms: START_MS,
+            entity: "golden".into(),
+            origin: origin("operator", "anna"),
+            request: Some(Request { id: Uuid::from_u128(5), hash: [6; 32], perhaps_after: Some(900) }),
+            footing: Footing { digest: [8; 16], named_ms: START_MS - 1 },
+            deed,
+            sends: far
+                .iter()
+                .map(|far| (EntityRef { kind: Kind::File, id: "0f".into() }, far.clone()))
+                .collect(),
+            timers: vec![("near".into(), Some(START_MS)), ("gone".into(), None)],
+        })
+    };
+    let entries: Vec<_> = deeds().into_iter().map(entry).collect();
+    let whys = [
+        Why::ServiceEnded,
+        Why::TermChanged,
+        Why::CaseMoved,
+        Why::SlotTaken,
+        Why::BookingCancelled,
+        Why::NameTwice,
+        Why::PersonBarred,
+        Why::ClockWrong,
+        Why::EntriesMissing,
+    ];
+    let doubts = whys.map(|why| Doubt::new(why, true).with("state", "issued"));
+    let doubts = doubts.into_iter().chain([Doubt::refused(crate::probe::refusal("EXAMPLE"))]);
+    let findings: Vec<_> =
+        doubts.map(|doubt| Arc::new(Finding { entry: Arc::clone(&entries[3]), doubt })).collect();
+    let task = Arc::new(Task { number: 2, found_ms: START_MS + 1, finding: Arc::clone(&findings[0]) });
+    let machines = [Stage::Invited, Stage::InCharge, Stage::GivenUp, Stage::Admitted].map(|stage| {
+        Arc::new(Machine {
+            generation: 2,
+            stage,
+            since_ms: START_MS,
+            proof: [1; 32],
+            starts: 3,
+            start: Uuid::from_u128(4),
+            secret: Some(BodyRef::of(&this, 2, &Content(vec![5; 32]))),
+            knows: OFFICES,
+            told: 6,
+            told_ms: START_MS + 7,
+            anew: true,
+        })
+    });
+    let roots = [Keeping::Cluster, Keeping::Office, Keeping::Settling, Keeping::Returning].map(|keeping| {
+        outpost::Root {
+            generation: 2,
+            keeping,
+            alone_ms: START_MS,
+            reunions: 3,
+            unsettled: 4,
+            stirred_ms: START_MS + 5,
+            blocks: vec![Block { series: 1, from: 6_000, to: 7_000 }],
+            reserve: 5_000,
+            asked: true,
+            last_task: 8,
+            tasks_open: 1,
+        }
+    });
+    let messages = entries.into_iter().map(Message::Told);
+    let messages = messages.chain(findings.into_iter().map(Some).chain([None]).map(Message::Retold));
+    let messages = messages.chain([Message::Alone(true), Message::AloneNoted(false)]);
+    let events = [
+        outpost::Event::TaskOpened(Arc::clone(&task)),
+        outpost::Event::MachineChanged(Arc::clone(&machines[1])),
+        outpost::Event::TaskClosed { number: 2, note: "позвонили".into() },
+        outpost::Event::Stands(Arc::new(roots[1].clone())),
+    ];
+    let parts = machines.into_iter().map(outpost::Part::Machine).chain([outpost::Part::Task(task)]);
+    let replies = [outpost::Reply::None, outpost::Reply::Generation(2)];
+    messages
+        .map(|message| encoded(What::Message, &message))
+        .chain(events.iter().map(|event| encoded(What::Event(Kind::Outpost), event)))
+        .chain(parts.map(|part| encoded(What::Part(Kind::Outpost), &part)))
+        .chain(roots.iter().map(|root| encoded(What::Root(Kind::Outpost), root)))
+        .chain(replies.iter().map(|reply| encoded(What::Reply(Kind::Outpost), reply)))
+        .collect()
+}
