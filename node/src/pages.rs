@@ -110,6 +110,7 @@ fn of_web(web: &WebSection) -> okno_web::Settings {
         domain: web.domain.clone(),
         proxies: web.proxy_addresses(),
         esia: web.esia.is_on(),
+        office: None,
         tls: (!web.certificate.as_os_str().is_empty()).then(files),
     }
 }

@@ -20,6 +20,7 @@ mod assets;
 mod forms;
 mod hall;
 mod live;
+mod office;
 mod screens;
 mod server;
 mod tls;
@@ -27,5 +28,6 @@ mod trouble;
 mod ui;
 mod visit;
 
+pub use office::OfficeNews;
 pub use server::{Settings, serve};
 pub use tls::TlsFiles;

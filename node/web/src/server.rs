@@ -3,7 +3,7 @@
 //! Order: the address behind a proxy → compression → headers for browsers → other nodes' pages are let in (CORS) → a change
 //! must come from a page of ours → the screen.
 
-use crate::{assets, hall::Halls, live, screens, tls::TlsFiles};
+use crate::{assets, hall::Halls, live, office::OfficeNews, screens, tls::TlsFiles};
 use axum::{
     Router,
     body::Body,
@@ -27,7 +27,7 @@ use std::{
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpStream},
-    sync::{OwnedSemaphorePermit, Semaphore, mpsc},
+    sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch},
 };
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tower_http::{
@@ -63,6 +63,8 @@ pub struct Settings {
     pub tls: Option<TlsFiles>,
     /// Offer signing in through ESIA.
     pub esia: bool,
+    /// `Some`: the pages are served by an office's machine. They say how it is, and stay at it whatever `addresses` has.
+    pub office: Option<watch::Receiver<OfficeNews>>,
 }
 
 /// What all requests share.
