@@ -1,0 +1,96 @@
+//! The secret of a disk, and the keys that are made from it.
+
+use crate::{Machine, SealedError};
+use okno_storage::files;
+use ring::{
+    hkdf,
+    rand::{SecureRandom, SystemRandom},
+};
+use std::fmt;
+use zeroize::Zeroizing;
+
+pub(crate) fn random<const N: usize>() -> Result<[u8; N], SealedError> {
+    let mut bytes = [0; N];
+    SystemRandom::new().fill(&mut bytes).map_err(|_| SealedError::NoRandom)?;
+    Ok(bytes)
+}
+
+/// HKDF-SHA-256. Keys of different purposes say nothing about each other.
+pub(crate) fn derive(salt: &[u8], from: &[u8], purpose: &str) -> Zeroizing<[u8; 32]> {
+    let mut key = Zeroizing::new([0; 32]);
+    hkdf::Salt::new(hkdf::HKDF_SHA256, salt)
+        .extract(from)
+        .expand(&[purpose.as_bytes()], hkdf::HKDF_SHA256)
+        .and_then(|made| made.fill(key.as_mut_slice()))
+        .expect("one digest is a length that HKDF gives");
+    key
+}
+
+/// What the cluster keeps for a machine, and gives it at every start. Wiped when dropped.
+#[derive(Clone)]
+pub struct Secret(Zeroizing<[u8; 32]>);
+
+impl Secret {
+    pub fn random() -> Result<Self, SealedError> {
+        Ok(Self(Zeroizing::new(random()?)))
+    }
+
+    /// Of exactly 32 bytes.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, SealedError> {
+        let bytes = bytes.try_into().map_err(|_| SealedError::SecretLength(bytes.len()))?;
+        Ok(Self(Zeroizing::new(bytes)))
+    }
+
+    pub fn bytes(&self) -> &[u8; 32] {
+        &self.0
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Secret(..)")
+    }
+}
+
+/// Opens a [`crate::SealedEngine`]. Wiped when dropped.
+pub struct StoreKey(pub(crate) Zeroizing<[u8; 32]>);
+
+impl StoreKey {
+    pub fn of(bytes: [u8; 32]) -> Self {
+        Self(Zeroizing::new(bytes))
+    }
+}
+
+impl fmt::Debug for StoreKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("StoreKey(..)")
+    }
+}
+
+/// The keys of one disk. Wiped when dropped; the ciphers that were set up with them go only with the process.
+pub struct Keys {
+    store: StoreKey,
+    files: Zeroizing<[u8; 32]>,
+}
+
+impl Keys {
+    pub fn of(machine: &Machine, secret: &Secret) -> Self {
+        let key = |purpose| derive(machine.salt(), secret.bytes(), purpose);
+        Self { store: StoreKey(key("okno office: store")), files: key("okno office: files") }
+    }
+
+    pub fn store(&self) -> &StoreKey {
+        &self.store
+    }
+
+    /// For scans and prints.
+    pub fn files(&self) -> files::Key {
+        files::Key::of(*self.files)
+    }
+}
+
+impl fmt::Debug for Keys {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Keys(..)")
+    }
+}
