@@ -4,7 +4,7 @@
 //! and by the kernel should the test process die); a failing test prints the end of every node's log.
 
 use crate::cleanup;
-use crate::harness::desk::Desk;
+use crate::harness::desk::{self, Desk};
 use crate::harness::plan::{self, Launch, Plan};
 use crate::harness::process::{self, Process};
 use crate::harness::{POLL, eventually, in_time, people, pki};
@@ -187,6 +187,7 @@ impl Cluster {
     /// As [`Cluster::prepare`], laid out as planned.
     pub fn prepare_as(plan: &Plan) -> Self {
         let alone = one_at_a_time();
+        desk::set_ahead(Duration::ZERO);
         let directory = tempfile::Builder::new().prefix("okno-test-").tempdir().expect("a temporary folder");
         let own = directory.path().to_owned();
         let folder = cleanup::register(format!("folder {}", own.display()), move || {

@@ -5,12 +5,42 @@ use crate::harness::people;
 use okno_client::{Answer, Call, CallError, CallOptions, Client, Connector, Settings, TlsFiles, v1 as proto};
 use proto::advance_case_request::Step;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
 use tonic::transport::Channel;
 
 /// Longer than any interruption a test causes on purpose.
 const CALL_WITHIN: Duration = Duration::from_secs(40);
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
+
+/// How far the clocks of the one cluster that runs are ahead of this process's, in milliseconds.
+static AHEAD_MS: AtomicU64 = AtomicU64::new(0);
+
+pub(super) fn set_ahead(ahead: Duration) {
+    AHEAD_MS.store(u64::try_from(ahead.as_millis()).expect("days, not ages"), Ordering::Relaxed);
+}
+
+/// Now, by the cluster's clocks.
+pub fn now() -> SystemTime {
+    SystemTime::now() + Duration::from_millis(AHEAD_MS.load(Ordering::Relaxed))
+}
+
+/// A fresh request id of the cluster's time: it reads an id's age from it, and refuses old ones.
+pub fn request_id() -> uuid::Uuid {
+    let since = now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
+    uuid::Uuid::new_v7(uuid::Timestamp::from_unix(uuid::NoContext, since.as_secs(), since.subsec_nanos()))
+}
+
+/// The client library would take this process's time for the id.
+fn stamped<C: Call>(mut request: C) -> C {
+    if AHEAD_MS.load(Ordering::Relaxed) > 0
+        && let Some(meta) = request.request_meta()
+        && meta.request_id.is_empty()
+    {
+        meta.request_id = request_id().to_string();
+    }
+    request
+}
 
 #[derive(Debug, Clone)]
 pub struct Desk {
@@ -19,9 +49,13 @@ pub struct Desk {
 
 impl Desk {
     pub fn connect<'a>(file: &DevFile, pair: &Pair, nodes: impl Iterator<Item = &'a NodeEntry>) -> Self {
-        let mut settings =
-            Settings::new(nodes.map(|node| node.clients.to_string()).collect(), tls(file, pair));
-        settings.cluster.clone_from(&file.cluster);
+        Self::at(&file.cluster, tls(file, pair), nodes.map(|node| node.clients.to_string()).collect())
+    }
+
+    /// A caller of any listeners that speak for a cluster.
+    pub fn at(cluster: &str, tls: TlsFiles, endpoints: Vec<String>) -> Self {
+        let mut settings = Settings::new(endpoints, tls);
+        cluster.clone_into(&mut settings.cluster);
         settings.deadline = CALL_WITHIN;
         // Texts are compared by their English form: the source of tests is English.
         settings.language = Some("en".into());
@@ -30,18 +64,18 @@ impl Desk {
 
     /// Until it succeeds, is refused, or its deadline passes.
     pub async fn call<C: Call>(&self, request: C) -> Result<C::Response, CallError> {
-        Ok(self.client.call(request).await?.response)
+        Ok(self.client.call(stamped(request)).await?.response)
     }
 
     /// One attempt and no more.
     pub async fn once<C: Call>(&self, request: C) -> Result<C::Response, CallError> {
         let options = CallOptions { once: true, ..CallOptions::default() };
-        Ok(self.client.call_with(request, options).await?.response)
+        Ok(self.client.call_with(stamped(request), options).await?.response)
     }
 
     /// With the number of attempts it took.
     pub async fn answer<C: Call>(&self, request: C) -> Result<Answer<C::Response>, CallError> {
-        self.client.call(request).await
+        self.client.call(stamped(request)).await
     }
 
     pub async fn status(&self) -> Result<proto::GetStatusResponse, CallError> {

@@ -285,7 +285,7 @@ pub fn members(status: &proto::GetStatusResponse) -> BTreeSet<(u64, bool)> {
 }
 
 /// A free port that this process has not handed out before: a node that was given one may be down for now.
-fn free_port() -> TcpListener {
+pub(super) fn free_port() -> TcpListener {
     static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     // Hundreds of misses in a row mean that something else is wrong.
     (0..1_000)

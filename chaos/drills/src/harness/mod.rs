@@ -11,6 +11,7 @@
 //! | [`http`] | a node's own port of figures and health |
 //! | [`load`] | writers beside a test, and the check that everything acknowledged is there once on every node |
 //! | [`members`] | nodes that come and go, and `oknoctl` |
+//! | [`office`] | an office's machine behind a line that breaks, its people and its visitors |
 //! | [`people`] | visitors, all made up, with valid check digits |
 //! | [`plan`] | which binary, at which addresses, with data where, launched by what |
 //! | [`process`] | one node's process and its end |
@@ -32,6 +33,7 @@ pub mod files;
 pub mod http;
 pub mod load;
 pub mod members;
+pub mod office;
 pub mod people;
 pub mod pki;
 pub mod plan;

@@ -1,5 +1,5 @@
 //! A link through this process: everything sent over it is held back by a delay, a jitter and a rate, as a long and
-//! narrow line would. No root needed.
+//! narrow line would; it can be cut, or fall silent. No root needed.
 //!
 //! Invariants: order within a connection is kept (a stream has no other); at most [`BUFFERED_MAX`] chunks wait in one
 //! direction of one connection, so that a sender feels the line's width; every task ends with the proxy.
@@ -7,13 +7,13 @@
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::mpsc;
+use tokio::net::tcp::{ReadHalf, WriteHalf};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
@@ -21,12 +21,43 @@ const CHUNK_BYTES: usize = 16 * 1024;
 /// Half a mebibyte on its way in one direction: more than the delay times the rates that drills ask for.
 const BUFFERED_MAX: usize = 32;
 
+/// What one connection puts on a shared line before it is the others' turn.
+const PACKET_BYTES: usize = 1_400;
+
+/// Whether a line carries.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum State {
+    #[default]
+    Whole,
+    /// Every connection is reset, and so is each new one.
+    Cut,
+    /// Nothing arrives and nobody is told. What was sent arrives when the line is whole again, as TCP would send it again.
+    Silent,
+    /// As `Silent`, for answers only.
+    Deaf,
+}
+
+/// From whoever connected, or back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Way {
+    Out,
+    Back,
+}
+
+/// Makes the socket for a connection onward.
+pub type Dial = Arc<dyn Fn() -> std::io::Result<TcpSocket> + Send + Sync>;
+
 /// What the line does from now on; all zero: nothing.
 #[derive(Debug, Default)]
 pub struct Line {
     delay_ms: AtomicU64,
     jitter_ms: AtomicU64,
     bytes_per_second: AtomicU64,
+    /// The rate is that of all connections together, each way.
+    shared: bool,
+    /// Until when a shared line is taken, by way.
+    taken: Mutex<[Option<Instant>; 2]>,
+    state: watch::Sender<State>,
     /// Chunks that were held back.
     pub held: AtomicU64,
     pub bytes: AtomicU64,
@@ -34,6 +65,34 @@ pub struct Line {
 }
 
 impl Line {
+    /// A line whose rate all its connections share, through however many proxies.
+    pub fn shared() -> Self {
+        Self { shared: true, ..Self::default() }
+    }
+
+    pub fn turn(&self, state: State) {
+        self.state.send_replace(state);
+    }
+
+    async fn is(&self, wanted: impl FnMut(&State) -> bool) {
+        // The sender is this line's own, and outlives the wait.
+        let _ = self.state.subscribe().wait_for(wanted).await;
+    }
+
+    async fn carries(&self, way: Way) {
+        self.is(|state| *state == State::Whole || (*state == State::Deaf && way == Way::Out)).await;
+    }
+
+    /// Takes a shared line for so long; returns when that is over.
+    fn take(&self, way: Way, lasting: Duration) -> Instant {
+        let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        // Timers wake late; a line that stood idle for that long would be narrower than it was told to be.
+        let earliest = Instant::now() - Duration::from_millis(5);
+        let until = taken[way as usize].map_or(earliest, |until| until.max(earliest)) + lasting;
+        taken[way as usize] = Some(until);
+        until
+    }
+
     pub fn set(&self, delay: Duration, jitter: Duration, bytes_per_second: u64) {
         let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         self.delay_ms.store(ms(delay), Ordering::Relaxed);
@@ -56,13 +115,23 @@ impl Proxy {
     /// Has an address; connections wait until [`Proxy::forward`] says where to. The seed draws the jitter.
     pub async fn bind(seed: u64) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port on the loopback address");
+        Self::on(listener, Arc::default(), seed)
+    }
+
+    /// As [`Proxy::bind`], at a listener and on a line that are there already.
+    pub fn on(listener: TcpListener, line: Arc<Line>, seed: u64) -> Self {
         let address = listener.local_addr().expect("a bound listener has an address");
-        Self { address, line: Arc::default(), seed, listener: Some(listener), accepting: None }
+        Self { address, line, seed, listener: Some(listener), accepting: None }
     }
 
     pub fn forward(&mut self, to: SocketAddr) {
+        self.forward_by(Arc::new(TcpSocket::new_v4), to);
+    }
+
+    /// As [`Proxy::forward`], with sockets of another network namespace.
+    pub fn forward_by(&mut self, dial: Dial, to: SocketAddr) {
         let listener = self.listener.take().expect("a proxy is told once where to");
-        self.accepting = Some(tokio::spawn(accept(listener, to, Arc::clone(&self.line), self.seed)));
+        self.accepting = Some(tokio::spawn(accept(listener, dial, to, Arc::clone(&self.line), self.seed)));
     }
 }
 
@@ -74,7 +143,7 @@ impl Drop for Proxy {
     }
 }
 
-async fn accept(listener: TcpListener, to: SocketAddr, line: Arc<Line>, seed: u64) {
+async fn accept(listener: TcpListener, dial: Dial, to: SocketAddr, line: Arc<Line>, seed: u64) {
     // Dropped with this task, and every connection with it.
     let mut connections = JoinSet::new();
     let mut number = 0;
@@ -82,34 +151,43 @@ async fn accept(listener: TcpListener, to: SocketAddr, line: Arc<Line>, seed: u6
         let Ok((near, _)) = listener.accept().await else { continue };
         number += 1;
         line.connections.fetch_add(1, Ordering::Relaxed);
-        connections.spawn(pass(near, to, Arc::clone(&line), seed.wrapping_add(number)));
+        connections.spawn(pass(near, Arc::clone(&dial), to, Arc::clone(&line), seed.wrapping_add(number)));
         while connections.try_join_next().is_some() {}
     }
 }
 
-async fn pass(near: TcpStream, to: SocketAddr, line: Arc<Line>, seed: u64) {
-    let Ok(far) = TcpStream::connect(to).await else { return };
-    // Small messages leave at once: the line alone delays.
-    if near.set_nodelay(true).is_err() || far.set_nodelay(true).is_err() {
-        return;
-    }
-    let (near_read, near_write) = near.into_split();
-    let (far_read, far_write) = far.into_split();
-    // Either direction's end is the connection's.
+async fn pass(mut near: TcpStream, dial: Dial, to: SocketAddr, line: Arc<Line>, seed: u64) {
+    let passing = async {
+        line.carries(Way::Out).await;
+        let mut far = dial()?.connect(to).await?;
+        // Small messages leave at once: the line alone delays.
+        near.set_nodelay(true)?;
+        far.set_nodelay(true)?;
+        let ((near_read, near_write), (far_read, far_write)) = (near.split(), far.split());
+        // Either direction's end is the connection's.
+        tokio::select! {
+            () = carry(near_read, far_write, &line, Way::Out, seed) => {}
+            () = carry(far_read, near_write, &line, Way::Back, !seed) => {}
+        }
+        std::io::Result::Ok(())
+    };
     tokio::select! {
-        () = carry(near_read, far_write, &line, seed) => {}
-        () = carry(far_read, near_write, &line, !seed) => {}
+        _ = passing => return,
+        () = line.is(|state| *state == State::Cut) => {}
     }
+    // Closed like this, it is reset. One that is gone already needs no reset.
+    let _ = near.set_zero_linger();
 }
 
 /// One direction: read as it comes, written when its time has come.
-async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, line: &Line, seed: u64) {
+async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, line: &Line, way: Way, seed: u64) {
     let (queue, mut queued) = mpsc::channel::<(Instant, Vec<u8>)>(BUFFERED_MAX);
     let reading = async move {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut free_at = Instant::now();
         loop {
-            let mut chunk = vec![0; CHUNK_BYTES];
+            let narrow = line.shared && line.bytes_per_second.load(Ordering::Relaxed) > 0;
+            let mut chunk = vec![0; if narrow { PACKET_BYTES } else { CHUNK_BYTES }];
             let Ok(read) = from.read(&mut chunk).await else { return };
             if read == 0 {
                 return;
@@ -119,7 +197,10 @@ async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, line: &Line, see
             let jitter = line.jitter_ms.load(Ordering::Relaxed);
             let delay = line.delay_ms.load(Ordering::Relaxed) + random.gen_range(0..=jitter);
             let rate = line.bytes_per_second.load(Ordering::Relaxed);
-            if rate > 0 {
+            if rate > 0 && line.shared {
+                free_at = line.take(way, Duration::from_secs_f64(read as f64 / rate as f64));
+                tokio::time::sleep_until(free_at).await;
+            } else if rate > 0 {
                 free_at = free_at.max(now) + Duration::from_secs_f64(read as f64 / rate as f64);
             } else {
                 free_at = now;
@@ -134,11 +215,13 @@ async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, line: &Line, see
     let writing = async move {
         while let Some((due, chunk)) = queued.recv().await {
             tokio::time::sleep_until(due).await;
+            line.carries(way).await;
             if to.write_all(&chunk).await.is_err() {
                 return;
             }
         }
         // The end of the stream travels too.
+        line.carries(way).await;
         let _ = to.shutdown().await;
     };
     tokio::join!(reading, writing);
@@ -176,5 +259,43 @@ mod tests {
         assert!(rest.is_empty());
         assert!(proxy.line.held.load(Ordering::Relaxed) > 0);
         assert_eq!(proxy.line.bytes.load(Ordering::Relaxed), 100_000);
+    }
+
+    /// A connection through a proxy on this line: its near end and its far one.
+    async fn through(line: &Arc<Line>) -> (Proxy, TcpStream, TcpStream) {
+        let bound = async || TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let (mut proxy, listener) = (Proxy::on(bound().await, Arc::clone(line), 0), bound().await);
+        proxy.forward(listener.local_addr().expect("an address"));
+        let near = TcpStream::connect(proxy.address).await.expect("a connection");
+        (proxy, near, listener.accept().await.expect("accepted").0)
+    }
+
+    #[tokio::test]
+    async fn connections_of_a_shared_line_share_its_rate() {
+        let line = Arc::new(Line::shared());
+        line.set(Duration::ZERO, Duration::ZERO, 100_000);
+        let began = Instant::now();
+        let one = async || {
+            let (_proxy, mut near, mut far) = through(&line).await;
+            near.write_all(&[7; 10_000]).await.expect("written");
+            far.read_exact(&mut [0; 10_000]).await.expect("read");
+        };
+        tokio::join!(one(), one(), one());
+        assert!(began.elapsed() >= Duration::from_millis(290), "{:?}", began.elapsed());
+    }
+
+    #[tokio::test]
+    async fn a_deaf_line_holds_answers_back_and_a_cut_one_resets() {
+        let line = Arc::new(Line::shared());
+        let (_proxy, mut near, mut far) = through(&line).await;
+        line.turn(State::Deaf);
+        far.write_u8(2).await.expect("written");
+        near.write_u8(1).await.expect("written");
+        assert_eq!(far.read_u8().await.expect("read"), 1);
+        assert!(tokio::time::timeout(Duration::from_millis(100), near.read_u8()).await.is_err());
+        line.turn(State::Whole);
+        assert_eq!(near.read_u8().await.expect("read"), 2);
+        line.turn(State::Cut);
+        assert_eq!(near.read_u8().await.expect_err("reset").kind(), std::io::ErrorKind::ConnectionReset);
     }
 }

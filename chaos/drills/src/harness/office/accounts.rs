@@ -1,0 +1,138 @@
+//! People and devices who work through an office's machine. Accounts are made in the cluster, before the line breaks.
+
+use super::WITHIN;
+use crate::harness::cluster::Cluster;
+use crate::harness::desk::{self, Desk};
+use crate::harness::{eventually, people, queue};
+use okno_client::{CallError, OnBehalf, v1 as proto};
+use proto::AccountKind;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::SystemTime;
+use totp_rs::{Algorithm, TOTP};
+
+/// Of every person.
+pub const PASSWORD: &str = "совсем не секрет";
+const FIRST_PASSWORD: &str = "первый пароль";
+const PERIOD_SECONDS: u64 = 30;
+
+#[derive(Debug, Clone)]
+pub struct Account {
+    pub kind: AccountKind,
+    pub id: String,
+    /// Of a device: its one-time code, which is spent.
+    pub password: String,
+    pub factor: Option<Factor>,
+    /// The session that it was left with: a device's only one.
+    pub session: String,
+}
+
+/// An authenticator. Clones know which codes were used.
+#[derive(Debug, Clone)]
+pub struct Factor {
+    pub secret: [u8; 20],
+    pub recovery_codes: Vec<String>,
+    last_period: Arc<AtomicU64>,
+}
+
+impl Factor {
+    /// A code that was not used yet, by the cluster's clock. A third one within 30 seconds is waited for.
+    pub async fn code(&self) -> String {
+        let period = eventually("the authenticator's next code", WITHIN, async || {
+            let since = desk::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
+            let now = since.as_secs() / PERIOD_SECONDS;
+            let next = now.max(self.last_period.load(Ordering::Relaxed) + 1);
+            // A code is good one period early.
+            if next <= now + 1 { Ok(next) } else { Err("all are used") }
+        })
+        .await;
+        self.last_period.store(period, Ordering::Relaxed);
+        let codes = TOTP::new(Algorithm::SHA1, 6, 1, PERIOD_SECONDS, self.secret.to_vec());
+        codes.expect("a secret of 20 bytes").generate(period * PERIOD_SECONDS)
+    }
+}
+
+impl Account {
+    /// A web server's calls for this account: a person gets a new session, a device has its own.
+    pub async fn sign_in(&self, server: &Desk) -> Result<Desk, CallError> {
+        if self.kind == AccountKind::Operator {
+            return Ok(behalf(server, &self.open_session(server).await?));
+        }
+        Ok(behalf(server, &self.session))
+    }
+
+    async fn open_session(&self, server: &Desk) -> Result<String, CallError> {
+        let request = proto::SignInRequest {
+            meta: None,
+            kind: self.kind.into(),
+            id: self.id.clone(),
+            password: self.password.clone(),
+            code: match &self.factor {
+                Some(factor) => factor.code().await,
+                None => String::new(),
+            },
+            secret: hex::encode(rand::random::<[u8; 32]>()),
+        };
+        Ok(server.call(request).await?.session)
+    }
+}
+
+fn behalf(server: &Desk, session: &str) -> Desk {
+    let of = OnBehalf { session: session.to_owned(), address: "192.0.2.7".to_owned(), ..OnBehalf::default() };
+    Desk { client: server.client.on_behalf(of) }
+}
+
+/// Opens an account: a person's with a password of their own, a device's enrolled.
+pub async fn account(cluster: &Cluster, kind: AccountKind, id: &str) -> Account {
+    queue::levelled(cluster).await;
+    let person = kind == AccountKind::Operator;
+    let password = if person { FIRST_PASSWORD.to_owned() } else { okno_client::new_code(8) };
+    let put = proto::PutAccountRequest {
+        meta: None,
+        kind: kind.into(),
+        id: id.to_owned(),
+        password: password.clone(),
+    };
+    cluster.admin().call(put).await.expect("an account is opened");
+    let mut account = Account { kind, id: id.to_owned(), password, factor: None, session: String::new() };
+    let server = cluster.desk("web", "pages");
+    account.session = account.open_session(&server).await.expect("signed in");
+    if person {
+        let old_password = std::mem::replace(&mut account.password, PASSWORD.to_owned());
+        let change =
+            proto::SetPasswordRequest { meta: None, old_password, new_password: PASSWORD.to_owned() };
+        behalf(&server, &account.session).call(change).await.expect("another password");
+    }
+    account
+}
+
+/// A person's account with a second factor.
+pub async fn account_with_factor(cluster: &Cluster, id: &str) -> Account {
+    let account = account(cluster, AccountKind::Operator, id).await;
+    let recovery_codes = (0..10).map(|_| okno_client::new_code(10)).collect();
+    let factor = Factor { secret: rand::random(), recovery_codes, last_period: Arc::default() };
+    let request = proto::SetSecondFactorRequest {
+        meta: None,
+        password: account.password.clone(),
+        secret: factor.secret.to_vec().into(),
+        code: factor.code().await,
+        recovery_codes: factor.recovery_codes.clone(),
+    };
+    behalf(&cluster.desk("web", "pages"), &account.session).call(request).await.expect("a second factor");
+    Account { factor: Some(factor), ..account }
+}
+
+/// The quiet office's officer.
+pub async fn officer(cluster: &Cluster) -> Account {
+    account(cluster, AccountKind::Operator, people::OFFICER).await
+}
+
+/// The quiet office's kiosk.
+pub async fn kiosk(cluster: &Cluster) -> Account {
+    account(cluster, AccountKind::Kiosk, "hall-tikhaya").await
+}
+
+/// The quiet office's board.
+pub async fn board(cluster: &Cluster) -> Account {
+    account(cluster, AccountKind::Board, "board-tikhaya").await
+}

@@ -1,0 +1,395 @@
+//! The program `okno-office` as a child process: its files, its life, and what it says of itself.
+//!
+//! Invariants: its files lie in the cluster's folder and go with it; its addresses stay the same over restarts; a failing test
+//! prints the end of its log.
+
+use super::line::{CERTIFICATES_LAST, Line};
+use super::{Account, Time};
+use crate::harness::cluster::{self, Cluster, Pair, STOP_WITHIN};
+use crate::harness::desk::{self, Desk};
+use crate::harness::pki::{self, Leaf};
+use crate::harness::plan::path_value;
+use crate::harness::process::Process;
+use crate::harness::{eventually, http, in_time, members, people, queue};
+use crate::tools;
+use okno_client::{CallError, TlsFiles, v1 as proto};
+use serde::Deserialize;
+use std::fs::File;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Output, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
+
+pub const PROGRAM: &str = "okno-office";
+/// For whatever a machine is waited for, on two busy cores.
+pub const WITHIN: Duration = Duration::from_secs(90);
+const LOG_LINES_SHOWN: usize = 60;
+
+/// What differs from the quiet office's machine behind a wide line through this process.
+#[derive(Debug, Clone)]
+pub struct Setup {
+    pub office: String,
+    /// In a network namespace of its own; needs root.
+    pub namespace: bool,
+    /// The cluster's, where it has a clock that is moved.
+    pub time: Option<Time>,
+    /// Case numbers at hand; 0: as many as the cluster gives unasked.
+    pub reserve: u32,
+    /// Width of the line in kbit/s; 0: any.
+    pub kilobits: u32,
+    /// Officers and heads must have one.
+    pub second_factor: bool,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        let office = people::QUIET_OFFICE.to_owned();
+        Self { office, namespace: false, time: None, reserve: 0, kilobits: 0, second_factor: false }
+    }
+}
+
+/// What `/status` says.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub struct Status {
+    /// locked, linked, alone, waiting, fenced or too-long.
+    pub state: String,
+    /// It has all that it needs to work alone.
+    pub ready: bool,
+    pub line_up: bool,
+    /// Entries of its journal that the cluster has not taken.
+    pub untold: u64,
+    /// Cases and tickets that those are about.
+    pub things: u64,
+    /// Files that wait to be sent.
+    pub files: u64,
+    /// Case numbers at hand.
+    pub numbers: u64,
+    pub alone_since_ms: Option<i64>,
+}
+
+pub struct Machine {
+    pub office: String,
+    /// Empty until it has joined.
+    pub recovery: String,
+    /// As [`Machine::start`] was invited; otherwise 0.
+    pub generation: u64,
+    pub data: PathBuf,
+    pub settings: PathBuf,
+    /// Its certificate.
+    pub pair: Pair,
+    pub ops: SocketAddr,
+    pub clients: SocketAddr,
+    /// Where its pages listen, and their address for a browser.
+    pub web: SocketAddr,
+    pub pages: String,
+    process: Option<Process>,
+    pub line: Line,
+    folder: PathBuf,
+    setup: Setup,
+    clock: Option<usize>,
+    cluster: String,
+    caller: TlsFiles,
+}
+
+/// Begins a generation; returns the one-time code and the generation's number.
+pub async fn invite(cluster: &Cluster, office: &str, reserve: u32) -> (String, u64) {
+    let code = okno_client::new_code(24);
+    let request =
+        proto::InviteMachineRequest { meta: None, office: office.to_owned(), code: code.clone(), reserve };
+    (code, cluster.admin().call(request).await.expect("a machine is invited").generation)
+}
+
+impl Machine {
+    /// A machine that was invited, has joined, runs, and could work alone. Accounts that were made before are in its copy.
+    pub async fn start(cluster: &Cluster, setup: Setup) -> Self {
+        queue::levelled(cluster).await;
+        let (code, generation) = invite(cluster, &setup.office, setup.reserve).await;
+        let mut machine = Self::prepare(cluster, setup).await;
+        machine.generation = generation;
+        machine.join(&code).await.unwrap_or_else(|said| panic!("the machine did not join: {said}"));
+        machine.run();
+        machine.settled().await;
+        machine
+    }
+
+    /// Certificates, settings and a line; nothing runs yet.
+    pub async fn prepare(cluster: &Cluster, setup: Setup) -> Self {
+        static NUMBER: AtomicU64 = AtomicU64::new(1);
+        let folder = cluster.scratch().join(format!("office-{}", NUMBER.fetch_add(1, Ordering::Relaxed)));
+        std::fs::create_dir(&folder).expect("the test's folder is writable");
+        let (name, authority) = (&cluster.file.cluster, cluster.authority("clients"));
+        let issue = |stem, leaf| {
+            authority.issue(&folder, stem, &Leaf { not_after: SystemTime::now() + CERTIFICATES_LAST, ..leaf })
+        };
+        let (own, as_node) =
+            (format!("okno://{name}/office/{}", setup.office), format!("okno://{name}/peer/1"));
+        let pair = issue("office", Leaf::client(&own, pki::fresh_serial()));
+        let server = issue("server", Leaf::server(&as_node, pki::fresh_serial()));
+        let mut line = Line::to(cluster, setup.namespace).await;
+        if setup.kilobits > 0 {
+            line.narrow(setup.kilobits, Duration::ZERO);
+        }
+        let [ops, clients, web] = [(); 3].map(|()| line.give(members::free_port()));
+        let machine = Self {
+            office: setup.office.clone(),
+            recovery: String::new(),
+            generation: 0,
+            data: folder.join("data"),
+            settings: folder.join("office.toml"),
+            pair,
+            ops,
+            clients,
+            web,
+            pages: format!("http://office.localhost:{}", web.port()),
+            process: None,
+            line,
+            clock: setup.time.as_ref().map(Time::add),
+            cluster: name.clone(),
+            caller: desk::tls(&cluster.file, cluster.identity("web", "pages")),
+            folder,
+            setup,
+        };
+        machine.write_settings(&server);
+        machine
+    }
+
+    fn write_settings(&self, server: &Pair) {
+        std::fs::write(&self.settings, "").expect("the test's folder is writable");
+        self.set("cluster", "name", self.cluster.as_str());
+        self.set("cluster", "nodes", self.line.nodes());
+        self.set("office", "code", self.office.as_str());
+        self.set("office", "data_dir", path_value(&self.data));
+        for (section, pair) in [("cluster.tls", &self.pair), ("clients.tls", server)] {
+            self.set(section, "ca", path_value(&self.caller.ca));
+            self.set(section, "certificate", path_value(&pair.certificate));
+            self.set(section, "key", path_value(&pair.key));
+        }
+        for (section, address) in [("ops", self.ops), ("clients", self.clients), ("web", self.web)] {
+            self.set(section, "listen", address.to_string());
+        }
+        self.set("web", "addresses", vec![self.pages.as_str()]);
+        let roles = if self.setup.second_factor { vec!["officer", "head"] } else { Vec::new() };
+        self.set("web", "second_factor", roles);
+        self.set("log", "format", "text");
+    }
+
+    /// Sets one setting, from the next start on. `section` may have dots.
+    pub fn set(&self, section: &str, key: &str, value: impl Into<toml::Value>) {
+        let text = std::fs::read_to_string(&self.settings).expect("the settings are readable");
+        let mut all: toml::Table = text.parse().expect("the settings are TOML");
+        let table = section.split('.').fold(&mut all, |table, name| {
+            table.entry(name).or_insert_with(|| toml::Table::new().into()).as_table_mut().expect("a section")
+        });
+        table.insert(key.to_owned(), value.into());
+        std::fs::write(&self.settings, all.to_string()).expect("the settings are writable");
+    }
+
+    /// A twin that does not run, with a copy of the data directory and a line and ports of its own. A running machine stands
+    /// still meanwhile, so the copy is what a power cut would leave.
+    pub async fn copy(&self, cluster: &Cluster) -> Self {
+        let mut twin = Self::prepare(cluster, self.setup.clone()).await;
+        twin.recovery.clone_from(&self.recovery);
+        twin.generation = self.generation;
+        if let Some(process) = &self.process {
+            process.signal(libc::SIGSTOP);
+            eventually("the machine stands still", WITHIN, async || {
+                process.stands_still().then_some(()).ok_or(())
+            })
+            .await;
+        }
+        tools::run("cp", [Path::new("-a"), &self.data, &twin.data]);
+        if let Some(process) = &self.process {
+            process.signal(libc::SIGCONT);
+        }
+        twin
+    }
+
+    // ---- The process ----
+
+    fn launcher(&self) -> Command {
+        let (program, prefix) = (cluster::sibling(PROGRAM), self.line.prefix());
+        let mut command = cluster::bare(prefix.first().map_or(program.as_path(), Path::new));
+        if let Some((_, rest)) = prefix.split_first() {
+            command.args(rest).arg(&program);
+        }
+        if let Some((time, clock)) = self.setup.time.as_ref().zip(self.clock) {
+            command.envs(time.environment(clock));
+        }
+        command.arg("--config").arg(&self.settings);
+        command
+    }
+
+    /// Starts the program and does not wait for it.
+    pub fn run(&mut self) {
+        assert!(self.process.is_none(), "the machine runs already");
+        let log = File::options().create(true).append(true).open(self.folder.join("office.log"));
+        let (log, mut command) = (log.expect("the log opens"), self.launcher());
+        command.stdin(Stdio::null()).stdout(log.try_clone().expect("the log can be shared")).stderr(log);
+        self.process = Some(Process::start(command, PROGRAM).expect("okno-office can be started"));
+    }
+
+    /// Runs the program with this machine's settings and these arguments to its end.
+    pub async fn command(&self, arguments: &[&str]) -> Output {
+        self.command_with(arguments, "").await
+    }
+
+    async fn command_with(&self, arguments: &[&str], input: &str) -> Output {
+        let folder = tempfile::tempdir_in(&self.folder).expect("the test's folder is writable");
+        let [typed, out, errors] = ["in", "out", "errors"].map(|name| folder.path().join(name));
+        std::fs::write(&typed, input).expect("the test's folder is writable");
+        let create = |path| File::create(path).expect("the test's folder is writable");
+        let mut command = self.launcher();
+        command.args(arguments).stdin(File::open(&typed).expect("just written"));
+        command.stdout(create(&out)).stderr(create(&errors));
+        let mut process = Process::start(command, PROGRAM).expect("okno-office can be started");
+        let status = process.ended(WITHIN).await;
+        let status =
+            status.unwrap_or_else(|| panic!("{PROGRAM} {arguments:?} did not end within {WITHIN:?}"));
+        let [stdout, stderr] = [out, errors].map(|path| std::fs::read(path).expect("made above"));
+        Output { status, stdout, stderr }
+    }
+
+    /// Takes an invitation; returns the recovery code, or what the program said.
+    pub async fn join(&mut self, code: &str) -> Result<String, String> {
+        let said = said(&self.command(&["join", "--code", code]).await)?;
+        said.lines().last().unwrap_or_default().trim().clone_into(&mut self.recovery);
+        Ok(self.recovery.clone())
+    }
+
+    /// Gives the locked, running program a recovery code; the error is what it said.
+    pub async fn unlock(&self, code: &str) -> Result<(), String> {
+        said(&self.command_with(&["unlock"], &format!("{code}\n")).await).map(drop)
+    }
+
+    /// SIGKILL; returns once the process is gone.
+    pub fn kill(&mut self) {
+        drop(self.process.take().expect("a running machine"));
+    }
+
+    /// SIGTERM, and the wait for the end it asks for.
+    pub async fn terminate(&mut self) -> ExitStatus {
+        self.signal(libc::SIGTERM);
+        self.ended(STOP_WITHIN).await.expect("the machine ends on SIGTERM")
+    }
+
+    /// Waits for the program to end by itself, and returns how it did.
+    pub async fn ended(&mut self, within: Duration) -> Option<ExitStatus> {
+        let status = self.process.as_mut().expect("a running machine").ended(within).await?;
+        self.process = None;
+        Some(status)
+    }
+
+    pub fn signal(&self, number: i32) {
+        self.process.as_ref().expect("a running machine").signal(number);
+    }
+
+    /// A power cut while the line is down: killed, started, and opened with its recovery code.
+    pub async fn reopen(&mut self) {
+        self.process = None;
+        self.run();
+        self.wait("locked").await;
+        self.unlock(&self.recovery).await.unwrap_or_else(|said| panic!("it stays locked: {said}"));
+        self.until("the machine is open", |status| status.state != "locked").await;
+    }
+
+    /// From now on this machine's clock is so far from the cluster's; negative: behind. Needs [`Setup::time`].
+    pub fn clock_off(&self, off_ms: i64) {
+        let (time, clock) = self.setup.time.as_ref().zip(self.clock).expect("it was set up with a time");
+        time.set_off(clock, off_ms);
+    }
+
+    // ---- What it says ----
+
+    async fn get(&self, path: &str) -> Result<String, String> {
+        let answer = http::get(self.ops, path).await.map_err(|error| error.to_string())?;
+        answer.split_once("\r\n\r\n").map(|(_, body)| body.to_owned()).ok_or_else(|| "no answer".to_owned())
+    }
+
+    pub async fn status(&self) -> Result<Status, String> {
+        let body = self.get("/status").await?;
+        serde_json::from_str(&body).map_err(|error| format!("{error}: {body}"))
+    }
+
+    pub async fn metrics(&self) -> String {
+        eventually("the machine's figures", WITHIN, async || self.get("/metrics").await).await
+    }
+
+    /// Waits up to [`WITHIN`].
+    pub async fn until(&self, what: &str, holds: impl Fn(&Status) -> bool) -> Status {
+        self.within(WITHIN, what, holds).await.unwrap_or_else(|objection| panic!("{objection}"))
+    }
+
+    /// As [`Machine::until`]; the error tells the last status.
+    pub async fn within(
+        &self,
+        within: Duration,
+        what: &str,
+        holds: impl Fn(&Status) -> bool,
+    ) -> Result<Status, String> {
+        in_time(what, within, async || match self.status().await? {
+            status if holds(&status) => Ok(status),
+            status => Err(format!("{status:?}")),
+        })
+        .await
+    }
+
+    pub async fn wait(&self, state: &str) -> Status {
+        self.until(&format!("the machine is {state}"), |status| status.state == state).await
+    }
+
+    /// Waits until it is linked, could work alone, and has nothing to send.
+    pub async fn settled(&self) -> Status {
+        self.until("the machine is linked and has told everything", |status| {
+            status.state == "linked" && status.ready && status.untold == 0 && status.files == 0
+        })
+        .await
+    }
+
+    pub fn log(&self) -> String {
+        String::from_utf8_lossy(&std::fs::read(self.folder.join("office.log")).unwrap_or_default())
+            .into_owned()
+    }
+
+    /// The most memory that the running program has had resident, in bytes.
+    pub fn peak_memory(&self) -> u64 {
+        let id = self.process.as_ref().expect("a running machine").id();
+        let text = std::fs::read_to_string(format!("/proc/{id}/status")).expect("it runs");
+        let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("it runs");
+        line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number of KiB") * 1_024
+    }
+
+    // ---- Callers ----
+
+    /// A web server that calls this machine, without a session.
+    pub fn server(&self) -> Desk {
+        Desk::at(&self.cluster, self.caller.clone(), vec![self.clients.to_string()])
+    }
+
+    /// A caller of this machine with a session.
+    pub async fn sign_in(&self, account: &Account) -> Result<Desk, CallError> {
+        account.sign_in(&self.server()).await
+    }
+}
+
+/// Standard output of a command that succeeded, or all that it said.
+fn said(output: &Output) -> Result<String, String> {
+    let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    if output.status.success() {
+        Ok(out.into_owned())
+    } else {
+        Err(format!("{}: {out}{errors}", output.status))
+    }
+}
+
+impl Drop for Machine {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let text = self.log();
+            let lines: Vec<&str> = text.lines().collect();
+            let tail = lines[lines.len().saturating_sub(LOG_LINES_SHOWN)..].join("\n");
+            eprintln!("---- the end of the log in {} ----\n{tail}", self.folder.display());
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! A visitor's way from the kiosk to the receipt, at a machine or at the cluster.
+
+use super::WITHIN;
+use crate::harness::desk::{self, Desk};
+use crate::harness::{eventually, people};
+use okno_client::{CallError, v1 as proto};
+use proto::advance_case_request::Step;
+
+const DOCUMENTS: u32 = 3;
+
+/// What a visitor leaves with.
+#[derive(Debug, Clone)]
+pub struct Receipt {
+    pub ticket: Option<proto::Ticket>,
+    pub case_id: String,
+    pub number: String,
+    /// References, in the order in which they were handed in.
+    pub documents: Vec<String>,
+    /// As it was read right after the acceptance.
+    pub case: proto::Case,
+}
+
+/// Takes a ticket, calls the next one to a window, accepts an application with three documents, and ends the service. The
+/// receipt has the ticket that was called: with several windows at work that may be another than was taken.
+pub async fn receive(
+    kiosk: &Desk,
+    officer: &Desk,
+    office: &str,
+    window: &str,
+    visitor: u32,
+) -> Result<Receipt, CallError> {
+    kiosk.take_ticket(office, people::SERVICE).await?;
+    let ticket = officer.call_next(office, window).await?;
+    officer.begin(&ticket, window).await?;
+    let receipt = accept(officer, office, visitor, Some(ticket.clone())).await?;
+    officer.finish(&ticket, window).await?;
+    Ok(receipt)
+}
+
+/// Accepts an application with three documents, without a ticket.
+pub async fn apply(officer: &Desk, office: &str, visitor: u32) -> Result<Receipt, CallError> {
+    accept(officer, office, visitor, None).await
+}
+
+pub(super) async fn accept(
+    officer: &Desk,
+    office: &str,
+    visitor: u32,
+    ticket: Option<proto::Ticket>,
+) -> Result<Receipt, CallError> {
+    let open = proto::OpenCaseRequest {
+        ticket: ticket.as_ref().map(desk::reference),
+        ..desk::open(office, visitor)
+    };
+    let case_id = officer.call(open).await?.case_id;
+    let documents: Vec<String> = (1..=DOCUMENTS).map(|n| format!("бумага {visitor}/{n}")).collect();
+    for reference in &documents {
+        officer.add(&case_id, reference).await?;
+    }
+    officer.step(&case_id, Step::Accept(proto::AcceptStep::default())).await?;
+    // In the cluster the number comes by a message.
+    let case = eventually("the number of the case", WITHIN, async || match officer.case(&case_id).await {
+        Ok(case) if case.number.is_empty() => Err("none yet"),
+        read => Ok(read),
+    })
+    .await?;
+    Ok(Receipt { ticket, case_id, number: case.number.clone(), documents, case })
+}
