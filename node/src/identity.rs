@@ -33,10 +33,12 @@ pub enum Kind {
     Telephone,
     /// A partner organisation: reads the reports that it was granted, and nothing else.
     Partner,
+    /// An office's own machine; the id is the office's code. With its pass it calls as a server of pages.
+    Office,
 }
 
 impl Kind {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Peer,
         Self::Operator,
         Self::Workstation,
@@ -49,6 +51,7 @@ impl Kind {
         Self::Web,
         Self::Telephone,
         Self::Partner,
+        Self::Office,
     ];
 
     pub fn name(self) -> &'static str {
@@ -65,6 +68,7 @@ impl Kind {
             Self::Web => "web",
             Self::Telephone => "telephone",
             Self::Partner => "partner",
+            Self::Office => "office",
         }
     }
 

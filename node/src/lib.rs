@@ -30,6 +30,7 @@ pub mod keepers;
 pub mod moves;
 mod node;
 pub mod observability;
+pub mod office;
 pub mod pages;
 #[cfg(test)]
 mod published;

@@ -35,6 +35,10 @@ pub mod metadata {
     pub const SESSION: &str = "okno-session";
     /// Request metadata of a web server: the browser's address.
     pub const ADDRESS: &str = "okno-address";
+    /// Request metadata of an office's machine: by what it shows that it is the one in charge.
+    pub const PASS: &str = "okno-pass";
+    /// Response metadata for an office's machine: the highest log index of the commands that the call gave, decimal.
+    pub const APPLIED: &str = "okno-applied";
     /// Domain of `google.rpc.ErrorInfo`.
     pub const ERROR_DOMAIN: &str = "okno";
     /// Reason of an error whose outcome is not known.

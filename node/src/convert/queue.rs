@@ -111,7 +111,8 @@ pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
         | Kind::Portal
         | Kind::Web
         | Kind::Telephone
-        | Kind::Partner => String::new(),
+        | Kind::Partner
+        | Kind::Office => String::new(),
     };
     v1::Ticket { note, ..ticket(office, shown) }
 }

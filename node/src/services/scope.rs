@@ -80,7 +80,8 @@ impl Scope {
             | Kind::Board
             | Kind::Web
             | Kind::Telephone
-            | Kind::Partner => Err(Failure::refused(
+            | Kind::Partner
+            | Kind::Office => Err(Failure::refused(
                 RefusalClass::PermissionDenied,
                 "ACCESS_DENIED",
                 "Доступ к делам не предоставлен",

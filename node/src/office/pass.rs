@@ -1,0 +1,76 @@
+//! What an office's machine shows a node: its pass in the header of a call, and the code of its invitation.
+
+use http::{HeaderMap, HeaderValue};
+use okno_domain::{exchange::sha256, outpost::Pass, typed};
+use okno_proto::metadata;
+
+/// Letters and digits that the code of an invitation has: at least a hundred bits if they are random.
+pub const INVITATION_CHARACTERS: std::ops::RangeInclusive<usize> = 20..=200;
+
+/// The value of [`metadata::PASS`]. It is a secret: never log it. It is not marked as sensitive, so that HTTP/2 sends it once
+/// a connection.
+pub fn pass_header(pass: &Pass) -> HeaderValue {
+    let text =
+        format!("{}.{}.{}.{}", pass.generation, hex::encode(pass.machine), pass.starts, pass.start.simple());
+    HeaderValue::try_from(text).expect("letters, digits and dots")
+}
+
+/// `None`: the call has no pass, or a malformed one.
+pub fn pass_of(headers: &HeaderMap) -> Option<Pass> {
+    let mut parts = headers.get(metadata::PASS)?.to_str().ok()?.split('.');
+    let generation = parts.next()?.parse().ok()?;
+    let mut machine = [0; 32];
+    hex::decode_to_slice(parts.next()?, &mut machine).ok()?;
+    let (starts, start) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+    parts.next().is_none().then_some(Pass { generation, machine, starts, start })
+}
+
+/// What the cluster knows of an invitation's code, however that was typed: in either case, with any separators, with Russian
+/// letters that look alike, with O for 0 and I or L for 1.
+pub fn invitation(code: &str) -> [u8; 32] {
+    sha256(invitation_letters(code).as_bytes())
+}
+
+/// The characters of a code that count.
+pub fn invitation_letters(code: &str) -> String {
+    let plain = |letter: char| match letter {
+        // The Russian one: the key has made it of the Latin one.
+        'О' => '0',
+        'I' | 'L' => '1',
+        letter => letter,
+    };
+    typed::place_key(code).chars().filter(|letter| letter.is_alphanumeric()).map(plain).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(value: HeaderValue) -> Option<Pass> {
+        pass_of(&HeaderMap::from_iter([(http::HeaderName::from_static(metadata::PASS), value)]))
+    }
+
+    #[test]
+    fn a_pass_is_read_back_and_nothing_else_is_one() {
+        let pass = Pass { generation: 3, machine: [7; 32], starts: 12, start: uuid::Uuid::from_u128(99) };
+        let header = pass_header(&pass);
+        assert_eq!(read(header.clone()), Some(pass));
+        let text = header.to_str().unwrap();
+        for wrong in
+            ["", "3", "3.07.12.0", &text[..text.len() - 1], &format!("{text}.1"), &format!("-{text}")]
+        {
+            assert_eq!(read(HeaderValue::from_str(wrong).unwrap()), None, "{wrong}");
+        }
+        assert_eq!(pass_of(&HeaderMap::new()), None);
+    }
+
+    #[test]
+    fn a_code_is_taken_as_people_type_it() {
+        let code = invitation("ABCE-K0M1-7XQ9-HTP2-ZZ44");
+        for typed in ["abce k0m1 7xq9 htp2 zz44\n", "АВСЕ–КОМl–7ХQ9–НТР2–ZZ44", "ABCEKOMI7XQ9HTP2ZZ44"]
+        {
+            assert_eq!(invitation(typed), code, "{typed}");
+        }
+        assert_ne!(invitation("ABCE-K0M1-7XQ9-HTP2-ZZ45"), code);
+    }
+}
