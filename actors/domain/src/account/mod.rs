@@ -12,6 +12,7 @@
 //! - a session that came through ESIA ends with its link, and the link with the password: whoever knew that may have made it.
 
 mod esia;
+mod retell;
 mod types;
 
 pub use types::{Command, EsiaSignIn, Event, Holder, Part, Reply, Root, Session, SignIn, Way};
@@ -22,6 +23,7 @@ use crate::{
     exchange::{BodyRef, Content},
     level,
     message::Message,
+    outpost::{Retelling, Told},
     refusal::{
         ACCOUNT_UNKNOWN, MESSAGE_UNEXPECTED, PERSON_UNKNOWN, SESSION_OVER, SIGN_IN_LOCKED, SIGN_IN_WRONG,
         TIMER_UNKNOWN, refuse,
@@ -415,6 +417,10 @@ impl Entity for Account {
             _ => None,
         };
         old.filter(|_| ends).into_iter().chain(new).collect()
+    }
+
+    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
+        self.take_told(told, context)
     }
 
     fn no_reply() -> Reply {

@@ -11,9 +11,10 @@
 //! - [`prints`]: what was printed for it
 //! - [`notices`]: word to the applicant
 //! - [`scans`]: the files of its documents · [`signatures`]: who signed what
+//! - `retell`: what its office did to it alone · `footing`: what that rested on · `sound`: what no office can have decided
 //!
 //! Invariants:
-//! - a step is taken only where [`life::leads_to`] has it; every step is recorded with who, where and when;
+//! - a step is taken only where [`life::leads_to`] has it, but for an acceptance or an issue that an office tells; every step is recorded with who, where and when;
 //! - numbers of documents, requests and steps only grow; `requests_open` counts the requests without an answer;
 //! - `due` is there from acceptance on; the deadline stands in the index only while the term runs;
 //! - rows by names, telephones and officer belong to parts, and are there from the event `Listed` on;
@@ -26,6 +27,7 @@ mod days;
 mod decide;
 pub mod exchanges;
 mod feed;
+mod footing;
 pub mod handover;
 pub mod inbox;
 pub mod kinds;
@@ -36,9 +38,11 @@ pub use decide::faults;
 pub mod life;
 mod listing;
 pub mod prints;
+mod retell;
 pub mod scans;
 pub mod set;
 pub mod signatures;
+mod sound;
 mod steps;
 mod terms;
 pub mod types;
@@ -60,6 +64,7 @@ use crate::{
     level,
     message::Message,
     number::CaseNumber,
+    outpost::{Footing, Retelling, Told},
     people::{Applicant, applicant_key},
     rows::{self, ApplicantKey},
 };
@@ -398,7 +403,8 @@ impl Entity for Case {
             Event::Signed(signed) | Event::SignatureChecked(signed) => self.put_signed(signed),
             Event::ScanRemoved { document } => self.scans.retain(|(own, _)| own != document),
         }
-        self.root.changed_ms = meta.time_ms;
+        // What an office tells keeps its own, earlier time.
+        self.root.changed_ms = self.root.changed_ms.max(meta.time_ms);
     }
 
     fn touched(event: &Event) -> Vec<PartName> {
@@ -411,7 +417,9 @@ impl Entity for Case {
             Event::Stepped(stepped) => {
                 let mut parts = vec![part_name("step", stepped.record.number)];
                 parts.extend(stepped.request.as_ref().map(|request| part_name("request", request.number)));
-                parts.extend(listing::part_of_end(stepped.life.state()));
+                parts.extend(
+                    listing::part_of_end(stepped.life.state()).or(listing::part_of_end(stepped.record.from)),
+                );
                 parts
             }
             Event::Printed(print) => vec![part_name("print", print.number)],
@@ -551,6 +559,14 @@ impl Entity for Case {
             }
         }
         kept
+    }
+
+    fn footing(&self, command: Option<&Command>) -> Footing {
+        self.rests_on(command)
+    }
+
+    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
+        self.take_told(told, context)
     }
 
     fn no_reply() -> Reply {

@@ -61,6 +61,9 @@ pub struct Footing {
     /// When the numbered thing that the command names (a document, a print) was made; by that it is found under another
     /// number. 0: it names none.
     pub named_ms: i64,
+    /// Digest of that thing's content, and how many with the same come before it: for where its time does not tell.
+    pub named: [u8; 8],
+    pub twins_before: u32,
 }
 
 /// A command with what followed from it.
@@ -219,7 +222,7 @@ pub enum Why {
     SlotTaken,
     /// The visitor came with a booking that had been cancelled in the cluster.
     BookingCancelled,
-    /// Two tickets or two bookings have one name.
+    /// Two tickets or two bookings have one name, or a case has got two numbers.
     NameTwice,
     /// Whoever did it had lost the right to.
     PersonBarred,

@@ -1,6 +1,6 @@
 //! What the cluster knows of an office's own machine (R-R8, R-R10; ADR 0021). One entity per office: `outpost/<office code>`.
 //!
-//! - `types`: commands, events, state · `entry`: the office's journal, and what entities make of it
+//! - `types`: commands, events, state · `entry`: the office's journal · `retelling`: what entities make of it
 //! - `machines`: generations and fencing · `telling`: taking the journal in, who keeps the hall, case numbers, tasks
 //!
 //! Invariants:
@@ -12,6 +12,7 @@
 
 mod entry;
 mod machines;
+pub(crate) mod retelling;
 mod telling;
 mod types;
 

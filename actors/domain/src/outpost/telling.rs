@@ -224,10 +224,18 @@ impl Work<'_> {
     fn settled(&mut self, finding: Option<Arc<Finding>>) {
         self.root.unsettled = self.root.unsettled.saturating_sub(1);
         self.root.stirred_ms = self.context.now_ms;
-        if let Some(finding) = finding {
+        if let Some(finding) = finding.filter(|finding| !self.is_said(finding)) {
             self.open_task(Arc::clone(&finding.entry), finding.doubt.clone());
         }
         self.settle();
+    }
+
+    /// An open task says the same of the same case. What is not in force is never said already: only its own task keeps it.
+    fn is_said(&self, new: &Finding) -> bool {
+        let of_case = |finding: &Finding| finding.doubt.stands && matches!(finding.entry.deed, Deed::Case(_));
+        let same =
+            |open: &Finding| (open.doubt.why, &open.entry.entity) == (new.doubt.why, &new.entry.entity);
+        of_case(new) && self.outpost.tasks().any(|task| of_case(&task.finding) && same(&task.finding))
     }
 
     fn open_task(&mut self, entry: Arc<Entry>, doubt: Doubt) {

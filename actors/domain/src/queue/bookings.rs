@@ -115,16 +115,20 @@ impl Queue {
         self.slots.contains_key(&(slot_ms, service.to_owned()))
     }
 
+    pub(super) fn slot_holder(&self, service: &str, slot_ms: i64) -> Option<&Booking> {
+        self.booking(self.slots.get(&(slot_ms, service.to_owned()))?.first()?)
+    }
+
     pub(super) fn put_booking(&mut self, booking: Arc<Booking>) {
         self.take_booking_out(&booking.booking);
         let slot = (booking.slot_ms, booking.service.clone());
         match booking.state {
             BookingState::Booked => {
                 self.dues.insert((booking.lapses_ms, Due::Slot(booking.booking.clone())));
-                self.slots.insert(slot, booking.booking.clone());
+                self.slots.entry(slot).or_default().insert(booking.booking.clone());
             }
             BookingState::Came { .. } | BookingState::Lapsed { .. } => {
-                self.slots.insert(slot, booking.booking.clone());
+                self.slots.entry(slot).or_default().insert(booking.booking.clone());
             }
             BookingState::Cancelled { .. } => {}
         }
@@ -136,7 +140,7 @@ impl Queue {
         self.dues.remove(&(old.lapses_ms, Due::Slot(name.clone())));
         let slot = (old.slot_ms, old.service.clone());
         // The slot of one who cancelled may be another's.
-        if self.slots.get(&slot) == Some(name) {
+        if self.slots.get_mut(&slot).is_some_and(|names| names.remove(name) && names.is_empty()) {
             self.slots.remove(&slot);
         }
     }
@@ -242,7 +246,7 @@ impl Queue {
     }
 
     /// Six digits that no other booking of the day has; they follow from the request.
-    fn free_name(&self, day: Date, at: &At<'_>) -> Result<BookingRef, Refusal> {
+    pub(super) fn free_name(&self, day: Date, at: &At<'_>) -> Result<BookingRef, Refusal> {
         (0..CODES_TRIED_MAX)
             .map(|n| {
                 let [a, b, c, d, ..] = *at.context.fresh_id(n).as_bytes();

@@ -111,7 +111,7 @@ impl Queue {
     }
 
     /// The names of the tallies that count it.
-    fn consulted_as(&self, consultation: &Consultation) -> Vec<String> {
+    pub(super) fn consulted_as(&self, consultation: &Consultation) -> Vec<String> {
         let Consultation { day, service, officer, .. } = consultation;
         let mut names = vec![statistics::day_part(*day, Consulted::ALL, "")];
         for (what, key) in [(Consulted::SERVICE, service), (Consulted::OFFICER, officer)] {

@@ -70,10 +70,32 @@ impl Queue {
     pub(super) fn take_timer(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let at = self.at_office(context.directory.office(&self.id), context);
         match timer {
+            // They are set anew when the office is back.
+            SWEEP_TIMER | CLOSE_TIMER | DUE_TIMER if self.root.alone => Ok(self.draft(&at).done(Reply::None)),
             SWEEP_TIMER => Ok(self.sweep(&at)),
             CLOSE_TIMER => Ok(self.close(&at)),
             DUE_TIMER => Ok(self.with_calls_by_load(self.dues(&at), &at)),
             _ => Err(refuse(TIMER_UNKNOWN).with("timer", timer)),
+        }
+    }
+
+    /// Sets every timer that the queue needs, whichever are set.
+    pub(super) fn set_timers(&self, draft: &mut Draft<'_>) {
+        let at = draft.at;
+        let soon_ms = at.now_ms + PAUSE_MS;
+        if let Some((due_ms, _)) = self.dues.first() {
+            draft.set_timer(DUE_TIMER, *due_ms.max(&at.now_ms));
+        }
+        let open = self.open.iter().filter_map(|name| self.ticket(name));
+        let ends =
+            open.map(|ticket| if ticket.ticket.day < at.day { soon_ms } else { self.over_ms(ticket, at) });
+        if let Some(ends_ms) = ends.min() {
+            draft.set_timer(CLOSE_TIMER, ends_ms.max(soon_ms));
+        }
+        if !self.is_bare() {
+            let missed = self.sweep(at).events != [Event::Woke];
+            let tonight_ms = local_hour_ms(at.day, SWEEP_HOUR, at.offset_minutes);
+            draft.set_timer(SWEEP_TIMER, if missed { tonight_ms.max(soon_ms) } else { next_sweep_ms(at) });
         }
     }
 

@@ -95,7 +95,7 @@ impl Draft<'_> {
             window: window.to_owned(),
             board,
             // A case may be linked after the visit has ended, which was counted then.
-            counted: (what != Move::CaseLinked)
+            counted: (what != Move::CaseLinked && !ticket.counted_before)
                 .then(|| self.counted(&ticket, window))
                 .flatten()
                 .map(Box::new),

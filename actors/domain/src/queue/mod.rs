@@ -4,20 +4,22 @@
 //! - `tickets`: taking and moving them · `order`: who is called next · `windows`: windows, workstations, load
 //! - [`bookings`] · [`hindrances`] · [`board`] · [`statistics`] · [`outside`] · [`officers`]
 //! - `day`: timers, the day's end, the archive · `restored`: what a restore must not give out again
-//! - [`numbers`]: the office's case numbers · [`consultations`]
+//! - [`numbers`]: the office's case numbers · [`consultations`] · `alone`: while the office's machine keeps the hall · `retell`: what it did
 //! - [`Share`]: what is loaded for a reader · [`spoken`]: what a loudspeaker says. What a queue is made to do, with its bounds: `docs/queue.md`
 //!
 //! Invariants:
 //! - a ticket's number is unique within office and day; its sequence within the queue for ever;
-//! - every ticket reaches one final state: at a window, by leaving, or by the day's end; nothing follows it;
+//! - every ticket reaches one final state: at a window, by leaving, or by the day's end; nothing follows it, but what
+//!   an office did alone;
 //! - `waiting` holds exactly the tickets in state waiting, by lane and then in the order they will be called;
 //! - nobody is called before somebody a window could call who came earlier by more than the fairness bound, but
 //!   those who return to the head of the queue, once called already (ADR 0013);
 //! - `windows` holds exactly the tickets called or in service: one a window and day at most;
 //! - while a ticket is open the timer `close` is set, or `sweep` for those of the old form; while there are dues the
-//!   timer `due` is set, for the earliest or before; while there is anything, `sweep`;
+//!   timer `due` is set, for the earliest or before; while there is anything, `sweep`; all that unless the office is alone;
 //! - board sequences have no gaps, but for one at each restore.
 
+mod alone;
 pub mod board;
 pub mod bookings;
 pub mod consultations;
@@ -29,6 +31,7 @@ pub mod officers;
 mod order;
 pub mod outside;
 mod restored;
+mod retell;
 mod share;
 pub mod spoken;
 pub mod statistics;
@@ -59,6 +62,7 @@ use crate::{
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
+    outpost::{Retelling, Told},
     refusal::{OUTSIDE_FOREIGN, refuse},
 };
 use jiff::civil::Date;
@@ -105,8 +109,8 @@ pub struct Queue {
     /// Tickets without a final state.
     open: BTreeSet<TicketRef>,
     dues: BTreeSet<(i64, Due)>,
-    /// Slots that are taken, by moment and service.
-    slots: BTreeMap<(i64, String), BookingRef>,
+    /// Slots that are taken, by moment and service. One has two bookings if the portal and an office that was alone both gave it.
+    slots: BTreeMap<(i64, String), BTreeSet<BookingRef>>,
     /// By day, system and the name there.
     outside: BTreeMap<(Date, OutsideName), TicketRef>,
     /// Cases each officer was given.
@@ -216,11 +220,15 @@ impl Queue {
     /// The counters of the day move on with a ticket that is taken.
     fn number(&mut self, name: &TicketRef, sequence: u64) {
         self.root.note_generation(name, sequence);
+        self.root.last_sequence = sequence;
+        // An office may tell of a day that is over here.
+        if self.root.day > Some(name.day) {
+            return;
+        }
         if self.root.day != Some(name.day) {
             self.root.day = Some(name.day);
             self.root.last_numbers.clear();
         }
-        self.root.last_sequence = sequence;
         let mut letters = name.number.chars();
         let letter = letters.next().unwrap_or('?');
         let number = letters.as_str().parse().unwrap_or(TICKETS_PER_LETTER_MAX);
@@ -307,10 +315,14 @@ impl Entity for Queue {
             || !self.consultations.is_empty()
             || self.numbers().series > 0
             || self.numbers().asked
+            || self.root.alone
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let at = self.at(context)?;
+        if self.root.alone {
+            return self.command_alone(command, &at);
+        }
         let decision = self.command(command, &at)?;
         // Whom an officer just returned is not called in the same breath.
         let returned = matches!(command, Command::ReturnToQueue { .. });
@@ -363,6 +375,7 @@ impl Entity for Queue {
                 }
             }
             Event::Woke => {}
+            Event::Alone(alone) => self.root.alone = *alone,
             Event::NumbersChanged(numbers) => self.root.numbers = Arc::clone(numbers),
             Event::Consulted { consultation, tallies } => self.consulted(consultation, tallies),
         }
@@ -396,7 +409,7 @@ impl Entity for Queue {
                 parts.iter().cloned().chain(months).collect()
             }
             Event::Cleared { parts } => parts.clone(),
-            Event::Woke | Event::NumbersChanged(_) => Vec::new(),
+            Event::Woke | Event::NumbersChanged(_) | Event::Alone(_) => Vec::new(),
             Event::Consulted { consultation, tallies } => {
                 tallies.iter().cloned().chain([consultation.part_name()]).collect()
             }
@@ -463,8 +476,13 @@ impl Entity for Queue {
         match event {
             Event::Moved(moved) => moved.what.level(),
             Event::NumbersChanged(_) | Event::Consulted { .. } => level::NUMBERS,
+            Event::Alone(_) => level::OFFICES,
             _ => level::BASE,
         }
+    }
+
+    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
+        self.take_told(told, context)
     }
 
     fn no_reply() -> Reply {

@@ -76,6 +76,10 @@ impl Queue {
         match source.kind {
             Kind::Case => {}
             Kind::Directory => return self.take_block(source, message, draft),
+            Kind::Outpost if source.id == self.id => {
+                let Message::Alone(alone) = message else { return unexpected() };
+                return Ok(self.keep_hall(source, *alone, draft));
+            }
             _ => return unexpected(),
         }
         let case = &source.id;

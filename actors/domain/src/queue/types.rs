@@ -337,6 +337,9 @@ pub struct Ticket {
     /// For the office's people alone: neither the hall nor an outside system sees it.
     #[serde(with = "Since::<4>")]
     pub note: String,
+    /// It had ended and was counted in the cluster while it went on in its office: its end is not counted again.
+    #[serde(with = "Since::<8>")]
+    pub counted_before: bool,
 }
 
 /// The way of a ticket; a later state keeps the times of the earlier ones.
@@ -448,6 +451,7 @@ impl Ticket {
             outside: None,
             cases: Vec::new(),
             note: String::new(),
+            counted_before: false,
             ticket,
         }
     }
@@ -584,6 +588,8 @@ pub enum Event {
         consultation: Arc<Consultation>,
         tallies: Vec<String>,
     },
+    /// The office's own machine keeps the hall from now on, or no longer.
+    Alone(bool),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -663,6 +669,9 @@ pub struct Root {
     /// The day of the first ticket in the cluster's present generation; `None`: it was never restored.
     #[serde(with = "Since::<5>")]
     pub resumed: Option<Date>,
+    /// The office's own machine keeps the hall.
+    #[serde(with = "Since::<8>")]
+    pub alone: bool,
 }
 
 /// The parts of a queue:

@@ -83,6 +83,7 @@ fn ticket(level: u32, state: TicketState) -> Arc<Ticket> {
         outside: Some(OutsideName { system: "eq".into(), number: "17".into() }),
         cases: vec!["1dda53ae-6c04-8f6c-90f3-706c968e1c59".into()],
         note: if level >= 4 { "с коляской".into() } else { String::new() },
+        counted_before: level >= 8,
     })
 }
 

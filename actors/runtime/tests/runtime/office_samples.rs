@@ -86,7 +86,7 @@ pub fn records() -> Vec<Record> {
             entity: "golden".into(),
             origin: origin("operator", "anna"),
             request: Some(Request { id: Uuid::from_u128(5), hash: [6; 32], perhaps_after: Some(900) }),
-            footing: Footing { digest: [8; 16], named_ms: START_MS - 1 },
+            footing: Footing { digest: [8; 16], named_ms: START_MS - 1, named: [9; 8], twins_before: 1 },
             deed,
             sends: far
                 .iter()

@@ -4,6 +4,8 @@
 //! Invariants: the text stands beside the state and in no event, since it holds personal data that may never become part of a
 //! case; there is one text at most; it goes when it was not changed for [`KEPT_DAYS`].
 
+mod retell;
+
 use crate::{
     access,
     command::{OPERATOR, completes, rows},
@@ -14,6 +16,7 @@ use crate::{
     exchange::{BODY_BYTES_MAX, BodyRef, Content, sha256},
     level,
     message::Message,
+    outpost::{Footing, Retelling, Told},
     refusal::{BODY_TOO_LARGE, DRAFT_CHANGED, MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse},
     time::DAY_MS,
 };
@@ -198,6 +201,14 @@ impl Entity for Draft {
             _ => None,
         };
         old.into_iter().chain(new).collect()
+    }
+
+    fn footing(&self, _command: Option<&Command>) -> Footing {
+        self.rests_on()
+    }
+
+    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
+        self.take_told(told, context)
     }
 
     fn no_reply() -> Reply {
