@@ -6,6 +6,7 @@
 //! that person's or device's from the first step on.
 
 mod bounded;
+pub mod passing;
 
 use crate::{
     access::{self, Listener, Rule},

@@ -9,6 +9,7 @@
 //! - `pages` what browsers are served · `forms` filling printed forms · `reasons` the published codes
 //! - `node` start and stop · `stores` what it stands on · `quarantine` what happens when its data are wrong ·
 //!   `wiring` adapters between the parts · `observability` logs, metrics, health, alarms
+//! - `machines` what a node knows of offices' own machines
 //! - `files` scans and other files beside the log
 //! - `keepers` what a node looks after by itself: disk, data, backups
 //! - `certificates` authorities for a region that has none · `dev` a cluster on one machine
@@ -27,6 +28,7 @@ pub mod forms;
 pub mod front;
 pub mod identity;
 pub mod keepers;
+pub mod machines;
 pub mod moves;
 mod node;
 pub mod observability;

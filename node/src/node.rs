@@ -12,8 +12,9 @@ mod shown;
 use crate::{
     access::Listener,
     files::{self, Shelf},
-    front::{FrontLayer, FrontState},
+    front::{FrontLayer, FrontState, passing::PassingLayer},
     keepers::{self, attendance::Attendance, power, pulse},
+    machines::Machines,
     observability::{
         alarms::Alarms,
         figures,
@@ -146,6 +147,7 @@ struct Node {
     figures: Arc<keepers::reports::Figures>,
     /// Who attends the windows, while this node leads.
     attendance: Arc<Attendance>,
+    machines: Arc<Machines>,
     /// How the connectors beside this node get on.
     connectors: Arc<keepers::connectors::Connectors>,
     life: Arc<pulse::Life>,
@@ -199,10 +201,12 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     cluster.add_listener(runtime.listener());
     let traces = Arc::new(Traces::start(&settings.tracing, &settings.cluster.name, settings.node.id)?);
     let attendance = Arc::new(Attendance::default());
+    let machines = Arc::new(Machines::new(cluster.clone(), runtime.query.clone()));
     let forwarded = wiring::Forwarded {
         cluster: cluster.clone(),
         handler: runtime.forward_handler(),
         attendance: attendance.clone(),
+        machines: machines.clone(),
         traces: traces.clone(),
     };
     cluster.set_forward_handler(Arc::new(forwarded));
@@ -230,6 +234,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         backups,
         files,
         attendance,
+        machines,
         connectors,
         life: Arc::default(),
         pages: Mutex::new(None),
@@ -312,6 +317,8 @@ impl Node {
         self.tasks.spawn(hand_out::follow(backend.clone()));
         self.tasks.spawn(keepers::attendance::tell(backend.clone(), self.attendance.clone()));
         self.tasks.spawn(keepers::attendance::keep(backend.clone(), self.attendance.clone()));
+        self.tasks.spawn(keepers::offices::tell(backend.clone(), self.machines.clone()));
+        self.tasks.spawn(keepers::offices::keep(backend.clone(), self.machines.clone()));
         self.tasks.spawn(keepers::older_cases::keep(backend.clone()));
         self.tasks.spawn(keepers::feeds::keep(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(quarantine::keep(
@@ -522,9 +529,15 @@ impl Node {
             backups,
             sessions,
             message_bytes_max,
-            |routes| routes.add_service(health).add_service(reflection_v1).add_service(reflection_v1alpha),
+            |routes| {
+                services::with_office_line(routes, backend, &self.machines)
+                    .add_service(health)
+                    .add_service(reflection_v1)
+                    .add_service(reflection_v1alpha)
+            },
         );
         let server = Server::builder()
+            .layer(PassingLayer { front: front.clone(), machines: self.machines.clone() })
             .layer(FrontLayer(front))
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)

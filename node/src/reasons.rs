@@ -127,6 +127,16 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("NODE_STOPPING", "UNAVAILABLE", "the node is going down: resume the stream on another"),
     ("NOT_LEADER", "UNAVAILABLE", "only the leader does this; the metadata `okno-leader` names it"),
     ("NO_LEADER", "UNAVAILABLE", "no leader is known at the moment"),
+    (
+        "OFFICE_ACCOUNT_FOREIGN",
+        "PERMISSION_DENIED",
+        "only an office's own people and devices work through its machine; others use the centre's pages",
+    ),
+    (
+        "OFFICE_MACHINE_UNATTACHED",
+        "UNAVAILABLE",
+        "the cluster has not confirmed this start of the office's machine yet",
+    ),
     ("OUTCOME_UNKNOWN", "ABORTED", "the call may have taken effect: retry with the same request id"),
     ("OVERLOADED", "RESOURCE_EXHAUSTED", "a bound is reached; retry later"),
     (

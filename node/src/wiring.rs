@@ -1,8 +1,8 @@
 //! Small adapters between the parts, because none of them knows another.
 
 use crate::{
-    keepers::attendance::Attendance, observability::traces::Traces, services::members, settings::Settings,
-    tls::PeerDialer,
+    keepers::attendance::Attendance, machines::Machines, observability::traces::Traces, services::members,
+    settings::Settings, tls::PeerDialer,
 };
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -12,7 +12,7 @@ use okno_cluster::{
 };
 use okno_runtime::{
     End, Forwarder, RuntimeFigures, RuntimeSettings,
-    codec::{WIRE_FORM_ATTENDANCE, WIRE_FORM_MEMBERS, trace_of},
+    codec::{WIRE_FORM_ATTENDANCE, WIRE_FORM_MEMBERS, WIRE_FORM_OFFICES, trace_of},
     intake::Intake,
 };
 use std::{sync::Arc, time::Instant};
@@ -48,12 +48,13 @@ impl Forwarder for Forwarding {
     }
 }
 
-/// What other nodes forward to this one: calls, each with a span under its caller's trace; news of workstations;
+/// What other nodes forward to this one: calls, each with a span under its caller's trace; news of workstations and offices;
 /// changes of members.
 pub struct Forwarded {
     pub cluster: Arc<ClusterHandle>,
     pub handler: Arc<dyn ForwardHandler>,
     pub attendance: Arc<Attendance>,
+    pub machines: Arc<Machines>,
     pub traces: Arc<Traces>,
 }
 
@@ -61,6 +62,10 @@ impl ForwardHandler for Forwarded {
     fn handle(&self, from: NodeId, payload: Bytes) -> BoxFuture<'static, Bytes> {
         if let Some(told) = payload.strip_prefix(&[WIRE_FORM_ATTENDANCE]) {
             self.attendance.hear(from, told);
+            return Box::pin(std::future::ready(Bytes::new()));
+        }
+        if let Some(told) = payload.strip_prefix(&[WIRE_FORM_OFFICES]) {
+            self.machines.hear(from, told);
             return Box::pin(std::future::ready(Bytes::new()));
         }
         if payload.starts_with(&[WIRE_FORM_MEMBERS]) {

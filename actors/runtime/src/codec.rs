@@ -230,6 +230,10 @@ pub const WIRE_FORM_ATTENDANCE: u8 = 4;
 /// form, which the answer has alone. The node handles it too.
 pub const WIRE_FORM_MEMBERS: u8 = 5;
 
+/// The form in which nodes tell the leader which offices' machines they have heard, from feature level 8 on: this byte, then
+/// the first form of a list of [`crate::office::Heard`]. The node handles it too.
+pub const WIRE_FORM_OFFICES: u8 = 7;
+
 /// Puts a trace before what [`encode_wire`] encoded; an empty one or one of more than 255 bytes is left out.
 pub fn with_trace(payload: Bytes, trace: &str) -> Bytes {
     let Some(length) = u8::try_from(trace.len()).ok().filter(|length| *length > 0) else { return payload };

@@ -191,6 +191,17 @@ impl Query {
         self.worlds.last()
     }
 
+    /// The same, with a directory that is no older than the snapshot's: a view may show a commit before apply has told of it.
+    pub fn world_of(&self, snapshot: &Snapshot) -> Result<Arc<World>, StorageError> {
+        let this = EntityRef { kind: Kind::Directory, id: okno_domain::directory::ENTITY_ID.to_owned() };
+        if let Ok(key) = entity_key(&this)
+            && let Some((head_index, _)) = snapshot.view.root(&key)?
+        {
+            self.worlds.require(head_index);
+        }
+        self.worlds.current()
+    }
+
     /// A consistent view of this moment. It pins resources: hold it briefly.
     pub fn snapshot(&self) -> Result<Snapshot, StorageError> {
         Snapshot::of(self.reader.view())

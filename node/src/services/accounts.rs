@@ -11,7 +11,7 @@ use crate::{
     convert::{self, timestamp},
     credentials::{self, Factor, Proof, RECOVERY, SECRET},
     failure::Failure,
-    front::CallContext,
+    front::{CallContext, passing},
     sessions::{Sessions, now_ms, session_id},
 };
 use okno_domain::{
@@ -225,6 +225,12 @@ impl Shared {
     }
 }
 
+/// Through an office's machine only its own people and devices sign in. It is said to those who have proven who they are.
+fn expect_own_account(backend: &Backend, context: &CallContext, target: &EntityRef) -> Result<(), Failure> {
+    passing::expect_own_account(&backend.query.world().directory, &target.id)
+        .inspect_err(|failure| backend.record_denial(context, &format!("{} {}", failure.reason(), target.id)))
+}
+
 fn locked(seconds: u64) -> Failure {
     Failure::Refused(refuse(SIGN_IN_LOCKED).with("seconds", seconds.to_string()))
 }
@@ -273,10 +279,12 @@ impl AccountService for Accounts {
             // An answer was lost, and the call made again, perhaps at another node: who knows the secret has signed in.
             let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
             if account.is_some_and(|account| account.session(&session, now_ms()).is_some()) {
+                passing::rests_on(backend.query.applied().0);
                 return Ok(v1::SignInResponse { meta: None, session: session_of() });
             }
             let held = shared.held(&backend, holder, &id)?;
             let (held, factor) = shared.prove(&backend, &context, &turn, held, &target, password).await?;
+            expect_own_account(&backend, &context, &target)?;
             let proof = match factor.filter(|_| held.account.head().second_factor) {
                 None => None,
                 Some(_) if code.trim().is_empty() => {
@@ -389,6 +397,7 @@ impl AccountService for Accounts {
             if let Some(held) = held.as_ref().filter(|held| !held.account.head().first) {
                 let (record, new) = (held.record.clone(), new.clone());
                 if shared.work(&turn, move || credentials::open(&record, &new)).await?.is_some() {
+                    passing::rests_on(backend.query.applied().0);
                     return Ok(v1::SetPasswordResponse { meta: None });
                 }
             }

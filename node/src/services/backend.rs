@@ -286,6 +286,7 @@ impl Backend {
     }
 
     pub fn write_meta(&self, index: u64) -> Option<v1::WriteMeta> {
+        crate::front::passing::rests_on(index);
         Some(v1::WriteMeta {
             applied_index: index,
             served_by: self.node_id,

@@ -28,6 +28,7 @@ mod later;
 mod marks;
 pub(crate) mod members;
 pub mod notices;
+mod office_line;
 mod operations;
 mod paging;
 pub mod pictures;
@@ -219,6 +220,20 @@ pub fn services(
         queues: server!(queue_service_server::QueueServiceServer, queue::Queues(backend.clone())),
         others: more(others).prepare(),
     }
+}
+
+/// Adds the service that offices' machines call. Only a node of the cluster has it.
+pub fn with_office_line(
+    routes: Routes,
+    backend: &Arc<Backend>,
+    machines: &Arc<crate::machines::Machines>,
+) -> Routes {
+    let line = office_line::OfficeLine { backend: backend.clone(), machines: machines.clone() };
+    routes.add_service(
+        v1::office_line_service_server::OfficeLineServiceServer::new(line)
+            .max_decoding_message_size(office_line::REQUEST_BYTES_MAX)
+            .max_encoding_message_size(RESPONSE_BYTES_MAX),
+    )
 }
 
 /// A page of 200 cases of ordinary size stays far below; a response beyond it is a fault of ours.

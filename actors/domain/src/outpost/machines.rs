@@ -142,6 +142,8 @@ impl Work<'_> {
             self.fence();
             return Ok(());
         }
+        // Joining asks for the secret, too: only a program that has opened its disk runs there.
+        let knows = if written.is_some() { knows } else { machine.knows };
         self.put(Machine { starts: pass.starts, start: pass.start, knows, ..machine.clone() });
         // After a restore the cluster gives its blocks again in another series: those of before stay good.
         self.want_numbers();

@@ -135,7 +135,7 @@ pub struct Machine {
     pub start: Uuid,
     /// What its disk's key is made from. It lies beside the state, because the journal keeps events for ever.
     pub secret: Option<BodyRef>,
-    /// The highest feature level that its program knows.
+    /// The highest feature level that its program knows; 0: it has never run, and has no lease.
     pub knows: u32,
     /// Sequence of the last entry that was taken.
     pub told: u64,

@@ -1,6 +1,6 @@
 //! An office's own machine without its network and its clock (R-R8, R-R10; ADR 0021). `okno-office` and the simulator run it.
 //!
-//! - `wire` what crosses the line · `share` the cluster's side of it
+//! - `wire` what crosses the line · `share` the cluster's side of it · `ledger` the leader's count of leases · `outposts` a node's reads
 //! - `line` the lease, what is asked next, where calls go · `copy` the office's share of the state
 //! - `decide` working alone, and the journal · `disk` what is kept
 //!
@@ -13,11 +13,14 @@
 mod copy;
 mod decide;
 mod disk;
+mod ledger;
 mod line;
+mod outposts;
 mod share;
 mod wire;
 
 pub use disk::Notes;
+pub use ledger::{Heard, Ledger};
 pub use line::{LEASE_MS, PULL_WAIT_MS, Route, SILENT_MS, Status};
 pub use share::{Owners, Source};
 pub use wire::{Ask, Asked, Filling, Frame, Place, SAID_BYTES_MAX, Said, Standing};

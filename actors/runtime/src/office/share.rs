@@ -7,7 +7,7 @@
 use super::wire::{Answered, Ask, Filling, Frame, Piece, Place, Said, Standing};
 use crate::{
     codec::{self, TIMERS_PART, What},
-    load::{load_share, unreadable},
+    load::unreadable,
     query::Snapshot,
     work::entity_ref,
 };
@@ -59,6 +59,18 @@ pub(super) const CLOSED: [State; 4] = [State::Issued, State::Withdrawn, State::U
 #[derive(Default)]
 pub struct Owners(Mutex<AHashMap<EntityKey, Box<str>>>);
 
+impl Owners {
+    /// Whether a change of this entity may be news to an office. It reads nothing: a case that is not known yet may.
+    pub fn may_concern(&self, office: &str, entity: &EntityKey) -> bool {
+        match Kind::parse(entity.kind()) {
+            Some(Kind::Queue | Kind::Outpost) => entity.id() == office,
+            Some(Kind::Draft) => entity.id().split_once(':').is_some_and(|(own, _)| own == office),
+            Some(Kind::Case) => self.0.lock().get(entity).is_none_or(|own| **own == *office),
+            kind => kind.is_some_and(|kind| KINDS.contains(&kind)),
+        }
+    }
+}
+
 /// A node at one moment, as it answers an office.
 pub struct Source<'a> {
     pub snapshot: &'a Snapshot,
@@ -76,10 +88,7 @@ pub struct Source<'a> {
 impl Source<'_> {
     /// The office's outpost without its tasks.
     pub fn outpost(&self) -> Result<Outpost, StorageError> {
-        let this = EntityRef { kind: Kind::Outpost, id: self.office.to_owned() };
-        let (from, to) = Outpost::MACHINES;
-        let loaded = load_share::<Outpost>(self.view(), &this, |_| vec![(from.to_owned(), to.to_owned())])?;
-        Ok(loaded.map_or_else(|| Outpost::empty(self.office), |(outpost, _)| outpost))
+        self.snapshot.outpost(self.office)
     }
 
     /// The answer to an ask whose command has applied here. One whose verdict is not [`Verdict::InCharge`] is a refusal: it

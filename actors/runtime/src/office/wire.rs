@@ -138,6 +138,11 @@ pub struct Frame {
 }
 
 impl Frame {
+    /// It is the first of a fetch of the whole share.
+    pub const fn is_fresh(&self) -> bool {
+        self.fresh
+    }
+
     /// A machine that waits is told at once.
     pub fn is_news(&self) -> bool {
         !self.level || self.fresh || !self.pieces.is_empty() || !self.answered.is_empty()

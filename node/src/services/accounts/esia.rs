@@ -219,6 +219,7 @@ impl EsiaService for EsiaCalls {
             let (address, idle_ms) = (context.connection.remote.ip().to_string(), door.accounts.idle_ms);
             let sign_in = EsiaSignIn { oid, session, address, idle_ms, with_second_factor };
             let target = target(Holder::Operator, &id);
+            super::expect_own_account(&backend, &context, &target)?;
             backend.record_operated(&context, &format!("sign-in {} esia:{oid}", target.id))?;
             let command = Command::SignInByEsia(Box::new(sign_in));
             let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;

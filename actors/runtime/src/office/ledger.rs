@@ -1,0 +1,140 @@
+//! The leases of offices' machines, as the leader counts them. Pure: what was heard and the time go in, who is silent comes out.
+//!
+//! Invariants: a machine gets a full lease when the ledger first expects it, so from every new leader and after every reunion;
+//! a ledger not looked at for [`LOOK_WITHIN_MS`] may have missed reports, and grants all leases anew.
+
+use super::LEASE_MS;
+use crate::attendance::LOOK_WITHIN_MS;
+use okno_domain::outpost::{Command, Keeping, Outpost};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// A node's word that it has heard a machine in charge.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Heard {
+    pub office: String,
+    pub generation: u64,
+    pub ago_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Lease {
+    generation: u64,
+    reunions: u64,
+    heard_ms: u64,
+}
+
+/// Times are monotonic, in milliseconds. It holds the offices of the last look, and no others.
+#[derive(Debug, Default)]
+pub struct Ledger {
+    term: u64,
+    looked_ms: u64,
+    leases: BTreeMap<String, Lease>,
+}
+
+impl Ledger {
+    /// A machine that is not expected gets its full lease when it is.
+    pub fn hear(&mut self, heard: &Heard, now_ms: u64) {
+        let lease = self.leases.get_mut(&heard.office).filter(|lease| lease.generation == heard.generation);
+        if let Some(lease) = lease {
+            lease.heard_ms = lease.heard_ms.max(now_ms.saturating_sub(heard.ago_ms));
+        }
+    }
+
+    /// The leader of `term` looks at all outposts, about twice a second. Returns the commands for those whose machine is
+    /// silent, by office, again and again until they have applied. `wall_ms` is since the Unix epoch.
+    pub fn look<'a>(
+        &mut self,
+        term: u64,
+        outposts: impl IntoIterator<Item = &'a Outpost>,
+        now_ms: u64,
+        wall_ms: i64,
+    ) -> Vec<(String, Command)> {
+        let mut before = std::mem::take(&mut self.leases);
+        if term != self.term || now_ms.saturating_sub(self.looked_ms) > LOOK_WITHIN_MS {
+            before.clear();
+        }
+        (self.term, self.looked_ms) = (term, now_ms);
+        let mut lapses = Vec::new();
+        for outpost in outposts.into_iter().filter(|outpost| outpost.head().keeping == Keeping::Cluster) {
+            // One that has only joined has no copy, and could not keep the hall.
+            let Some(machine) = outpost.in_charge().filter(|machine| machine.knows != 0) else { continue };
+            let (generation, reunions) = (machine.generation, outpost.head().reunions);
+            let lease = before
+                .remove(outpost.office())
+                .filter(|lease| (lease.generation, lease.reunions) == (generation, reunions))
+                .unwrap_or(Lease { generation, reunions, heard_ms: now_ms });
+            let silent_ms = now_ms.saturating_sub(lease.heard_ms);
+            if silent_ms >= LEASE_MS {
+                let since_ms = wall_ms.saturating_sub_unsigned(silent_ms);
+                lapses.push((outpost.office().to_owned(), Command::Lapse { generation, reunions, since_ms }));
+            }
+            self.leases.insert(outpost.office().to_owned(), lease);
+        }
+        lapses
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use okno_domain::{
+        entity::Entity,
+        outpost::{Machine, Part, Root, Stage},
+    };
+
+    fn outpost(knows: u32, reunions: u64, keeping: Keeping) -> Outpost {
+        let machine = Machine {
+            generation: 2,
+            stage: Stage::InCharge,
+            since_ms: 0,
+            proof: [0; 32],
+            starts: 1,
+            start: uuid::Uuid::nil(),
+            secret: None,
+            knows,
+            told: 0,
+            told_ms: 0,
+            anew: false,
+        };
+        let root = Root { generation: 2, reunions, keeping, ..Root::default() };
+        Outpost::load("tikhaya", root, vec![(String::new(), Part::Machine(machine.into()))])
+    }
+
+    /// When the first lapse comes, with a look every 500 ms.
+    fn lapses_at(ledger: &mut Ledger, term: u64, outpost: &Outpost, from_ms: u64) -> Option<u64> {
+        (from_ms..from_ms + 20_000).step_by(500).find(|now| !ledger.look(term, [outpost], *now, 0).is_empty())
+    }
+
+    #[test]
+    fn silence_counts_from_the_last_word_of_the_machine_in_charge() {
+        let (mut ledger, linked) = (Ledger::default(), outpost(8, 3, Keeping::Cluster));
+        assert_eq!(ledger.look(1, [&linked], 0, 0), []);
+        let heard = |generation, ago_ms| Heard { office: "tikhaya".into(), generation, ago_ms };
+        ledger.hear(&heard(2, 500), 1_500);
+        ledger.hear(&heard(2, 1_400), 1_600);
+        ledger.hear(&heard(1, 0), 2_000);
+        assert_eq!(lapses_at(&mut ledger, 1, &linked, 2_000), Some(1_000 + LEASE_MS));
+        let lapse = Command::Lapse { generation: 2, reunions: 3, since_ms: 94_500 };
+        assert_eq!(ledger.look(1, [&linked], 6_500, 100_000), [("tikhaya".to_owned(), lapse)]);
+    }
+
+    #[test]
+    fn a_new_leader_a_reunion_and_a_leader_that_stood_still_grant_a_full_lease() {
+        let (mut ledger, linked) = (Ledger::default(), outpost(8, 0, Keeping::Cluster));
+        assert_eq!(lapses_at(&mut ledger, 1, &linked, 0), Some(LEASE_MS));
+        assert_eq!(lapses_at(&mut ledger, 2, &linked, 5_500), Some(5_500 + LEASE_MS));
+        assert_eq!(lapses_at(&mut ledger, 2, &linked, 20_000), Some(20_000 + LEASE_MS));
+        assert_eq!(
+            lapses_at(&mut ledger, 2, &outpost(8, 1, Keeping::Cluster), 25_500),
+            Some(25_500 + LEASE_MS)
+        );
+    }
+
+    #[test]
+    fn nothing_lapses_that_is_alone_already_or_has_only_joined() {
+        for outpost in [outpost(8, 0, Keeping::Office), outpost(0, 0, Keeping::Cluster)] {
+            assert_eq!(lapses_at(&mut Ledger::default(), 1, &outpost, 0), None);
+        }
+    }
+}
