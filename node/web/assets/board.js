@@ -3,7 +3,7 @@
 {
   const button = document.getElementById('sound');
   const audio = new AudioContext();
-  /** What is to be said now, and what of it was said, by its sequence. */
+  /** What is to be said now, and what of it was said, by its name. */
   let calls = [];
   let said = new Set();
   let speaking = false;
@@ -39,8 +39,8 @@
     button.hidden = audio.state === 'running';
     if (speaking || !button.hidden) return;
     speaking = true;
-    for (let call; (call = calls.find((one) => !said.has(one.sequence)));) {
-      said.add(call.sequence);
+    for (let call; (call = calls.find((one) => !said.has(one.name)));) {
+      said.add(call.name);
       await chime();
       await say(call.words);
     }
@@ -49,7 +49,7 @@
 
   addEventListener('okno', ({ detail }) => {
     calls = detail.calls;
-    said = new Set(calls.map((call) => call.sequence).filter((sequence) => said.has(sequence)));
+    said = new Set(calls.map((call) => call.name).filter((name) => said.has(name)));
     speak();
   });
   audio.onstatechange = speak;

@@ -434,7 +434,8 @@ const later = new Map();
 /** Shows a part anew; but what somebody is filling in, pressing or sending at this moment, stays until they are done. */
 function put(place, html) {
   const part = document.getElementById(place);
-  if (!part) return;
+  // A screen reader would say the same once more.
+  if (!part || (part.getAttribute('role') === 'status' && part.innerHTML === html)) return;
   const at = part.contains(document.activeElement) && document.activeElement;
   const typing = at && at.closest('form')?.querySelector('input:not([type=hidden]), select, textarea');
   if (typing || part.querySelector(':active, [aria-busy]')) {

@@ -42,6 +42,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/style/reports.css"),
     include_str!("../assets/style/admin.css"),
     include_str!("../assets/style/registers.css"),
+    include_str!("../assets/style/office.css"),
 );
 const SCRIPTS: &str = concat!(
     include_str!("../assets/page.js"),
@@ -116,7 +117,7 @@ pub async fn serve(Path(name): Path<String>) -> Response {
 /// The worker by which a page goes on at another node. It stands at the root, because it may only speak for what lies below it,
 /// and it knows the addresses of all nodes.
 pub async fn worker(State(app): State<Arc<App>>) -> Response {
-    let addresses = serde_json::to_string(&app.settings.addresses).expect("texts");
+    let addresses = serde_json::to_string(app.settings.others()).expect("texts");
     let text = include_str!("../assets/worker.js").replace("[/* addresses */]", &addresses);
     let headers = [(header::CONTENT_TYPE, JAVASCRIPT), (header::CACHE_CONTROL, "no-cache")];
     (headers, text).into_response()

@@ -3,7 +3,7 @@
 //!
 //! It reads with the session of any officer whose page is open; when that one leaves, with another's.
 
-use crate::screens::lists::every;
+use crate::{office::Line, screens::lists::every, server::Settings};
 use okno_client::{Call, CallError, Client, v1};
 use std::{
     collections::{BTreeMap, HashMap},
@@ -22,6 +22,8 @@ use tokio::{
 const READ_AFTER: Duration = Duration::from_millis(150);
 /// Before the queue is followed again.
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
+/// How often a node asks how the office's own machine is.
+const MACHINE_EVERY: Duration = Duration::from_secs(10);
 
 /// An office's queue at a moment.
 #[derive(Debug)]
@@ -37,6 +39,10 @@ struct Hall {
     picture: watch::Sender<Option<Arc<Picture>>>,
     /// Somebody has done something that may be no event of the queue, or has left.
     wanted: Notify,
+    /// The office's own machine, as a node's pages know it; `None`: it has none.
+    machines: watch::Sender<Option<v1::OfficeMachines>>,
+    /// Somebody may have closed a task.
+    machines_wanted: Notify,
 }
 
 /// The offices whose pages are open here.
@@ -48,11 +54,16 @@ pub struct Seat {
     hall: Arc<Hall>,
     number: u64,
     pub picture: watch::Receiver<Option<Arc<Picture>>>,
+    pub machines: watch::Receiver<Option<v1::OfficeMachines>>,
 }
 
 impl Seat {
     /// Has the picture read anew, for everybody.
     pub fn refresh(&self) {
+        if self.machines.borrow().as_ref().is_some_and(|one| one.tasks_open > 0 || one.alone_since.is_some())
+        {
+            self.hall.machines_wanted.notify_one();
+        }
         self.hall.wanted.notify_one();
     }
 }
@@ -72,7 +83,7 @@ impl Hall {
 
 impl Halls {
     /// Joins an office's hall with the client of an officer who works there.
-    pub fn enter(&self, office: &str, client: Client) -> Seat {
+    pub fn enter(&self, office: &str, client: Client, settings: &Settings) -> Seat {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let mut halls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -81,16 +92,22 @@ impl Halls {
         hall.readers().insert(number, client);
         if known.is_none() {
             halls.insert(office.to_owned(), hall.clone());
-            tokio::spawn(follow(self.clone(), office.to_owned(), hall.clone()));
+            tokio::spawn(follow(self.clone(), office.to_owned(), hall.clone(), settings.clone()));
         }
-        Seat { picture: hall.picture.subscribe(), hall, number }
+        Seat { picture: hall.picture.subscribe(), machines: hall.machines.subscribe(), hall, number }
+    }
+
+    /// How an office's own machine was at the last look; `None`: it has none, or none of its pages is open here.
+    pub fn machines(&self, office: &str) -> Option<v1::OfficeMachines> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(office)?.machines.borrow().clone()
     }
 
     /// Closes a hall that nobody sits in; false: somebody does.
     fn close(&self, office: &str, hall: &Hall) -> bool {
         let mut halls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let empty = hall.readers().is_empty();
-        if empty {
+        // The office may have a new hall by now.
+        if empty && halls.get(office).is_some_and(|open| std::ptr::eq(&**open, hall)) {
             halls.remove(office);
         }
         empty
@@ -99,7 +116,8 @@ impl Halls {
 
 /// Any officer's session will do. One that does not, because it has ended or its officer works elsewhere now, is passed over until all
 /// others have had their turn; its page leaves by itself.
-async fn follow(halls: Halls, office: String, hall: Arc<Hall>) {
+async fn follow(halls: Halls, office: String, hall: Arc<Hall>, settings: Settings) {
+    let mut line = Line::of(&settings);
     let mut after = 0;
     while !halls.close(&office, &hall) {
         let next = {
@@ -108,11 +126,31 @@ async fn follow(halls: Halls, office: String, hall: Arc<Hall>) {
             next.map(|(number, client)| (*number, Reader(client.clone())))
         };
         let Some((number, reader)) = next else { continue };
-        if let Err(error) = read(&halls, &office, &hall, &reader).await {
-            tracing::debug!(office, reason = error.reason(), "an office's queue is read anew");
+        let turn = async {
+            if let Err(error) = read(&halls, &office, &hall, &reader).await {
+                tracing::debug!(office, reason = error.reason(), "an office's queue is read anew");
+            }
+            tokio::time::sleep(AGAIN_AFTER).await;
+        };
+        tokio::select! {
+            () = turn => after = number + 1,
+            () = line.switched() => {}
+            // A machine tells its pages itself.
+            () = look_at_machine(&office, &hall, &reader), if settings.office.is_none() => {}
         }
-        after = number + 1;
-        tokio::time::sleep(AGAIN_AFTER).await;
+    }
+}
+
+/// Never ends. The hall works without it: a node of the release before knows no machines.
+async fn look_at_machine(office: &str, hall: &Hall, reader: &Reader) {
+    loop {
+        let request = v1::ListOfficeMachinesRequest { read: None, office: office.to_owned() };
+        if let Ok(found) = reader.call(request).await {
+            let found = found.offices.into_iter().next();
+            hall.machines.send_if_modified(|known| std::mem::replace(known, found) != *known);
+        }
+        // Either way it is time to look again.
+        let _ = tokio::time::timeout(MACHINE_EVERY, hall.machines_wanted.notified()).await;
     }
 }
 

@@ -9,6 +9,7 @@
 //! - `visit` who is at the browser · `trouble` how a call without a result is shown · `forms` ids and fields of forms
 //! - `ui` the frame of a page and its parts, in both languages
 //! - `live` the open connection of a page: what changes on it, and the workstation's lease · `hall` what pages of an office share
+//! - `office` what the program of an office's machine tells its pages
 //! - `screens` one module per screen
 //!
 //! Rules

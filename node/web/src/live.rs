@@ -8,8 +8,9 @@
 //! script opens the connection anew when its window gets the focus.
 
 use crate::{
-    hall::{Halls, Picture, Seat},
-    screens::desk,
+    hall::{Picture, Seat},
+    office::Line,
+    screens::{desk, office::notice::Notice},
     ui::words::notices,
     visit::{Instead, Signed},
 };
@@ -41,6 +42,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(14);
 const DRAW_AFTER: Duration = Duration::from_millis(150);
 /// Before a stream of the cluster is opened again.
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
+/// The same for one that an office does not serve alone. It is opened at once when the line is back.
+const ALONE_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
 /// Becomes true when the server stops.
 #[derive(Clone)]
@@ -56,7 +59,6 @@ impl Stop {
 pub async fn serve(
     signed: Result<Signed, Instead>,
     Extension(stop): Extension<Stop>,
-    Extension(halls): Extension<Halls>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
     small(upgrade).on_upgrade(move |mut socket| async move {
@@ -70,7 +72,7 @@ pub async fn serve(
             Err(Instead::Trouble(_) | Instead::Later(_)) => return,
         };
         let (down, up) = socket.split();
-        Page { signed, down, shown: BTreeMap::new() }.run(up, stop, halls).await;
+        Page { signed, down, shown: BTreeMap::new(), was_alone: false }.run(up, stop).await;
     })
 }
 
@@ -109,8 +111,9 @@ impl Notices {
     }
 
     fn opened(&mut self, stream: Result<Streaming<v1::WatchNoticesResponse>, okno_client::CallError>) {
+        let alone = stream.as_ref().is_err_and(|error| error.reason() == "LINE_NEEDED");
         self.stream = stream.ok();
-        self.again = Instant::now() + AGAIN_AFTER;
+        self.again = Instant::now() + if alone { ALONE_AGAIN_AFTER } else { AGAIN_AFTER };
     }
 }
 
@@ -169,23 +172,30 @@ struct Page {
     down: SplitSink<WebSocket, Message>,
     /// What the page shows, by the id of its place: only changes are sent.
     shown: BTreeMap<&'static str, String>,
+    /// The page has said that the office works alone: it says as well when that is over.
+    was_alone: bool,
 }
 
 /// Until the office's picture has changed; for a page without an office, never.
 async fn changed(seat: &mut Option<Seat>) {
-    if let Some(seat) = seat
-        && seat.picture.changed().await.is_ok()
-    {
-        return;
+    if let Some(seat) = seat {
+        tokio::select! {
+            Ok(()) = seat.picture.changed() => return,
+            Ok(()) = seat.machines.changed() => return,
+            else => {}
+        }
     }
     std::future::pending().await
 }
 
 impl Page {
-    async fn run(mut self, mut up: futures::stream::SplitStream<WebSocket>, mut stop: Stop, halls: Halls) {
+    async fn run(mut self, mut up: futures::stream::SplitStream<WebSocket>, mut stop: Stop) {
+        let app = self.signed.visit.app.clone();
+        let mut line = Line::of(&app.settings);
         let officer = ["officer", "head"].contains(&self.signed.me.role.as_str());
         let office = self.signed.office().ok().filter(|_| officer).cloned();
-        let enter = |office: &v1::Office| halls.enter(&office.code, self.signed.client.clone());
+        let enter =
+            |office: &v1::Office| app.halls.enter(&office.code, self.signed.client.clone(), &app.settings);
         let mut seat = office.as_ref().map(enter);
         let mut notices = Notices::new();
         let mut standing: Vec<v1::Notice> = Vec::new();
@@ -222,6 +232,15 @@ impl Page {
                     }
                 }
                 () = changed(&mut seat) => draw = Some(Instant::now()),
+                switched = line.changed() => {
+                    if switched {
+                        (notices, lease, attach_at) = (Notices::new(), None, attach_at.map(|_| Instant::now()));
+                        standing.clear();
+                        // Before anything is opened, which may take a while.
+                        if !self.draw(None, &standing).await { return }
+                    }
+                    draw = draw.or(Some(Instant::now() + DRAW_AFTER));
+                }
                 told = notices.next() => {
                     match told.map(|told| told.update) {
                         // Something may be over: what still stands is told anew.
@@ -271,7 +290,16 @@ impl Page {
 
     /// Sends what has changed on the page; false: the browser is gone.
     async fn draw(&mut self, queue: Option<(&v1::Office, &Picture)>, standing: &[v1::Notice]) -> bool {
-        let mut fresh = vec![("notices", notices(self.signed.l, standing).into_string())];
+        let (l, line) = (self.signed.l, Notice::of(&self.signed));
+        self.was_alone |= !line.said.is_empty();
+        let back = l.t("Связь с центром восстановлена", "The line is back");
+        let said = if self.was_alone && line.said.is_empty() { back } else { line.said };
+        let mut fresh = vec![
+            ("notices", notices(l, standing).into_string()),
+            ("task-count", line.count().into_string()),
+            ("line", line.shown.into_string()),
+            ("line-said", maud::html! { (said) }.into_string()),
+        ];
         if let Some((office, picture)) = queue {
             fresh.push(("strip", desk::strip(&self.signed, office, picture).into_string()));
         }

@@ -72,6 +72,7 @@ pub struct App {
     pub settings: Settings,
     /// Calls for nobody; `visit` gives each browser its own.
     pub client: Client,
+    pub halls: Halls,
     /// Content security policy, made once.
     policy: HeaderValue,
 }
@@ -84,8 +85,8 @@ pub async fn serve(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let tls = settings.tls.clone().map(TlsFiles::server).transpose().map_err(io::Error::other)?;
-    let policy = policy(&settings.addresses);
-    let app = Arc::new(App { settings, client, policy });
+    let policy = policy(settings.others());
+    let app = Arc::new(App { settings, client, halls: Halls::default(), policy });
     let (stopping, stopped) = tokio::sync::watch::channel(false);
     let live = live::Stop(stopped);
     let router = router(app, live).into_make_service_with_connect_info::<Remote>();
@@ -110,7 +111,7 @@ pub async fn serve(
 
 fn router(app: Arc<App>, live: live::Stop) -> Router {
     let addresses: Vec<HeaderValue> =
-        app.settings.addresses.iter().filter_map(|own| own.parse().ok()).collect();
+        app.settings.others().iter().filter_map(|own| own.parse().ok()).collect();
     let others = CorsLayer::new()
         .allow_origin(AllowOrigin::list(addresses))
         .allow_credentials(true)
@@ -126,17 +127,16 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         ])
         .max_age(Duration::from_secs(3_600));
     Router::new()
-        .merge(screens::routes())
+        .merge(screens::routes().layer(middleware::from_fn_with_state(app.clone(), screens::office::instead)))
         .route("/live", get(live::serve))
         .route("/assets/{name}", get(assets::serve))
         .route("/worker.js", get(assets::worker))
         .route(
             "/nodes",
-            get(|State(app): State<Arc<App>>| async move { axum::Json(app.settings.addresses.clone()) }),
+            get(|State(app): State<Arc<App>>| async move { axum::Json(app.settings.others().to_vec()) }),
         )
         .fallback(screens::lost)
         .layer(axum::Extension(live))
-        .layer(axum::Extension(Halls::default()))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
         .layer(middleware::from_fn_with_state(app.clone(), own_pages_only))
         .layer(others)

@@ -3,8 +3,11 @@
 //! The script puts the message above the form that was sent, marks its fields, and leaves the form alone. Without the script it is
 //! a page of its own, from which one goes back to the form.
 
-use crate::ui::{Language, page};
-use axum::response::{IntoResponse, Response};
+use crate::ui::{Language, page, words};
+use axum::{
+    Extension,
+    response::{IntoResponse, Response},
+};
 use http::StatusCode;
 use maud::html;
 use okno_client::{CallError, Class};
@@ -21,6 +24,8 @@ pub struct Trouble {
     pub fields: BTreeMap<String, String>,
     /// Facts that the cluster gave with its refusal.
     pub details: BTreeMap<String, String>,
+    /// The office works alone, and the cluster might have had the answer.
+    pub waits_for_line: bool,
 }
 
 /// What screens answer.
@@ -36,6 +41,7 @@ impl Trouble {
             text: text.into(),
             fields: BTreeMap::new(),
             details: BTreeMap::new(),
+            waits_for_line: false,
         }
     }
 
@@ -72,21 +78,45 @@ impl Trouble {
             l,
             status: if refused { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::SERVICE_UNAVAILABLE },
             reason: problem.reason.clone(),
-            text: if refused { problem.message.clone() } else { wait.to_owned() },
+            text: match problem.reason.as_str() {
+                // In English, the cluster's words are for programmers.
+                "LINE_NEEDED" if l == Language::English => {
+                    "This needs the line to the centre. Try again when it is back.".to_owned()
+                }
+                _ if refused => problem.message.clone(),
+                _ => wait.to_owned(),
+            },
             fields: BTreeMap::new(),
             details: problem.details.clone(),
+            waits_for_line: problem.reason == "LINE_NEEDED",
         }
     }
 
     pub fn is(&self, reason: &str) -> bool {
         self.reason == reason
     }
+
+    /// The same as an office says it that works alone: what its copy has not may well exist.
+    #[must_use]
+    pub fn alone(self) -> Self {
+        if !self.is("CASE_UNKNOWN") {
+            return self;
+        }
+        Self { text: words::only_open_cases(self.l).to_owned(), waits_for_line: true, ..self }
+    }
+
+    pub fn title(&self) -> &'static str {
+        match self.waits_for_line {
+            true => self.l.t("Нужна связь с центром", "This needs the line"),
+            false => self.l.t("Не получилось", "That did not work"),
+        }
+    }
 }
 
 impl IntoResponse for Trouble {
     fn into_response(self) -> Response {
         let l = self.l;
-        let title = l.t("Не получилось", "That did not work");
+        let title = self.title();
         let body = html! {
             h1 { (title) }
             div #trouble role="alert" data-reason=(self.reason) {
@@ -103,6 +133,6 @@ impl IntoResponse for Trouble {
                 }
             }
         };
-        (self.status, page::bare(l, title, body)).into_response()
+        (self.status, Extension(self), page::bare(l, title, body)).into_response()
     }
 }

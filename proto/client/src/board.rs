@@ -5,6 +5,8 @@ use crate::{client::Client, error::CallError, resumed::Resumed};
 use okno_proto::v1::{TicketRef, WatchBoardRequest, WatchBoardResponse};
 use std::collections::BTreeMap;
 
+const PATH: &str = "/okno.v1.QueueService/WatchBoard";
+
 /// What a board shows, kept from its frames.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Board {
@@ -47,10 +49,15 @@ pub struct BoardWatch(Resumed<WatchBoardRequest, WatchBoardResponse>);
 
 impl BoardWatch {
     pub fn new(client: Client, request: WatchBoardRequest) -> Self {
-        let path = "/okno.v1.QueueService/WatchBoard";
-        Self(Resumed::new(client, path, request, |request, frame: &WatchBoardResponse| {
+        Self(Resumed::new(client, PATH, request, |request, frame: &WatchBoardResponse| {
             request.after = Some(frame.sequence);
         }))
+    }
+
+    /// The same, which begins with the whole picture whenever it is taken up. For an office's machine: alone, it counts other
+    /// sequences than the cluster.
+    pub fn afresh(client: Client, request: WatchBoardRequest) -> Self {
+        Self(Resumed::new(client, PATH, WatchBoardRequest { after: None, ..request }, |_, _| {}))
     }
 
     /// The next frame; one without entries is a sign of life. Fails when the cluster refuses the watch, or when no node

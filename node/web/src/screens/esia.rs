@@ -91,7 +91,7 @@ impl Said {
 /// Under the form for the password. The target keeps the script from fetching what leads to another site.
 pub fn offer(visit: &Visit, to: &str) -> Markup {
     let query = serde_urlencoded::to_string([("to", own(to))]).unwrap_or_default();
-    html! { @if visit.app.settings.esia {
+    html! { @if visit.app.settings.esia && !visit.is_alone() {
         p { a.button href={ "/esia/go?" (query) } target="_self" { (visit.l.t("Войти через Госуслуги", "Sign in through ESIA")) } }
     } }
 }

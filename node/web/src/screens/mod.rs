@@ -16,6 +16,7 @@ pub mod lists;
 mod marks;
 mod names;
 mod notices;
+pub mod office;
 pub mod prints;
 mod public;
 mod reception;
@@ -59,6 +60,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(prints::routes())
         .merge(requests::routes())
         .merge(notices::routes())
+        .merge(office::routes())
         .merge(reception::routes())
         .merge(registers::routes())
         .merge(device::routes())

@@ -39,6 +39,7 @@ async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
     let l = visit.l;
     let content = html! {
         h1 { (l.t("Вход", "Sign in")) }
+        @if visit.is_alone() { p.note { (l.t("Офис работает без связи. Его сотрудники входят как обычно, с паролем.", "The office works alone. Its people sign in as usual, with their passwords.")) } }
         form method="post" action="/sign-in" {
             (request()) (seed())
             input type="hidden" name="to" value=(own(&ask.to));

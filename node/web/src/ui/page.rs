@@ -1,7 +1,7 @@
 //! The frame of every page. The script replaces `main` when one goes from page to page, so that the page's connection stays open.
 
 use super::{Language, words};
-use crate::{assets, visit::Signed};
+use crate::{assets, screens::office::notice::Notice, visit::Signed};
 use maud::{DOCTYPE, Markup, html};
 
 /// A page and the way to it: address, words, roles.
@@ -30,6 +30,7 @@ const PLACES: &[Place] = &[
     ("/admin/registers", "Реестры", "Registers", KEEPERS),
     ("/admin/forms", "Бланки", "Forms", KEEPERS),
     ("/admin/devices", "Устройства", "Devices", KEEPERS),
+    ("/admin/machines", "Серверы офисов", "Office machines", KEEPERS),
     ("/head/reports", "Отчёты", "Reports", &["administrator", "auditor"]),
     ("/admin/cluster", "Система", "System", KEEPERS),
 ];
@@ -83,6 +84,7 @@ pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
     let working = !signed.me.password_due && !signed.me.second_factor_due;
     let places = PLACES.iter().filter(|(.., roles)| working && roles.contains(&signed.me.role.as_str()));
     let officer = working && OFFICERS.contains(&signed.me.role.as_str());
+    let line = Notice::of(signed);
     let body = html! {
         body data-live=[working.then_some("/live")] {
             a.skip href="#main" { (l.t("К содержанию", "To the content")) }
@@ -91,6 +93,9 @@ pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
                     @for (address, russian, english, _) in places {
                         a href=(address) aria-current=[path.starts_with(address).then_some("page")] { (l.t(russian, english)) }
                     }
+                    @if officer {
+                        a href="/tasks" aria-current=[(path == "/tasks").then_some("page")] { (l.t("Расхождения", "Tasks")) " " span #task-count { (line.count()) } }
+                    }
                 }
                 div.me {
                     a href="/account" { (signed.me.name) }
@@ -98,6 +103,8 @@ pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
                     form method="post" action="/sign-out" { (super::parts::request()) button.plain { (l.t("Выйти", "Sign out")) } }
                 }
             }
+            section #line aria-label=(l.t("Связь офиса с центром", "The office's line")) { (line.shown) }
+            p #line-said.unseen role="status" { (line.said) }
             div #notices aria-live="polite" {}
             @if officer { section #strip aria-label=(l.t("Очередь", "Queue")) {} }
             main #main tabindex="-1" { (content) }

@@ -93,6 +93,16 @@ pub fn nothing(words: &str) -> Markup {
     html! { p.nothing { (words) } }
 }
 
+/// In place of a part of a page that an office cannot show while it works alone.
+pub fn waits_for_line(l: Language, id: &str, title: &str) -> Markup {
+    html! {
+        section.panel.unprinted id=(id) {
+            h2 { (title) }
+            p.waits { (l.t("Будет доступно, когда появится связь.", "Available when the line is back.")) }
+        }
+    }
+}
+
 /// Something good or bad that was just done.
 pub fn note(l: Language, good: bool, words: &str) -> Markup {
     let said = if good { l.t("Готово: ", "Done: ") } else { l.t("Внимание: ", "Attention: ") };

@@ -6,6 +6,7 @@ mod cluster;
 mod devices;
 mod difference;
 mod fields;
+mod machines;
 mod offices;
 mod people;
 mod queue;
@@ -47,6 +48,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(catalogue::routes())
         .merge(templates::routes())
         .merge(devices::routes())
+        .merge(machines::routes())
         .merge(cluster::routes())
 }
 

@@ -6,6 +6,7 @@
 use super::{Place, office};
 use crate::{
     live::Stop,
+    office::Line,
     trouble::{Shown, Trouble},
     ui::{Language, time},
     visit::Device,
@@ -21,7 +22,7 @@ use axum::{
 use futures::{SinkExt, StreamExt, stream};
 use maud::{Markup, html};
 use okno_client::{
-    Board, BoardWatch,
+    Board, BoardWatch, CallError,
     v1::{self, BoardEntry, BoardState},
 };
 use serde_json::{Value, json};
@@ -45,8 +46,7 @@ pub async fn serve(
     Extension(stop): Extension<Stop>,
     upgrade: WebSocketUpgrade,
 ) -> Shown<Response> {
-    let request = v1::WatchBoardRequest { office: place.office.clone(), ..Default::default() };
-    let mut watch = BoardWatch::new(device.client.clone(), request);
+    let mut watch = Watch::new(&device, &place);
     let (office, first) = tokio::join!(office(&device, &place.office), watch.next());
     let offset = office?.utc_offset_minutes;
     let mut board = Board::default();
@@ -55,12 +55,39 @@ pub async fn serve(
         .on_upgrade(move |socket| follow(device, place, offset, board, watch, socket, stop)))
 }
 
+/// A board's frames from whichever side answers.
+struct Watch {
+    frames: BoardWatch,
+    line: Line,
+    device: Device,
+    place: Place,
+}
+
+impl Watch {
+    fn new(device: &Device, place: &Place) -> Self {
+        let settings = &device.visit.app.settings;
+        let request = v1::WatchBoardRequest { office: place.office.clone(), ..Default::default() };
+        let open = if settings.office.is_some() { BoardWatch::afresh } else { BoardWatch::new };
+        let frames = open(device.client.clone(), request);
+        Self { frames, line: Line::of(settings), device: device.clone(), place: place.clone() }
+    }
+
+    async fn next(&mut self) -> Result<v1::WatchBoardResponse, CallError> {
+        loop {
+            tokio::select! {
+                frame = self.frames.next() => return frame,
+                () = self.line.switched() => *self = Self::new(&self.device, &self.place),
+            }
+        }
+    }
+}
+
 async fn follow(
     device: Device,
     place: Place,
     offset: i32,
     mut board: Board,
-    watch: BoardWatch,
+    watch: Watch,
     socket: WebSocket,
     mut stop: Stop,
 ) {
@@ -149,8 +176,14 @@ fn spoken(entries: &[&BoardEntry]) -> Vec<Value> {
     entries
         .iter()
         .filter(|entry| entry.state() == BoardState::Called && !entry.spoken.is_empty())
-        .map(|entry| json!({ "sequence": entry.sequence, "words": entry.spoken }))
+        .map(|entry| json!({ "name": name(entry), "words": entry.spoken }))
         .collect()
+}
+
+/// What tells one call from another. Not its sequence: an office's machine and the cluster give the same call different ones.
+fn name(entry: &BoardEntry) -> String {
+    let ticket = entry.ticket.clone().unwrap_or_default();
+    format!("{}:{}:{}:{}", ticket.day, ticket.number, entry.window, entry.calls)
 }
 
 #[cfg(test)]
@@ -184,5 +217,12 @@ mod tests {
         assert_eq!(html.matches("fresh").count(), 1);
         let words: Vec<Value> = spoken(&entries).iter().map(|call| call["words"].clone()).collect();
         assert_eq!(words, ["талон А001", "талон А002"]);
+    }
+
+    #[test]
+    fn a_call_is_the_same_under_another_sequence() {
+        let call = entry(1, "А001", BoardState::Called, 10);
+        assert_eq!(name(&call), name(&BoardEntry { sequence: 40, ..call.clone() }));
+        assert_ne!(name(&call), name(&BoardEntry { calls: call.calls + 1, ..call.clone() }));
     }
 }

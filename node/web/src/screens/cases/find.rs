@@ -4,7 +4,7 @@
 
 use crate::{
     trouble::{Shown, Trouble},
-    ui::{Language, parts::nothing},
+    ui::{Language, parts::nothing, words},
     visit::Signed,
 };
 use futures::future::join_all;
@@ -70,13 +70,15 @@ pub struct Found {
     troubles: Vec<(Way, Trouble)>,
     /// Too little was typed to look for.
     short: bool,
+    /// Only the office's copy was searched.
+    alone: bool,
 }
 
 pub async fn find(signed: &Signed, text: &str) -> Shown<Found> {
     let office = &signed.office()?.code;
     let text = bare(text);
     let ways = ways(&text);
-    let mut found = Found { short: ways.is_empty(), ..Found::default() };
+    let mut found = Found { short: ways.is_empty(), alone: signed.visit.is_alone(), ..Found::default() };
     let answers = join_all(ways.iter().map(|way| {
         let filter = v1::CaseFilter { by: Some(filter(*way, office, text.clone())) };
         signed.call(v1::ListCasesRequest { filter: Some(filter), page_size: SHOWN, ..Default::default() })
@@ -111,6 +113,7 @@ impl Found {
                     p { (l.t("Если это номер дела, одна из цифр неверна: сверьте с распиской.", "If this is the number of a case, a digit is wrong.")) }
                 }
             }
+            @if self.alone && !self.short { p.waits #only-open { (words::only_open_cases(l)) } }
             @if self.more { p { (l.t("Показаны не все: введите больше.", "There are more: type on.")) } }
             @for (_, trouble) in self.troubles.iter().filter(|one| !wrong_digit(one)) { (not_yet(l, trouble)) }
         }

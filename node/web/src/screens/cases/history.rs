@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};
 use std::collections::BTreeMap;
 
-/// The whole history, oldest first.
+/// The whole history, oldest first; of an office that works alone, what it has.
 pub async fn events(signed: &Signed, id: &str) -> Shown<Vec<v1::JournalEvent>> {
     let mut events = Vec::new();
     let mut page_token = String::new();
@@ -21,7 +21,10 @@ pub async fn events(signed: &Signed, id: &str) -> Shown<Vec<v1::JournalEvent>> {
             page_token,
             ..Default::default()
         };
-        let page = signed.call(request).await?;
+        let page = match signed.call(request).await {
+            Err(trouble) if trouble.is("LINE_NEEDED") => return Ok(events),
+            page => page?,
+        };
         events.extend(page.events);
         page_token = page.next_page_token;
         if page_token.is_empty() {
@@ -69,6 +72,7 @@ pub fn section(
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
     offset: i32,
+    alone: bool,
 ) -> Markup {
     // What the cluster does within itself tells an officer nothing, and a refusal is told by its step.
     let within =
@@ -82,6 +86,7 @@ pub fn section(
     html! {
         section #history.panel {
             h2 { (l.t("История", "History")) }
+            @if alone { p.waits { (l.t("Без связи видна только часть истории: то, что сделано в офисе с тех пор, как она пропала.", "Without the line only a part of the history is seen: what the office has done since it broke.")) } }
             ol.timeline { @for events in told.chunk_by(together).rev() {
                 li {
                     time { (time::moment(events[0].time.as_ref(), offset)) }

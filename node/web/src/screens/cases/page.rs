@@ -13,7 +13,7 @@ use crate::{
     trouble::Shown,
     ui::{
         Language, page,
-        parts::{act, note},
+        parts::{act, note, waits_for_line},
         time, words,
     },
     visit::Signed,
@@ -37,10 +37,14 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
         crate::screens::scans::case::of(&signed, &id),
         notices::load(&signed, &id)
     );
-    let notices = notices?;
+    let notices = match notices {
+        Err(trouble) if trouble.waits_for_line => None,
+        notices => Some(notices?),
+    };
     // A node of the release before knows no scans, and the case is shown all the same.
     let scans = scans.unwrap_or_default();
     let printed = prints::list(&signed, &id).await.unwrap_or_default();
+    let alone = signed.visit.is_alone();
     let asked = asks::load(&signed, &id).await;
     let offset = offset(&signed, &case.office);
     let guide = guides::panel(&signed, &case.service, false).await;
@@ -62,8 +66,11 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
                 (asks::section(l, &case, &asked, offset))
                 (requests(l, &case, &asked, &catalogue, offset))
                 (prints::section(l, &case, &printed, &people, offset))
-                (notices::section(l, &case, &notices, offset))
-                (history::section(l, &case, &events, &catalogue, &people, offset))
+                @match &notices {
+                    Some(notices) => (notices::section(l, &case, notices, offset)),
+                    None => (waits_for_line(l, "told", l.t("Уведомления заявителю", "Notices to the applicant"))),
+                }
+                (history::section(l, &case, &events, &catalogue, &people, offset, alone))
             }
             div {
                 section.panel { (facts(l, &case, &people, officer, offset)) (take_over(&signed, &case, officer)) }

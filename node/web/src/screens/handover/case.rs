@@ -8,7 +8,7 @@ use crate::{
     trouble::{Shown, Trouble},
     ui::{
         Language,
-        parts::{Field, act, field, request},
+        parts::{Field, act, field, request, waits_for_line},
         time,
     },
     visit::Signed,
@@ -42,7 +42,14 @@ pub async fn panel(signed: &Signed, case: &v1::Case) -> Markup {
     }
     // A node of the release before knows no sets, and the case is shown all the same.
     let set = signed.call(v1::GetDocumentSetRequest { case_id: case.case_id.clone(), read: None }).await;
-    html! { @if let Ok(set) = set { (way(signed.l, case, &set)) } }
+    let l = signed.l;
+    match set {
+        Ok(set) => way(l, case, &set),
+        Err(trouble) if trouble.waits_for_line && case.state() == CaseState::Accepted => {
+            waits_for_line(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
+        }
+        Err(_) => html! {},
+    }
 }
 
 fn application(signed: &Signed, case: &v1::Case) -> Markup {

@@ -5,6 +5,7 @@ mod consultations;
 mod csv;
 mod deadlines;
 mod figures;
+mod machine;
 mod marks;
 mod now;
 mod period;
@@ -31,6 +32,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/head/period", get(figures::show))
         .route("/head/period.csv", get(figures::download))
         .route(marks::PATH, get(marks::show))
+        .route(machine::PATH, get(machine::show))
         .route("/head/deadlines", get(deadlines::show))
         .route("/head/consultations", get(consultations::show))
         .route("/head/signs", get(signs::show))
@@ -96,6 +98,7 @@ fn surround(
         ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
         ("/head/consultations", l.t("Консультации", "Consultations")),
         (marks::PATH, l.t("Оценки", "Marks")),
+        (machine::PATH, l.t("Офисный сервер", "Office machine")),
     ];
     let common = [
         ("/head/reports", l.t("Отчёты", "Reports")),

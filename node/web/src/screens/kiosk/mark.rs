@@ -41,10 +41,19 @@ fn number(l: Language, refusal: &str) -> Markup {
     screen(l, l.t("Какое дело вы оцениваете?", "Which case do you rate?"), "/kiosk", content)
 }
 
+/// While the office works alone.
+const fn later(l: Language) -> &'static str {
+    l.t(
+        "Сейчас оценку принять нельзя. Её можно поставить позже, и из дома тоже.",
+        "Marks cannot be taken now. You can give yours later, also from home.",
+    )
+}
+
 async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
     let l = device.l;
     let checked = match device.call(sent.check()).await {
         Err(trouble) if trouble.reason.starts_with("MARK_") => return Ok(number(l, &trouble.text)),
+        Err(trouble) if trouble.waits_for_line => return Ok(number(l, later(l))),
         checked => checked?,
     };
     let content = html! {
@@ -83,7 +92,10 @@ async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
 
 async fn give(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
     let l = device.l;
-    device.call(sent.give()).await?;
+    match device.call(sent.give()).await {
+        Err(trouble) if trouble.waits_for_line => return Ok(number(l, later(l))),
+        given => given?,
+    };
     let content = html! {
         div.sorry { h1 { (thanks(l)) } }
         nav.steps data-back="/kiosk/over" data-after="8" aria-label=(l.t("Шаги", "Steps")) {

@@ -147,8 +147,10 @@ async fn begin(device: Device) -> Shown<Markup> {
                 a.tile.booked href="/kiosk/booking" {
                     (tile(l.t("У меня запись", "I have an appointment"), l.t("Понадобится код из шести цифр", "You need its code of six digits")))
                 }
-                a.tile.second.rate href=(mark::PATH) {
-                    (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
+                @if !device.visit.is_alone() {
+                    a.tile.second.rate href=(mark::PATH) {
+                        (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
+                    }
                 }
             }
         }))

@@ -23,6 +23,7 @@ pub struct Sorry {
 pub fn address(trouble: &Trouble) -> Option<String> {
     let detail = match trouble.reason.as_str() {
         "OFFICE_CLOSED" | "TICKETS_EXHAUSTED" | "SERVICE_INACTIVE" | "SERVICE_UNKNOWN" | "BOOKING_LATE" => "",
+        "OFFICE_ALONE" | "LINE_NEEDED" => "",
         "BOOKING_EARLY" => "from_ms",
         "BOOKING_STATE" => "state",
         _ => return None,
@@ -39,6 +40,15 @@ pub async fn show(device: Device, Query(sorry): Query<Sorry>) -> Shown<Markup> {
         ("TICKETS_EXHAUSTED", _) => (
             l.t("Талоны на сегодня закончились", "There are no tickets left for today"),
             l.t("Подойдите к сотруднику или приходите завтра.", "Ask the staff, or come tomorrow.")
+                .to_owned(),
+        ),
+        ("OFFICE_ALONE", _) => (
+            l.t("Этот терминал сейчас не выдаёт талоны", "This kiosk gives no tickets now"),
+            l.t("Пожалуйста, подойдите к сотруднику.", "Please ask the staff.").to_owned(),
+        ),
+        ("LINE_NEEDED", _) => (
+            l.t("Сейчас это недоступно", "This is not available now"),
+            l.t("Попробуйте позже. Талоны выдаются как обычно.", "Try later. Tickets are given as usual.")
                 .to_owned(),
         ),
         ("BOOKING_EARLY", from) => {

@@ -81,7 +81,11 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> Shown {
         booking: Some(v1::BookingRef { day, code }),
     };
     let answer = device.call(request).await.map_err(|mut trouble| {
-        if trouble.is("BOOKING_UNKNOWN") {
+        if trouble.is("BOOKING_UNKNOWN") && device.visit.is_alone() {
+            // It may have been booked since the line broke.
+            let words = "Запись не найдена. Проверьте цифры. Если они верны, подойдите к сотруднику: вас примут.";
+            trouble.text = l.t(words, "The appointment was not found. Check the digits. If they are right, ask the staff: you will be served.").to_owned();
+        } else if trouble.is("BOOKING_UNKNOWN") {
             trouble.text = l
                 .t(
                     "На сегодня такой записи нет. Проверьте цифры.",

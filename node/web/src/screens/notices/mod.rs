@@ -65,7 +65,10 @@ fn looks_mobile(phone: &str) -> bool {
 /// For the reception's last form. Nothing is ticked: it is the applicant who chooses.
 pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
     let l = signed.l;
-    let ways = or_nothing(signed.call(v1::GetNoticeRulesRequest::default()).await)?.ways;
+    let ways = match or_nothing(signed.call(v1::GetNoticeRulesRequest::default()).await) {
+        Err(trouble) if trouble.waits_for_line => return Ok(later(l)),
+        rules => rules?.ways,
+    };
     let offers = [
         (
             "sms",
@@ -98,6 +101,14 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
             }
         }
     })
+}
+
+/// In place of [`offer`] while the office works alone.
+fn later(l: Language) -> Markup {
+    html! { p.waits #notify { (l.t(
+        "Уведомления заявителю можно будет выбрать в деле, когда появится связь.",
+        "Notices to the applicant can be chosen in the case when the line is back.",
+    )) } }
 }
 
 /// Keeps what was ticked in [`offer`].

@@ -18,6 +18,7 @@ use http::request::Parts;
 use maud::{Markup, html};
 use okno_client::v1;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// Fields of forms by their names. An empty one is as good as none.
@@ -212,9 +213,9 @@ impl Reception {
         }
     }
 
-    /// Changes whenever something in the draft does.
+    /// Changes whenever something in the draft does. Not the draft's own revision, which an office that was alone has counted otherwise.
     pub fn revision(&self) -> String {
-        self.revision.to_string()
+        hex::encode(&Sha256::digest(self.stored.text())[..8])
     }
 
     /// The acceptance was begun, and how it ended is not known here.
@@ -229,7 +230,8 @@ impl Reception {
 
     /// Refuses a form of another reception.
     pub fn expect(&self, base: &str) -> Shown<()> {
-        if self.base() == base {
+        // An office's copy has no drafts that were removed: where none ever was, none is over.
+        if self.base() == base || self.revision == 0 {
             return Ok(());
         }
         let words = "Этот приём уже закончен. Обновите страницу, чтобы начать новый.";

@@ -119,6 +119,13 @@ pub async fn show(signed: Signed, Query(ask): Query<Fields>) -> Shown {
             let from = source(&signed, &known.case);
             notice(signed.l, prefix, &from, fields.iter().filter(|(name, _)| *name != asked)).into_response()
         }
+        None if name == "document" && signed.visit.is_alone() => {
+            let words = signed.l.t(
+                "Открытых дел с этим документом в офисе нет; прежние визиты без связи не видны",
+                "The office has no open case with this document; earlier visits are not seen without the line",
+            );
+            html! { p { small { (words) } } }.into_response()
+        }
         // Only the document says who it is: a new one may belong to somebody who is known by СНИЛС.
         None if name == "document" => {
             let words =

@@ -42,7 +42,7 @@ pub(super) async fn show(
         h1 { (request.title) @if told.page > 1 { (l.t(", страница ", ", page ")) (told.page) } }
         p.subject { a #back href=(format!("/cases/{id}")) { (l.t("← К делу", "← To the case")) " " (words::number(&case.number)) } }
         div.columns.case {
-            div #answer data-follow=(follow) { (part(l, &id, &told, offset)) }
+            div #answer data-follow=(follow) { (part(&signed.visit, &id, &told, offset)) }
             @if !request.letter { section #question.panel {
                 h2 { (l.t("Запрос № ", "Request ")) (number) }
                 dl {
@@ -62,10 +62,11 @@ pub(super) async fn follow(
     Path((id, number)): Path<(String, u32)>,
     Query(asked): Query<Asked>,
 ) -> Shown<Markup> {
-    Ok(part(visit.l, &id, &visit.background(wanted(&id, number, &asked)).await?, asked.offset))
+    Ok(part(&visit, &id, &visit.background(wanted(&id, number, &asked)).await?, asked.offset))
 }
 
-fn part(l: Language, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> Markup {
+fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> Markup {
+    let l = visit.l;
     let request = told.request.clone().unwrap_or_default();
     let none = v1::AuthorityAnswer::default();
     let answer = told.answer.as_ref().unwrap_or(&none);
@@ -79,7 +80,7 @@ fn part(l: Language, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> Mar
             l.t("Ведомство отказало", "The authority has refused"),
             l.t("Проверьте сведения и отправьте запрос снова; если они верны, покажите причину администратору.", "Check the details and send it again; if they are right, show the reason to an administrator."),
         ),
-        _ => (l.t("Ответ", "Answer"), advice(l, &request)),
+        _ => (l.t("Ответ", "Answer"), advice(l, &request, visit.app.settings.alone_ms())),
     };
     let unreadable = request.state == "answered" && told.answer.is_none() && !told.forgotten;
     let again = format!("/cases/{id}/asks/again");

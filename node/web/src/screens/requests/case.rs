@@ -3,7 +3,11 @@
 use super::{Asked, advice, tag};
 use crate::{
     trouble::Shown,
-    ui::{Language, parts::request, time},
+    ui::{
+        Language,
+        parts::{request, waits_for_line},
+        time,
+    },
     visit::{Signed, Visit},
 };
 use axum::extract::{Path, Query};
@@ -15,6 +19,10 @@ use okno_client::v1;
 pub struct Requests {
     proposed: v1::ProposeRequestsResponse,
     made: Vec<v1::KindExchange>,
+    /// The office works alone, and can tell nothing of it.
+    waits: bool,
+    /// Since when it works alone.
+    alone_ms: Option<i64>,
 }
 
 impl Requests {
@@ -30,7 +38,14 @@ pub async fn load(signed: &Signed, id: &str) -> Requests {
         signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }),
         signed.call(v1::ListKindRequestsRequest { case_id: id.to_owned(), read: None })
     );
-    Requests { proposed: proposed.unwrap_or_default(), made: made.unwrap_or_default().requests }
+    let waits = made.as_ref().is_err_and(|trouble| trouble.waits_for_line);
+    let alone_ms = signed.visit.app.settings.alone_ms();
+    Requests {
+        proposed: proposed.unwrap_or_default(),
+        made: made.unwrap_or_default().requests,
+        waits,
+        alone_ms,
+    }
 }
 
 pub(super) async fn follow(
@@ -39,10 +54,14 @@ pub(super) async fn follow(
     Query(asked): Query<Asked>,
 ) -> Shown<Markup> {
     let made = visit.background(v1::ListKindRequestsRequest { case_id: id.clone(), read: None }).await?;
-    Ok(list(visit.l, &id, &made.requests, asked.offset))
+    Ok(list(visit.l, &id, &made.requests, asked.offset, visit.app.settings.alone_ms()))
 }
 
 pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Markup {
+    let heading = l.t("Запросы в ведомства", "Requests to authorities");
+    if requests.waits {
+        return waits_for_line(l, "asks", heading);
+    }
     let (id, several) = (case.case_id.as_str(), case.applicants.len() > 1);
     let all: Vec<_> =
         requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
@@ -61,7 +80,7 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
     let waits = case.state() == v1::CaseState::Interagency;
     html! { @if !all.is_empty() || !requests.made.is_empty() {
         section #asks.panel {
-            h2 { (l.t("Запросы в ведомства", "Requests to authorities")) }
+            h2 { (heading) }
             @if !needed.is_empty() {
                 form #needed.unprinted method="post" action=(format!("/cases/{id}/asks")) {
                     (request())
@@ -88,7 +107,7 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
                     (requests.proposed.by_hand.join("; "))
                 } }
             }
-            div #asked data-follow=(format!("/cases/{id}/asks?offset={offset}")) data-then-page[waits] { (list(l, id, &requests.made, offset)) }
+            div #asked data-follow=(format!("/cases/{id}/asks?offset={offset}")) data-then-page[waits] { (list(l, id, &requests.made, offset, requests.alone_ms)) }
             @if !all.is_empty() {
                 details #other-asks.unprinted {
                     summary { (l.t("Другой запрос", "Another request")) }
@@ -112,7 +131,7 @@ fn filled(proposal: &v1::RequestProposal, kind: &v1::DataKind) -> String {
     told.collect::<Vec<_>>().join(" · ")
 }
 
-fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32) -> Markup {
+fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, alone_ms: Option<i64>) -> Markup {
     html! { @if !made.is_empty() {
         table {
             thead { tr { th { "№" } th { (l.t("Запрос", "Request")) } th { (l.t("Ответ", "Answer")) } } }
@@ -128,7 +147,7 @@ fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32) -> Markup
                     td {
                         (tag(l, one)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
                         @if one.state != "refused" && !one.summary.is_empty() { p { (one.summary) } }
-                        @if one.state != "sent" || !one.held.is_empty() { p { small { (advice(l, one)) } } }
+                        @if one.state != "sent" || !one.held.is_empty() || alone_ms.is_some() { p { small { (advice(l, one, alone_ms)) } } }
                     }
                 }
             } }

@@ -16,7 +16,7 @@ use crate::{
     forms,
     server::App,
     trouble::{Shown, Trouble},
-    ui::Language,
+    ui::{Language, time},
     visit::Signed,
 };
 use axum::{
@@ -65,7 +65,8 @@ async fn send(
     let request =
         v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
     let to = match signed.call(request).await?.requests.as_slice() {
-        [number] => format!("/cases/{id}/answers/{number}"),
+        // Its own page shows the message, which an office that works alone has not.
+        [number] if !signed.visit.is_alone() => format!("/cases/{id}/answers/{number}"),
         _ => format!("/cases/{id}#asks"),
     };
     Ok(Redirect::to(&to).into_response())
@@ -139,9 +140,16 @@ fn tag(l: Language, request: &v1::KindExchange) -> Markup {
     html! { span class=(format!("tag {class}")) data-request-state=(request.state) data-awaited[is_awaited(request)] { (words) } }
 }
 
-/// What that means for the officer, and what to do; empty for one that is answered.
-fn advice(l: Language, request: &v1::KindExchange) -> &'static str {
+/// What that means for the officer, and what to do; empty for one that is answered. `alone_ms`: since when the office works alone.
+fn advice(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> &'static str {
     match (request.state.as_str(), request.held.as_str(), request.summary.as_str()) {
+        ("sent", ..) if alone_ms.is_some() && time::millis(request.asked_at.as_ref()) >= alone_ms => l.t(
+            "Запрос записан и уйдёт, когда появится связь; повторять его не нужно.",
+            "The request is recorded, and leaves when the line is back: do not repeat it.",
+        ),
+        ("sent", ..) if alone_ms.is_some() => {
+            l.t("Ответ будет виден, когда появится связь.", "The answer is seen when the line is back.")
+        }
         ("planned", ..) => l.t("Уйдёт, когда придёт ответ на предыдущий запрос.", "It leaves when the one before is answered."),
         ("sent", "paused", _) => l.t(
             "Администратор приостановил обмен. Запрос сохранён и уйдёт сам; повторять его не нужно.",

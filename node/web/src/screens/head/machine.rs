@@ -1,0 +1,26 @@
+//! The office's own machine for its head, who gives it up when it is dead and no administrator is at hand.
+
+use super::{Ask, frame, office};
+use crate::{
+    screens::{address, office::machine},
+    trouble::Shown,
+    visit::Signed,
+};
+use axum::extract::Query;
+use maud::{Markup, html};
+
+pub(super) const PATH: &str = "/head/machine";
+
+pub(super) async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+    let (l, office) = (signed.l, office(&signed, &ask)?);
+    let machines = machine::of(&signed, &office.code).await?;
+    let content = html! {
+        p.subject { (l.t("Со своим сервером офис работает и без связи с центром. Подключает его администратор.", "With a machine of its own an office works without its line. An administrator connects it.")) }
+        section.panel {
+            (machine::facts(l, &machines, office.utc_offset_minutes))
+            @if machines.tasks_open > 0 { p { a href=(address("/tasks", &[("office", &office.code)])) { (l.t("Разобрать расхождения", "To the tasks")) } } }
+            (machine::give_up_form(l, &machines))
+        }
+    };
+    Ok(frame(&signed, office, l.t("Офисный сервер", "Office machine"), content).await)
+}

@@ -1,0 +1,124 @@
+//! What the office decided alone and the cluster otherwise: both sides next to each other, until somebody has seen to it.
+
+use super::{Ask, office};
+use crate::{
+    forms,
+    screens::{address, cases::WORKERS},
+    trouble::{Shown, Trouble},
+    ui::{
+        Language, page,
+        parts::{Field, field, note, nothing, request},
+        time, words,
+    },
+    visit::Signed,
+};
+use axum::{Form, extract::Query, response::Redirect};
+use maud::{Markup, html};
+use okno_client::v1;
+use serde::Deserialize;
+
+pub const PATH: &str = "/tasks";
+const PAGE: u32 = 20;
+/// Characters of a note, as the cluster takes it.
+const NOTE_MAX: usize = 500;
+
+pub(super) async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+    signed.needs(WORKERS)?;
+    let (l, office) = (signed.l, office(&signed, &ask.office)?);
+    let code = office.code.clone();
+    // One more says whether there is a next page.
+    let list = v1::ListOfficeTasksRequest { read: None, office: code, after: ask.after, page_size: PAGE + 1 };
+    let v1::ListOfficeTasksResponse { mut tasks, open, .. } = signed.call(list).await?;
+    let more = tasks.len() > PAGE as usize;
+    tasks.truncate(PAGE as usize);
+    let behind = |after: &str| address(PATH, &[("office", &office.code), ("after", after)]);
+    let title = l.t("Расхождения", "Tasks");
+    let content = html! {
+        h1 { (title) @if open > 0 { " " span.count { (open) } } @if signed.me.works_in.len() > 1 { " · " (office.name) } }
+        @if ask.closed > 0 { (note(l, true, &format!("{}{}", l.t("Разобрано расхождение № ", "Closed task "), ask.closed))) }
+        p.subject { (l.t(
+            "Пока офис работал без связи, в центре кое-что решили иначе. Посмотрите обе стороны, сделайте нужное и запишите это.",
+            "While the office worked alone, the centre decided some things otherwise. Look at both sides, do what is needed, and note it.",
+        )) }
+        @if open == 0 { (nothing(l.t("Расхождений нет.", "There are none."))) }
+        @for task in &tasks { (card(l, office, task)) }
+        p {
+            @if ask.after > 0 { a href=(behind("")) { (l.t("К началу", "To the first")) } " " }
+            @if let Some(last) = tasks.last().filter(|_| more) { a href=(behind(&last.number.to_string())) { (l.t("Дальше", "Further")) } }
+        }
+    };
+    Ok(page::full(&signed, title, content))
+}
+
+fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Markup {
+    let side =
+        |title: &str, lines: &[String]| html! { div { h3 { (title) } @for line in lines { p { (line) } } } };
+    let id = format!("note-{}", task.number);
+    html! {
+        section.panel.task id=(format!("task-{}", task.number)) data-why=(task.why) {
+            h2 { "№ " (task.number) ". " (task.title) }
+            p {
+                @if task.stands { span.tag { (l.t("сделанное в офисе в силе", "what the office did stands")) } }
+                @else { span.tag.bad { (l.t("сделанное в офисе не вступило в силу", "what the office did is not in force")) } }
+                @if !task.case_id.is_empty() {
+                    " " a href=(format!("/cases/{}", task.case_id)) { (l.t("Дело ", "Case ")) (words::number(&task.case_number)) }
+                }
+                " " small { (time::moment(task.done_at.as_ref(), office.utc_offset_minutes)) @if !task.done_by.is_empty() { ", " (task.done_by) } }
+            }
+            div.sides {
+                (side(l.t("В офисе", "In the office"), &task.in_office))
+                (side(l.t("В центре", "At the centre"), &task.in_cluster))
+            }
+            @if !task.advice.is_empty() { p { strong { (l.t("Что делать: ", "What to do: ")) } (task.advice) } }
+            form.unprinted method="post" action="/tasks/close" {
+                (request())
+                input type="hidden" name="office" value=(office.code);
+                input type="hidden" name="number" value=(task.number);
+                (field(Field { name: "note", id: &id, label: l.t("Что сделано", "What was done"), required: true, ..Field::default() }))
+                button { (l.t("Разобрано", "Close")) span.unseen { " № " (task.number) } }
+            }
+        }
+    }
+}
+
+#[derive(Debug, Deserialize, Default)]
+#[serde(default)]
+pub(super) struct Closing {
+    request: String,
+    office: String,
+    number: u64,
+    note: String,
+}
+
+pub(super) async fn close(signed: Signed, Form(form): Form<Closing>) -> Shown<Redirect> {
+    signed.needs(WORKERS)?;
+    let (l, note) = (signed.l, form.note.trim().to_owned());
+    if note.is_empty() {
+        return Err(Trouble::new(l, "").at("note", l.t("Напишите, что сделано", "Say what was done")));
+    }
+    if note.chars().count() > NOTE_MAX {
+        return Err(Trouble::new(l, "").at("note", l.t("Не длиннее 500 знаков", "At most 500 characters")));
+    }
+    let to = address(PATH, &[("office", &form.office), ("closed", &form.number.to_string())]);
+    let meta = forms::meta(&form.request, 0);
+    signed.call(v1::CloseOfficeTaskRequest { meta, office: form.office, number: form.number, note }).await?;
+    Ok(Redirect::to(&to))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_task_shows_both_sides_as_text() {
+        let task = v1::OfficeTask {
+            number: 3,
+            in_office: vec!["Выдано: <b>Образцовой</b>".into()],
+            in_cluster: vec!["Отозвано".into()],
+            ..Default::default()
+        };
+        let shown = card(Language::Russian, &v1::Office::default(), &task).into_string();
+        assert!(shown.contains("&lt;b&gt;Образцовой") && shown.contains("Отозвано"));
+        assert!(shown.contains("не вступило в силу") && !shown.contains("/cases/"));
+    }
+}
