@@ -47,6 +47,8 @@ if ! [ -x /usr/sbin/exim4 ] && ! [ -x $exim/exim4 ]; then
 fi
 # Their connectors trust the system's authorities where a file names none.
 [ -s /etc/ssl/certs/ca-certificates.crt ] || missing="$missing ca-certificates"
+# The tests of an office's line lay a wire between network namespaces.
+(PATH="$PATH:/usr/sbin:/sbin"; have ip && have tc) || missing="$missing iproute2"
 # bindgen loads libclang at build time to read RocksDB's headers.
 # libclang-cpp, which other packages bring with them, is another library.
 libclang=""
@@ -60,7 +62,6 @@ done
 if [ "${1:-}" = drills ]; then
     PATH="$PATH:/usr/sbin:/sbin"
     have iptables || missing="$missing iptables"
-    have ip && have tc || missing="$missing iproute2"
     have strace || missing="$missing strace"
     have mkfs.ext4 && have e2fsck || missing="$missing e2fsprogs"
     have losetup && have mount && have unshare || missing="$missing mount util-linux"

@@ -48,6 +48,8 @@ pub enum Need {
     Nut,
     /// `okno-signer`, `okno-state` and `okno-smev` beside `okno`, and the shipped modules.
     State,
+    /// `okno-office` beside `okno`.
+    Office,
 }
 
 impl Need {
@@ -77,6 +79,7 @@ impl Need {
             Self::Oknoctl => binary_missing("oknoctl"),
             Self::Nut => crate::harness::ups::missing(),
             Self::State => crate::harness::rig::missing(),
+            Self::Office => binary_missing(crate::harness::office::PROGRAM),
         }
     }
 }

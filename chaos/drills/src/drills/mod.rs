@@ -19,6 +19,7 @@ pub mod journal;
 pub mod membership;
 pub mod network;
 pub mod network_lines;
+pub mod office;
 pub mod overload;
 pub mod power;
 pub mod power_supply;
@@ -54,6 +55,8 @@ pub const ALL: &[Drill] = &[
     connector_lies::OLD_TOKEN,
     state::STATE_LIES,
     state::SIGNER_LOST,
+    office::OFFICE_ALONE,
+    office::OFFICE_RETURNS_TWICE,
     overload::OVERLOAD,
     input::MALFORMED,
     input::HUGE_MESSAGES,
@@ -144,7 +147,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     /// How many faults `docs/drills.md` lists.
-    const FAULTS: u32 = 52;
+    const FAULTS: u32 = 54;
 
     #[test]
     fn names_are_unique_and_plain() {

@@ -8,6 +8,7 @@
 //! | [`hall`] | an office's hall at work, with a ledger of its own |
 //! | [`journal`] | an office's journal, and what no ticket's way may hold |
 //! | [`exchange`] | cases that ask a channel, with a ledger of their own |
+//! | [`visitors`] | receptions at an office's machine, with a ledger of what visitors were told |
 //! | [`finals`] | what each node's own store holds in the end |
 //!
 //! Errors do not stop it: they are counted, and calls whose outcome is unknown are repeated under the same request id
@@ -20,6 +21,7 @@ pub mod journal;
 pub mod officers;
 pub mod record;
 pub mod translate;
+pub mod visitors;
 
 use crate::harness::cluster::Cluster;
 use record::Recorder;

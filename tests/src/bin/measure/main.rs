@@ -17,6 +17,8 @@
 //! - `measure scans [OFFICERS]`: commands without scans, and while so many officers each add one of 2 MB a minute (50).
 //! - `measure smev [MESSAGES] [BACKLOG]`: signed requests there and back through one connector (6,000); commands without and
 //!   while so many answers are taken in that have waited in SMEV (100,000).
+//! - `measure office [PART] [PERCENT]`: an office's machine behind a narrow or broken line, as a table in Markdown. Parts: `break`,
+//!   `first`, `day`, `pages`, `days`, of at most four minutes each (`all`); at so many hundredths of their size (100).
 //!
 //! `residency`, `restart` and `timers` write through the public interface and take as long as that takes: see `docs/performance.md`.
 
@@ -24,6 +26,7 @@ mod boards;
 mod calendar;
 mod figures;
 mod mains;
+mod office;
 mod pages;
 mod reports;
 mod scans;
@@ -56,6 +59,10 @@ const OPENERS: usize = 128;
 fn main() -> ExitCode {
     let mut arguments = std::env::args().skip(1);
     let what = arguments.next().unwrap_or_default();
+    if what == "office" {
+        return office::run(&arguments.collect::<Vec<_>>())
+            .map_or_else(|problem| usage(&problem), |()| ExitCode::SUCCESS);
+    }
     let number = arguments.next().map(|text| text.parse::<u64>());
     let number = match number.transpose() {
         Ok(number) => number,
@@ -95,7 +102,8 @@ fn usage(problem: &str) -> ExitCode {
     eprintln!(
         "measure: {problem}\nusage: measure failover [N] | transfer [N] | rolling [N] | replace [N] | mains [N] | \
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
-         calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG]"
+         calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG] | \
+         office [all|break|first|day|pages|days] [PERCENT]"
     );
     ExitCode::from(2)
 }

@@ -19,19 +19,31 @@ const WARM_UP_SECONDS: u32 = 10;
 const ROUNDS: u32 = 2;
 const SECONDS: u32 = 60;
 
-/// An A4 page at 300 dpi, with as much grain as makes a JPEG of 2 MB.
-fn page() -> Vec<u8> {
+/// An A4 page at 300 or 150 dpi, with as much grain as makes a JPEG of so many bytes.
+pub fn page(dpi: u32, size: usize) -> Vec<u8> {
     let grain = |x: u32, y: u32| {
         (x.wrapping_mul(0x9E37_79B9) ^ y.wrapping_mul(0x85EB_CA6B)).wrapping_mul(0xC2B2_AE35) >> 27
     };
-    let sheet = image::GrayImage::from_fn(2_480, 3_508, |x, y| image::Luma([220 + grain(x, y) as u8]));
+    let sheet = image::GrayImage::from_fn(2_480 * dpi / 300, 3_508 * dpi / 300, |x, y| {
+        image::Luma([220 + grain(x, y) as u8])
+    });
     let encoded = (40..=100).step_by(3).map(|quality| {
         let mut bytes = Vec::new();
         let mut encoder = image::codecs::jpeg::JpegEncoder::new_with_quality(&mut bytes, quality);
         encoder.encode_image(&sheet).expect("a picture is encoded");
         bytes
     });
-    encoded.into_iter().find(|bytes| bytes.len() >= 2_000_000).expect("grain does not compress")
+    encoded.into_iter().find(|bytes| bytes.len() >= size).expect("grain does not compress")
+}
+
+/// Adds a page as the scan of a case's document; each `number` makes another file of it.
+pub async fn add(desk: &Desk, office: &str, (case, document): (&str, u32), page: &[u8], number: u32) {
+    // A comment behind the first marker.
+    let bytes = [&page[..2], &[0xFF, 0xFE, 0, 6], &number.to_be_bytes(), &page[2..]].concat();
+    let file = desk.client.upload_file(office, "scan.jpg", &bytes).await.expect("a good scan");
+    let files = vec![proto::NamedFile { id: file.id, name: file.name }];
+    let scan = proto::AddScanRequest { case_id: case.to_owned(), document, files, ..Default::default() };
+    desk.call(scan).await.expect("the scan is added");
 }
 
 struct Scanner {
@@ -43,22 +55,15 @@ struct Scanner {
 impl Worker for Scanner {
     async fn turn(&mut self) {
         self.visitor += 1;
-        // A comment behind the first marker makes it another file.
-        let bytes =
-            [&self.page[..2], &[0xFF, 0xFE, 0, 6], &self.visitor.to_be_bytes(), &self.page[2..]].concat();
         let case = self.desk.call(okno_tests::desk::open(people::BUSY_OFFICE, self.visitor)).await;
         let case = case.expect("a case is opened").case_id;
         let document = self.desk.add(&case, "scan").await.expect("a document is added");
-        let file =
-            self.desk.client.upload_file(people::BUSY_OFFICE, "scan.jpg", &bytes).await.expect("a good scan");
-        let files = vec![proto::NamedFile { id: file.id, name: file.name }];
-        let scan = proto::AddScanRequest { case_id: case, document, files, ..Default::default() };
-        self.desk.call(scan).await.expect("the scan is added");
+        add(&self.desk, people::BUSY_OFFICE, (&case, document), &self.page, self.visitor).await;
     }
 }
 
 pub async fn scans(count: u32) -> Value {
-    let page = Rc::new(page());
+    let page = Rc::new(page(300, 2_000_000));
     let mut cluster = Cluster::start(3).await;
     queue::levelled(&cluster).await;
     let leader = cluster.wait_ready().await.0;

@@ -3,6 +3,7 @@
 //! Invariants: the machine knows the nodes only by this line's addresses; whatever is done to the line holds for all its
 //! connections together; the machine's own listeners are reached at the loopback address whatever the line does.
 
+use crate::drill::Need;
 use crate::harness::cluster::Cluster;
 use crate::harness::pki::{self, Leaf};
 use crate::harness::{eventually, office::WITHIN};
@@ -18,6 +19,11 @@ use tokio::net::TcpSocket;
 pub(super) const CERTIFICATES_LAST: Duration = Duration::from_secs(80 * 24 * 3_600);
 /// Small, so that a sender feels a narrow line as soon as it would a real one.
 const RECEIVE_BYTES: u32 = 64 << 10;
+
+/// Whether this machine can give a line a wire.
+pub fn namespaces_here() -> bool {
+    [Need::Root, Need::TrafficControl].into_iter().all(|need| need.missing().is_none())
+}
 
 pub struct Line {
     shared: Arc<proxy::Line>,

@@ -101,6 +101,12 @@ pub async fn invite(cluster: &Cluster, office: &str, reserve: u32) -> (String, u
     (code, cluster.admin().call(request).await.expect("a machine is invited").generation)
 }
 
+/// What the cluster knows of an office's machines.
+pub async fn machines(admin: &Desk, office: &str) -> proto::OfficeMachines {
+    let request = proto::ListOfficeMachinesRequest { read: None, office: office.to_owned() };
+    admin.call(request).await.expect("machines are listed").offices.pop().unwrap_or_default()
+}
+
 impl Machine {
     /// A machine that was invited, has joined, runs, and could work alone. Accounts that were made before are in its copy.
     pub async fn start(cluster: &Cluster, setup: Setup) -> Self {
@@ -358,6 +364,23 @@ impl Machine {
         let text = std::fs::read_to_string(format!("/proc/{id}/status")).expect("it runs");
         let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("it runs");
         line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number of KiB") * 1_024
+    }
+
+    // ---- What the cluster says of it ----
+
+    /// Entries of its generation's journal that the cluster has taken.
+    pub async fn told(&self, cluster: &Cluster) -> u64 {
+        let machines = machines(&cluster.admin(), &self.office).await.machines;
+        machines.iter().find(|one| one.generation == self.generation).map_or(0, |own| own.told)
+    }
+
+    /// Waits until the cluster has taken more entries than so many.
+    pub async fn tells_beyond(&self, cluster: &Cluster, before: u64) -> u64 {
+        eventually("a telling", WITHIN, async || match self.told(cluster).await {
+            told if told > before => Ok(told),
+            told => Err(told),
+        })
+        .await
     }
 
     // ---- Callers ----

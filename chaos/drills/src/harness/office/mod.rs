@@ -6,18 +6,21 @@
 //! | `line` | what lies between it and the nodes: through this process, or a wire between network namespaces |
 //! | `time` | clocks of cluster and offices that are moved on together |
 //! | `accounts` | people and devices who work through it |
+//! | `hall` | one more office, with windows, officers and kiosks |
 //! | `reception` | a visitor's way from the kiosk to the receipt |
 
 mod accounts;
+mod hall;
 mod line;
 mod machine;
 mod reception;
 mod time;
 
 pub use accounts::{Account, Factor, PASSWORD, account, account_with_factor, board, kiosk, officer};
-pub use line::Line;
-pub use machine::{Machine, PROGRAM, Setup, Status, WITHIN, invite};
-pub use reception::{Receipt, apply, receive};
+pub use hall::{Hall, Window};
+pub use line::{Line, namespaces_here};
+pub use machine::{Machine, PROGRAM, Setup, Status, WITHIN, invite, machines};
+pub use reception::{Receipt, apply, receipt, receive, serve};
 pub use time::Time;
 
 use crate::harness::cluster::Cluster;

@@ -2,9 +2,10 @@
 
 use super::WITHIN;
 use crate::harness::desk::{self, Desk};
-use crate::harness::{eventually, people};
+use crate::harness::{POLL, people};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
+use std::time::{Duration, Instant};
 
 const DOCUMENTS: u32 = 3;
 
@@ -18,6 +19,8 @@ pub struct Receipt {
     pub documents: Vec<String>,
     /// As it was read right after the acceptance.
     pub case: proto::Case,
+    /// How long the call that accepted it took.
+    pub accepted_in: Duration,
 }
 
 /// Takes a ticket, calls the next one to a window, accepts an application with three documents, and ends the service. The
@@ -30,6 +33,11 @@ pub async fn receive(
     visitor: u32,
 ) -> Result<Receipt, CallError> {
     kiosk.take_ticket(office, people::SERVICE).await?;
+    serve(officer, office, window, visitor).await
+}
+
+/// As [`receive`], of somebody who has a ticket already.
+pub async fn serve(officer: &Desk, office: &str, window: &str, visitor: u32) -> Result<Receipt, CallError> {
     let ticket = officer.call_next(office, window).await?;
     officer.begin(&ticket, window).await?;
     let receipt = accept(officer, office, visitor, Some(ticket.clone())).await?;
@@ -42,7 +50,7 @@ pub async fn apply(officer: &Desk, office: &str, visitor: u32) -> Result<Receipt
     accept(officer, office, visitor, None).await
 }
 
-pub(super) async fn accept(
+async fn accept(
     officer: &Desk,
     office: &str,
     visitor: u32,
@@ -57,12 +65,22 @@ pub(super) async fn accept(
     for reference in &documents {
         officer.add(&case_id, reference).await?;
     }
+    let began = Instant::now();
     officer.step(&case_id, Step::Accept(proto::AcceptStep::default())).await?;
+    Ok(Receipt { ticket, documents, ..receipt(officer, &case_id, began.elapsed()).await? })
+}
+
+/// The receipt of a case that has just been accepted, as it is shown.
+pub async fn receipt(officer: &Desk, case_id: &str, accepted_in: Duration) -> Result<Receipt, CallError> {
+    let until = Instant::now() + WITHIN;
+    let mut case = officer.case(case_id).await?;
     // In the cluster the number comes by a message.
-    let case = eventually("the number of the case", WITHIN, async || match officer.case(&case_id).await {
-        Ok(case) if case.number.is_empty() => Err("none yet"),
-        read => Ok(read),
-    })
-    .await?;
-    Ok(Receipt { ticket, case_id, number: case.number.clone(), documents, case })
+    while case.number.is_empty() {
+        assert!(Instant::now() < until, "case {case_id} got no number within {WITHIN:?}");
+        tokio::time::sleep(POLL).await;
+        case = officer.case(case_id).await?;
+    }
+    let documents = case.documents.iter().map(|document| document.reference.clone()).collect();
+    let (case_id, number) = (case_id.to_owned(), case.number.clone());
+    Ok(Receipt { ticket: None, case_id, number, documents, case, accepted_in })
 }

@@ -1,0 +1,88 @@
+//! One more office: its windows, an officer for each, and its kiosks, all with accounts.
+
+use super::{Account, account};
+use crate::harness::cluster::Cluster;
+use crate::harness::desk::Desk;
+use crate::harness::people;
+use okno_client::{Client, Settings, v1 as proto};
+use proto::AccountKind;
+use std::time::Duration;
+
+/// People wait for a machine that is being started again.
+const PATIENCE: Duration = Duration::from_secs(120);
+
+#[derive(Debug, Clone)]
+pub struct Hall {
+    pub office: String,
+    pub kiosks: Vec<Account>,
+    /// Of windows 1, 2 and so on.
+    pub officers: Vec<Account>,
+}
+
+/// A window whose officer has signed in, and a kiosk for its visitors.
+#[derive(Debug, Clone)]
+pub struct Window {
+    pub office: String,
+    pub number: String,
+    pub kiosk: Desk,
+    pub officer: Desk,
+}
+
+impl Hall {
+    /// In the time zone of the other offices, with two kiosks.
+    pub async fn furnish(cluster: &Cluster, code: &str, windows: usize) -> Self {
+        let mut hall = Self { office: code.to_owned(), kiosks: Vec::new(), officers: Vec::new() };
+        let kiosks: Vec<String> = (1..=2).map(|n| format!("hall-{code}-{n}")).collect();
+        let office = proto::Office {
+            code: code.to_owned(),
+            name: format!("МФЦ «{code}»"),
+            kiosks: kiosks.clone(),
+            ..people::offices().remove(0)
+        };
+        let admin = cluster.admin();
+        admin.call(proto::PutOfficeRequest { meta: None, office: Some(office) }).await.expect("an office");
+        for id in kiosks {
+            hall.kiosks.push(account(cluster, AccountKind::Kiosk, &id).await);
+        }
+        for number in 1..=windows {
+            let window = proto::Window {
+                office: code.to_owned(),
+                number: number.to_string(),
+                ticket_groups: Vec::new(),
+                workstation: hall.workstation(number),
+            };
+            admin.call(proto::PutWindowRequest { meta: None, window: Some(window) }).await.expect("a window");
+            let id = format!("{code}-{number}");
+            let person = proto::OfficePerson {
+                person_id: id.clone(),
+                name: format!("Примеров Номер {number}"),
+                role: "officer".to_owned(),
+                offices: vec![code.to_owned()],
+            };
+            admin.call(proto::PutPersonRequest { meta: None, person: Some(person) }).await.expect("a person");
+            hall.officers.push(account(cluster, AccountKind::Operator, &id).await);
+        }
+        hall
+    }
+
+    /// Name of the computer at a window; it has no account yet.
+    pub fn workstation(&self, window: usize) -> String {
+        format!("ws-{}-{window}", self.office)
+    }
+
+    /// Everybody signs in through a web server: a machine's, or the cluster's.
+    pub async fn windows(&self, server: &Desk) -> Vec<Window> {
+        let settings = Settings { deadline: PATIENCE, ..server.client.settings().clone() };
+        let server = Desk { client: Client::new(settings).expect("they served another client") };
+        let mut windows = Vec::new();
+        for (n, officer) in self.officers.iter().enumerate() {
+            windows.push(Window {
+                office: self.office.clone(),
+                number: (n + 1).to_string(),
+                kiosk: self.kiosks[n % self.kiosks.len()].sign_in(&server).await.expect("it has its session"),
+                officer: officer.sign_in(&server).await.expect("an officer signs in"),
+            });
+        }
+        windows
+    }
+}
