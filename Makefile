@@ -46,7 +46,7 @@ build: setup ## build every program, for developing
 	cargo build --locked --workspace --bins
 
 dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-smev -p okno-state --bins
+	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-smev -p okno-state -p okno-office --bins
 
 # Without assertions, which development builds have, and nothing but the programs that it starts. The small test beside it makes
 # cargo give the dependencies the features that tests need, so that `make test` does not compile them again.
@@ -88,7 +88,7 @@ bench-day: dist ## a large region's day in a quarter of an hour
 
 dist-measure: setup ## build the same programs and those that measure them
 	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-tests -p okno-runtime \
-		-p okno-smev -p okno-state --bins --example call_next
+		-p okno-smev -p okno-state -p okno-office --bins --example call_next
 
 measure-operations: dist-measure ## what planned work, backups and restores cost: half an hour on a quiet machine
 	sh scripts/measure-operations.sh $(DIST)
@@ -136,11 +136,12 @@ record: setup $(BUF) ## keep what a release writes and answers, on its commit: m
 	cargo build --locked -p okno-node -p okno-tests --bins
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
-deb: dist $(DEB) ## the Debian package, in <target>/debian
+deb: dist $(DEB) ## the Debian packages of a node and of an office's machine, in <target>/debian
 	sh scripts/package.sh $(DIST) $(DEB)
 
-check-deb: deb ## install the package in a clean Debian root and look at it (as root; needs debootstrap and a mirror)
+check-deb: deb ## install the packages in clean Debian roots and look at them (as root; needs debootstrap and a mirror)
 	sh scripts/check-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno_*.deb | head -n 1)
+	sh scripts/check-office-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno-office_*.deb | head -n 1)
 
 $(DEB):
 	CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo install --debug --locked --no-default-features --root $(TOOLS) cargo-deb@$(DEB_VERSION)

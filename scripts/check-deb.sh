@@ -4,24 +4,7 @@
 # uses. ROOT, if given, is a root made before and is kept.
 set -eu
 deb="$1"
-mirror="${MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' 2>/dev/null |
-    head -n 1)}"
-mirror="${mirror:-http://deb.debian.org/debian}"
-if [ $# -gt 1 ]; then
-    root="$2"
-else
-    root="$(mktemp -d /tmp/okno-root.XXXXXX)"
-    trap 'rm -rf "$root"' EXIT
-    debootstrap --variant=minbase --include=systemd,adduser bookworm "$root" "$mirror" >"$root.log" 2>&1 || {
-        cat "$root.log" >&2
-        exit 1
-    }
-    rm -f "$root.log"
-    # As a machine's is: the service user must come in.
-    chmod 0755 "$root"
-fi
-fail() { echo "check-deb: $*" >&2; exit 1; }
-inside() { chroot "$root" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive LC_ALL=C "$@"; }
+. "$(dirname "$0")/clean-root.sh"
 
 cp "$deb" "$root/tmp/okno.deb"
 inside dpkg -s libstdc++6 >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends libstdc++6 >/dev/null

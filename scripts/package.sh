@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the Debian package from programs that are there: package.sh BIN_DIR CARGO_DEB. BIN_DIR is the folder of the profile
-# `dist`, which node/Cargo.toml names. The package lands in $CARGO_TARGET_DIR/debian.
+# Makes the Debian packages from programs that are there: package.sh BIN_DIR CARGO_DEB. BIN_DIR is the folder of the profile
+# `dist`, which node/Cargo.toml and node/office/Cargo.toml name. The packages land in $CARGO_TARGET_DIR/debian.
 set -eu
 bin="$1"
 cargo_deb="$2"
@@ -12,3 +12,10 @@ mkdir -p "$paper/man" "$paper/completion"
 cp ops/packaging/okno-https.1 ops/packaging/okno-notify.1 ops/packaging/okno-phone.1 ops/packaging/okno-signer.1 ops/packaging/okno-smev.1 "$paper/man/"
 gzip -9n "$paper"/man/*.1
 "$cargo_deb" --no-build --manifest-path node/Cargo.toml
+
+paper="$bin/office-paper"
+rm -rf "$paper"
+mkdir -p "$paper/man" "$paper/completion"
+"$bin/okno-office" paper "$paper"
+gzip -9n "$paper"/man/*.1
+"$cargo_deb" --no-build --manifest-path node/office/Cargo.toml
