@@ -221,8 +221,8 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.FormService/RenderConsultation", &[Operator]),
     personal(rule("/okno.v1.DraftService/GetDraft", &[Operator])),
     // The node commits a file itself, once the bytes are on a quorum.
-    rule("/okno.v1.FileService/UploadPiece", &[Operator, Portal, Connector]),
-    rule("/okno.v1.FileService/FinishUpload", &[Operator, Portal, Connector]),
+    rule("/okno.v1.FileService/UploadPiece", &[Operator, Portal, Connector, Kind::Office]),
+    rule("/okno.v1.FileService/FinishUpload", &[Operator, Portal, Connector, Kind::Office]),
     rule("/okno.v1.FileService/GetFile", &[Operator, Portal, Connector, Auditor, Admin]),
     stream(personal(rule(
         "/okno.v1.FileService/GetFileContent",

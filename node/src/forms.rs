@@ -6,6 +6,7 @@
 use crate::{
     convert::forms::template_invalid, failure::Failure, front::CallContext, services::backend::Backend,
 };
+use arc_swap::ArcSwap;
 use okno_domain::{
     file::{FileRef, Media},
     form::{self, Version, form_ref},
@@ -25,7 +26,7 @@ const TURN_WITHIN: Duration = Duration::from_secs(2);
 pub struct Press {
     turns: Arc<Semaphore>,
     /// Where applicants ask about their cases; empty: the node knows no address of pages.
-    pub status_address: String,
+    status_address: ArcSwap<String>,
 }
 
 impl Press {
@@ -33,8 +34,19 @@ impl Press {
     pub fn new(addresses: &[String]) -> Self {
         Self {
             turns: Arc::new(Semaphore::new(RENDERING_MAX)),
-            status_address: addresses.first().map(|address| format!("{address}/status")).unwrap_or_default(),
+            status_address: ArcSwap::from_pointee(
+                addresses.first().map(|address| format!("{address}/status")).unwrap_or_default(),
+            ),
         }
+    }
+
+    pub fn status_address(&self) -> String {
+        self.status_address.load().to_string()
+    }
+
+    /// An office learns it from the cluster.
+    pub fn set_status_address(&self, address: String) {
+        self.status_address.store(Arc::new(address));
     }
 
     /// Runs a template when it is its turn.

@@ -223,8 +223,17 @@ where
 
 /// A stream that ends with the session it was opened with.
 fn lasting(inner: Body, sessions: Arc<Sessions>, session: OpenSession, language: Language) -> Body {
+    until(inner, async move { sessions.ended(&session).await }, language)
+}
+
+/// A stream that ends with the failure that `over` gives.
+pub(crate) fn until(
+    inner: Body,
+    over: impl Future<Output = Failure> + Send + 'static,
+    language: Language,
+) -> Body {
     let over = async move {
-        let why = sessions.ended(&session).await;
+        let why = over.await;
         let mut trailers = HeaderMap::new();
         // The texts are ours: they make valid headers.
         let _ = why.status(language).add_header(&mut trailers);

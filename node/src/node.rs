@@ -27,6 +27,7 @@ use crate::{
         traces::Traces,
     },
     pages, quarantine,
+    services::ground::{Ground, Member},
     services::{self, backend::Backend, board::Boards, hand_out, notices, workstations},
     sessions::Sessions,
     settings::{Settings, doubts},
@@ -274,7 +275,7 @@ impl Node {
         let served_by = HeaderValue::from(self.settings.node.id);
         let backend = self.backend();
         let roles = self.settings.web.second_factor_roles();
-        let sessions = Arc::new(Sessions::new(self.cluster.clone(), backend.query.clone(), roles));
+        let sessions = Arc::new(Sessions::new(backend.ground.clone(), backend.query.clone(), roles));
         let front = |listener| {
             Arc::new(FrontState {
                 listener,
@@ -362,7 +363,7 @@ impl Node {
         }));
         self.tasks.spawn(pulse::keep(
             self.cluster.clone(),
-            backend.gateway.clone(),
+            backend.gateway().clone(),
             self.life.clone(),
             self.stop.clone(),
         ));
@@ -430,18 +431,20 @@ impl Node {
             node_id: self.settings.node.id,
             started_at: self.started_at,
             tokens: Tokens::new(cluster_id),
-            cluster: self.cluster.clone(),
-            gateway: runtime.gateway.clone(),
+            ground: Ground::Member(Member {
+                cluster: self.cluster.clone(),
+                gateway: runtime.gateway.clone(),
+                traffic: Arc::new(hand_out::Traffic::new(runtime.channels.clone(), &self.settings.channels)),
+                figures: self.figures.clone(),
+            }),
             query: runtime.query.clone(),
             security: self.security.clone(),
             record_reads: self.settings.security.record_reads,
             notices: Arc::default(),
             leases: workstations::Leases::new(clients.workstation_lease, clients.workstations_max),
-            traffic: Arc::new(hand_out::Traffic::new(runtime.channels.clone(), &self.settings.channels)),
             press: crate::forms::Press::new(&self.settings.web.addresses),
             boards: Boards::default(),
             files: self.files.clone(),
-            figures: self.figures.clone(),
             easel: Default::default(),
             signer: self.settings.signer.socket.as_ref().map(okno_signing::Signer::new),
             watches: Arc::new(Semaphore::new(clients.watches_max)),

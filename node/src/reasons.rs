@@ -85,6 +85,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "UNAVAILABLE",
         "too few members have taken the file; the node keeps it for another try",
     ),
+    (
+        "FILE_ON_ITS_WAY",
+        "FAILED_PRECONDITION",
+        "an office has stored the file while it worked alone, and has not brought it yet",
+    ),
     ("FILE_OUT_OF_REACH", "UNAVAILABLE", "no member within reach has a sound copy of the file"),
     (
         "FILE_REFUSED",

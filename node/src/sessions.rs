@@ -7,9 +7,9 @@
 use crate::{
     failure::Failure,
     identity::{Caller, Kind},
+    services::ground::Ground,
 };
 use http::HeaderMap;
-use okno_cluster::ClusterHandle;
 use okno_domain::{
     account::{Account, Holder, Way, account_id},
     directory::{Directory, Role},
@@ -86,7 +86,7 @@ pub struct Due {
 }
 
 pub struct Sessions {
-    cluster: Arc<ClusterHandle>,
+    ground: Ground,
     query: Query,
     /// Roles that need a second factor.
     second_factor: Vec<Role>,
@@ -95,8 +95,8 @@ pub struct Sessions {
 }
 
 impl Sessions {
-    pub fn new(cluster: Arc<ClusterHandle>, query: Query, second_factor: Vec<Role>) -> Self {
-        Self { cluster, query, second_factor, confirmed: Mutex::new(None) }
+    pub fn new(ground: Ground, query: Query, second_factor: Vec<Role>) -> Self {
+        Self { ground, query, second_factor, confirmed: Mutex::new(None) }
     }
 
     /// The one a web server calls for, if it says so; `server` is the server's own identity. `None`: it calls for itself.
@@ -154,7 +154,7 @@ impl Sessions {
             Failure::Internal { detail: "the store cannot be read".into() }
         })?;
         let world = self.query.world();
-        let open = account.filter(|account| account.session(&token.session, now_ms()).is_some());
+        let open = account.filter(|account| account.session(&token.session, self.ground.now_ms()).is_some());
         Ok(open.and_then(|account| self.due_of(&account, &token.session, &world.directory)))
     }
 
@@ -165,7 +165,7 @@ impl Sessions {
             return Some(Due::default());
         }
         let role = directory.person(id)?.role;
-        let way = account.session(session, now_ms()).map_or(Way::Password, |session| session.way);
+        let way = account.session(session, self.ground.now_ms()).map_or(Way::Password, |session| session.way);
         let has_factor = account.head().second_factor || way == Way::EsiaWithSecondFactor;
         let second_factor = !has_factor && self.second_factor.contains(&role);
         Some(Due { password: account.head().first && way == Way::Password, second_factor })
@@ -182,7 +182,7 @@ impl Sessions {
     async fn confirm(&self) -> Result<(), Failure> {
         // What the leader confirms was true when it was asked.
         let asked = Instant::now();
-        self.cluster.read_index(asked + CONFIRMED_FOR).await.map_err(|error| {
+        self.ground.read_index(asked + CONFIRMED_FOR).await.map_err(|error| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), error.to_string())
         })?;
         let mut confirmed = self.confirmed.lock();

@@ -106,7 +106,7 @@ impl Backend {
         // What is no signature, the case refuses in better words.
         if self.signer.is_none()
             || signature.media != Media::Signature
-            || !level::allows(self.cluster.level(), level::STATE)
+            || !level::allows(self.ground.level(), level::STATE)
         {
             return Ok(Check::Unchecked);
         }

@@ -1,8 +1,11 @@
 //! What the state says about files, and who may read one. Knowing an id gives no right to the file, nor says that it is there.
 
 use crate::{
-    convert::channels as wire, failure::Failure, front::CallContext, identity::Kind,
-    services::backend::Backend,
+    convert::channels as wire,
+    failure::Failure,
+    front::CallContext,
+    identity::Kind,
+    services::{backend::Backend, ground::line_needed_for},
 };
 use okno_domain::{
     case::Case,
@@ -44,7 +47,36 @@ fn unknown() -> Failure {
     )
 }
 
+/// The reason for a file that an office has stored alone, and has not brought yet.
+pub const ON_ITS_WAY: &str = "FILE_ON_ITS_WAY";
+
+pub fn on_its_way() -> Failure {
+    Failure::refused(
+        RefusalClass::FailedPrecondition,
+        ON_ITS_WAY,
+        "Файл ещё в пути из офиса: он был загружен без связи с центром. Повторите позже",
+        "the file is still on its way from the office, which stored it while it worked alone: repeat this later",
+    )
+}
+
+/// In an office, of a file whose bytes it does not have.
+pub(super) fn not_here() -> Failure {
+    line_needed_for(
+        "Этого файла нет на сервере офиса. Загрузите его заново или повторите, когда восстановится связь",
+        "the office's machine does not have this file: upload it again, or repeat this when the line is back",
+    )
+}
+
 impl Backend {
+    /// Whether something holds the file for a reader that `fits`, and it was never stored: only an office makes it so.
+    fn file_awaited(&self, id: FileId, fits: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
+        let found = self.query.snapshot().and_then(|view| view.entity::<File>(&id.to_string()));
+        Ok(found.map_err(|error| self.unreadable(error))?.is_some_and(|file| {
+            let head = file.value.head();
+            head.kept.is_none() && head.references > 0 && file.value.readers().any(fits)
+        }))
+    }
+
     pub(super) fn file_known(&self, id: &Id) -> Result<Option<Known>, StorageError> {
         let found = self.query.snapshot()?.entity::<File>(&FileId(*id).to_string())?;
         Ok(found.and_then(|found| {
@@ -65,6 +97,9 @@ impl Backend {
     /// For whom a caller uploads: an officer for an office of their own, a portal or connector for itself.
     pub(super) fn uploader(&self, context: &CallContext, office: &str) -> Result<Reader, Failure> {
         let caller = context.caller();
+        if caller.kind == Kind::Office {
+            return Ok(Reader::Office(caller.id.to_string()));
+        }
         if caller.kind != Kind::Operator {
             return Ok(Reader::System(caller.kind.name().to_owned(), caller.id.to_string()));
         }
@@ -81,6 +116,7 @@ impl Backend {
                 "files are uploaded by an office's officers, for that office",
             ));
         }
+        self.ground.holds(&office)?;
         Ok(Reader::Office(office))
     }
 
@@ -109,7 +145,7 @@ impl Backend {
     /// The file, if the caller may read it. Allows by what this node has applied, and refuses only after a ReadIndex.
     pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<Known, Failure> {
         // Who may read no file at all hears so whether there is one or not.
-        self.scope(context)?;
+        let scope = self.scope(context)?;
         let look = || match self.file_known(&id.0).map_err(|error| self.unreadable(error))? {
             Some(known) => Ok::<_, Failure>(self.may_read(context, &known)?.then_some(known)),
             None => Ok(None),
@@ -118,10 +154,19 @@ impl Backend {
             return Ok(known);
         }
         self.read_point(context, None).await?;
-        look()?.ok_or_else(|| {
-            self.record_denial(context, "FILE_UNKNOWN");
-            unknown()
-        })
+        if let Some(known) = look()? {
+            return Ok(known);
+        }
+        if self.ground.office().is_some() {
+            return Err(not_here());
+        }
+        let outside = matches!(context.caller().kind, Kind::Portal | Kind::Connector);
+        let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));
+        if !outside && self.file_awaited(id, covered)? {
+            return Err(on_its_way());
+        }
+        self.record_denial(context, "FILE_UNKNOWN");
+        Err(unknown())
     }
 
     /// An attachment of a message that the calling connector carries now (R-I1): the message's body names the file by its id,
@@ -152,10 +197,20 @@ impl Backend {
             let (body, name) = (view.body(&message.body)?.unwrap_or_default(), id.to_string());
             let named = body.windows(name.len()).any(|seen| seen.eq_ignore_ascii_case(name.as_bytes()));
             let Some(case) = view.entity::<Case>(&message.case)?.filter(|_| named) else { return Ok(None) };
-            let office = Reader::Office(case.value.head().office.clone());
-            Ok(self.file_known(&id.0)?.filter(|known| known.readers.contains(&office)))
+            Ok(Some((Reader::Office(case.value.head().office.clone()), self.file_known(&id.0)?)))
         };
-        found().map_err(|error| self.unreadable(error))?.ok_or_else(denied)
+        match found().map_err(|error| self.unreadable(error))? {
+            Some((office, Some(known))) if known.readers.contains(&office) => Ok(known),
+            // No refusal: the message is tried again.
+            Some((office, None)) if self.file_awaited(id, |reader| *reader == office)? => {
+                Err(Failure::not_applied(
+                    "FILE_OUT_OF_REACH",
+                    std::time::Duration::from_secs(5),
+                    "the file is still on its way from the office",
+                ))
+            }
+            _ => Err(denied()),
+        }
     }
 
     /// A file that the caller names in a command, under the name that it gives.
@@ -163,12 +218,22 @@ impl Backend {
         let id = FileId(id_of(id)?);
         // A file that a commit has removed must not be named by a node that lags.
         self.read_point(context, None).await?;
+        let name = okno_domain::file::plain_name(name);
+        // It went to the cluster through this office, before the line broke.
+        if let Some((papers, office)) = self.files.papers.as_ref().zip(self.ground.office())
+            && self.scope(context)?.covers(office.code())
+            && let Some(file) = papers.known(id, office.time_ms())
+        {
+            return Ok(FileRef { name, ..file });
+        }
         let known = self.file_readable(context, id).await?;
         // Nor in the moment between its last day and the holder's message.
-        if known.until_ms.is_some_and(|until_ms| until_ms < self.query.applied().1 + NAMED_BEFORE_MS) {
+        // In an office no file goes, and none hears of its holders.
+        let goes = known.until_ms.filter(|_| self.ground.office().is_none());
+        if goes.is_some_and(|until_ms| until_ms < self.query.applied().1 + NAMED_BEFORE_MS) {
             return Err(unknown());
         }
-        Ok(FileRef { name: okno_domain::file::plain_name(name), ..known.file })
+        Ok(FileRef { name, ..known.file })
     }
 }
 

@@ -32,18 +32,18 @@ pub async fn look_at_learners(backend: &Arc<Backend>) {
         let index = backend.query.applied().0;
         if !any && any_files(backend) == Ok(true) {
             any = true;
-            backend.cluster.set_complete(Some(BTreeSet::new()));
+            backend.cluster().set_complete(Some(BTreeSet::new()));
         }
         tokio::time::sleep(LOOK_EVERY).await;
         if any {
-            let learners: Vec<u64> = backend.cluster.members().learners().collect();
+            let learners: Vec<u64> = backend.cluster().members().learners().collect();
             let mut complete = BTreeSet::new();
             for node in learners {
                 if peers::count(backend, node).await.is_ok_and(|count| count.compared_index >= index) {
                     complete.insert(node);
                 }
             }
-            backend.cluster.set_complete(Some(complete));
+            backend.cluster().set_complete(Some(complete));
         }
     }
 }
@@ -54,7 +54,7 @@ pub async fn check(
     context: &CallContext,
     change: &MemberChange,
 ) -> Result<(), Failure> {
-    let table = backend.cluster.members();
+    let table = backend.cluster().members();
     let (asked, needed, reason, russian): (Vec<u64>, usize, _, _) = match change {
         MemberChange::Promote { node_id } if table.learners().any(|id| id == *node_id) => {
             (vec![*node_id], 1, "LEARNER_BEHIND", "Узел ещё не получил все файлы")

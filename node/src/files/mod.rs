@@ -3,7 +3,8 @@
 //!
 //! `upload` from a caller's pieces to the commit · `read` giving them out · `known` what the state says, and who may read ·
 //! `peers` their way between nodes · `keeper` fetching what is lacking · `sweep` finding damage, removing what is named no
-//! more · `members` no change of members leaves files behind · `turns` one worker for each file.
+//! more · `members` no change of members leaves files behind · `turns` one worker for each file ·
+//! `office` the shelf of an office's machine, which has no peers.
 //!
 //! Invariants: a file is on the disks of a quorum of voters before its commit; a copy goes only when the state, read after a
 //! ReadIndex, does not know it, and no upload has counted on it lately; nothing that happens to files closes the node; the
@@ -12,13 +13,15 @@
 mod keeper;
 mod known;
 pub(crate) mod members;
+mod office;
 mod peers;
 mod read;
 mod sweep;
 mod turns;
 mod upload;
 
-pub use known::{Known, id_of};
+pub use known::{Known, ON_ITS_WAY, id_of, on_its_way};
+pub(crate) use office::keep_in_office;
 pub use peers::service as peer_service;
 pub use read::{Content, Plain};
 pub use upload::scan_failure;
@@ -121,6 +124,8 @@ pub struct Shelf {
     intake: Arc<Intake>,
     threads: Threads,
     links: peers::Links,
+    /// In an office: its notes of files.
+    papers: Option<Arc<crate::office::Papers>>,
     /// By a file's id, an upload's name, or the digest of a caller's.
     turns: turns::Turns,
     uploads: Mutex<upload::Uploads>,
@@ -160,6 +165,17 @@ impl Shelf {
         alarms: Arc<Alarms>,
         intake: Arc<Intake>,
     ) -> std::io::Result<Self> {
+        let data_dir = settings.node.data_dir.clone();
+        let shelf = Self::at(settings.files.clone(), data_dir, key_path(settings), Some(dialer))?;
+        Ok(Self { alarms, intake, ..shelf })
+    }
+
+    fn at(
+        settings: FilesSection,
+        data_dir: PathBuf,
+        key: PathBuf,
+        dialer: Option<PeerDialer>,
+    ) -> std::io::Result<Self> {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .max_blocking_threads(THREADS_MAX)
@@ -168,19 +184,20 @@ impl Shelf {
             .enable_all()
             .build()?;
         Ok(Self {
-            settings: settings.files.clone(),
             worker: okno_scans::Worker::own(okno_scans::Limits {
-                output: settings.files.file_bytes_max.as_u64().max(okno_scans::Limits::default().output),
+                output: settings.file_bytes_max.as_u64().max(okno_scans::Limits::default().output),
                 // Half for uploads, half for pictures and documents.
                 at_once: 2 * RECOGNISING_MAX,
                 ..okno_scans::Limits::default()
             }),
-            data_dir: settings.node.data_dir.clone(),
-            key: key_path(settings),
+            settings,
+            data_dir,
+            key,
+            papers: None,
             store: OnceLock::new(),
             closed: Mutex::new("the node leaves its data alone".to_owned()),
-            alarms,
-            intake,
+            alarms: Arc::default(),
+            intake: Arc::default(),
             threads: Threads { handle: runtime.handle().clone(), runtime: Some(runtime) },
             links: peers::Links::new(dialer),
             turns: turns::Turns::default(),
@@ -222,7 +239,7 @@ impl Shelf {
     }
 
     /// The same for work on the copies.
-    async fn with_store<T: Send + 'static>(
+    pub(crate) async fn with_store<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Files) -> Result<T, FileError> + Send + 'static,
     ) -> Result<T, Failure> {
@@ -308,7 +325,7 @@ pub async fn keep(backend: Arc<Backend>) {
                 break;
             }
             // Below that level nobody needs the key.
-            let needed = backend.cluster.level() >= okno_domain::level::PAPERS;
+            let needed = backend.ground.level() >= okno_domain::level::PAPERS;
             backend
                 .files
                 .alarms

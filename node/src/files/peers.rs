@@ -34,12 +34,13 @@ const KEEP_WITHIN: Duration = Duration::from_secs(40);
 
 /// This node's connections for files.
 pub struct Links {
-    dialer: PeerDialer,
+    /// `None`: in an office.
+    dialer: Option<PeerDialer>,
     open: Mutex<BTreeMap<u64, (String, Channel)>>,
 }
 
 impl Links {
-    pub fn new(dialer: PeerDialer) -> Self {
+    pub fn new(dialer: Option<PeerDialer>) -> Self {
         Self { dialer, open: Mutex::default() }
     }
 }
@@ -73,7 +74,7 @@ impl From<Unfetched> for Failure {
 
 /// Call it on the files' threads: the connection is then served by them.
 async fn client(backend: &Backend, node: u64) -> Result<PeerFileServiceClient<Channel>, Status> {
-    let (links, members) = (&backend.files.links, backend.cluster.members());
+    let (links, members) = (&backend.files.links, backend.cluster().members());
     let address = &members.get(node).ok_or_else(|| Status::unavailable("it is no member"))?.peer_address;
     let known = {
         let mut open = links.open.lock();
@@ -83,14 +84,15 @@ async fn client(backend: &Backend, node: u64) -> Result<PeerFileServiceClient<Ch
     if let Some(channel) = known {
         return Ok(PeerFileServiceClient::new(channel));
     }
-    let made = links.dialer.channel_with(node, address, STREAM_WINDOW, CONNECTION_WINDOW).await;
+    let dialer = links.dialer.as_ref().ok_or_else(|| Status::unavailable("there are no peers"))?;
+    let made = dialer.channel_with(node, address, STREAM_WINDOW, CONNECTION_WINDOW).await;
     let channel = made.map_err(|error| Status::unavailable(crate::observability::chain(&error)))?;
     links.open.lock().insert(node, (address.clone(), channel.clone()));
     Ok(PeerFileServiceClient::new(channel))
 }
 
 fn cluster_id(backend: &Backend) -> bytes::Bytes {
-    backend.cluster.status().cluster.as_bytes().to_vec().into()
+    backend.cluster().status().cluster.as_bytes().to_vec().into()
 }
 
 fn of_node(node: u64, status: &Status) -> Failure {
@@ -100,7 +102,7 @@ fn of_node(node: u64, status: &Status) -> Failure {
 /// Has the other voters fetch a file that this node has. Returns the holders as soon as they are a quorum of voters; the
 /// others go on by themselves.
 pub async fn place(backend: &Arc<Backend>, id: Id, size: u64) -> Result<Vec<u64>, Failure> {
-    let voters: Vec<u64> = backend.cluster.members().voters().collect();
+    let voters: Vec<u64> = backend.cluster().members().voters().collect();
     let within = KEEP_WITHIN + Duration::from_secs(size >> 20);
     let (mut holders, others): (Vec<u64>, Vec<u64>) = voters.iter().partition(|id| **id == backend.node_id);
     let ask = |node: u64| async move {
@@ -141,7 +143,7 @@ pub async fn fetch(
     first: &[u64],
 ) -> Result<(), Unfetched> {
     backend.files.room(false)?;
-    let members = backend.cluster.status().members;
+    let members = backend.cluster().status().members;
     let mut sources: Vec<u64> = members
         .iter()
         .filter(|member| member.id != backend.node_id && member.connected && !member.quarantined)
@@ -235,7 +237,7 @@ impl Served {
     /// A certificate outlives its member, and a cluster that was restored from this one has the same authority.
     fn member<M>(&self, request: &Request<M>, cluster: &[u8]) -> Result<u64, Status> {
         let node = request.extensions().get::<PeerIdentity>().map(|peer| peer.node_id);
-        node.filter(|node| self.backend.cluster.members().get(*node).is_some())
+        node.filter(|node| self.backend.cluster().members().get(*node).is_some())
             .filter(|_| cluster_id(&self.backend) == cluster)
             .ok_or_else(|| Status::permission_denied("the caller is no member of this cluster"))
     }

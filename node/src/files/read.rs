@@ -83,6 +83,9 @@ impl Content {
 impl Backend {
     /// Reads this node's copy through, and fetches another unless it is sound.
     async fn have_sound(self: &Arc<Self>, known: &Known) -> Result<(), Failure> {
+        if self.ground.office().is_some() {
+            return Err(super::known::not_here());
+        }
         let (backend, id, size, holders) =
             (self.clone(), known.file.id.0, known.file.size, known.holders.clone());
         let turn = self.files.turns.take(&id).await;

@@ -86,7 +86,7 @@ async fn remove(backend: &Arc<Backend>, id: Id) -> Result<(), Failure> {
     if backend.files.is_promised(&id) {
         return Ok(());
     }
-    let caught_up = backend.cluster.read_index(Instant::now() + Duration::from_secs(5)).await;
+    let caught_up = backend.cluster().read_index(Instant::now() + Duration::from_secs(5)).await;
     caught_up.map_err(|error| super::unavailable(error.to_string()))?;
     let reading = backend.clone();
     if backend.files.with_store(move |files| Ok(may_go(&reading, &id) && files.remove(&id)?)).await? {

@@ -1,7 +1,7 @@
 //! From a caller's pieces to the commit: written sealed, hashed, recognised by the process that looks into files, named on
 //! this disk, fetched by a quorum, committed. Each step may be repeated.
 
-use super::{Shelf, disk_failure, known::id_of, peers, shut, unavailable};
+use super::{FilesSection, Shelf, disk_failure, known::id_of, peers, shut, unavailable};
 use crate::{failure::Failure, front::CallContext, services::backend::Backend};
 use okno_domain::{
     command::Class,
@@ -150,11 +150,22 @@ fn place_among(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Failure>
     permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being written"))
 }
 
+/// The caller is an office's machine, with what was stored there alone.
+fn is_carried(context: &CallContext) -> bool {
+    context.caller().kind == crate::identity::Kind::Office
+}
+
 fn in_work() -> Failure {
     Failure::not_applied("FILE_IN_WORK", Duration::from_millis(100), "the file is being checked and copied")
 }
 
 impl Shelf {
+    /// What an office's machine brings, it has accepted already, by the limit that holds there.
+    fn fits_from(&self, context: &CallContext, size: u64) -> Result<(), Failure> {
+        let accepted = is_carried(context) && size <= FilesSection::default().file_bytes_max.as_u64();
+        if accepted { Ok(()) } else { self.fits(size) }
+    }
+
     fn fits(&self, size: u64) -> Result<(), Failure> {
         let most = self.settings.file_bytes_max.as_u64();
         if size <= most {
@@ -215,7 +226,7 @@ impl Backend {
                 self.read_point(context, None).await.and_then(|()| self.uploader(context, &upload.office))?
             }
         };
-        self.files.fits(upload.size)?;
+        self.files.fits_from(context, upload.size)?;
         let office = if let Reader::Office(office) = &reader { office.as_str() } else { "" };
         let name = Sha256::digest(format!("{}\0{office}\0{}", context.caller().principal, upload.id));
         Ok((name.into(), reader))
@@ -260,7 +271,7 @@ impl Backend {
                 "expected at most 512 KiB, and nothing beyond the file's size",
             ));
         }
-        shelf.fits(end)?;
+        shelf.fits_from(context, end)?;
         let permit = place_among(&shelf.writes)?;
         let turn =
             timeout_at(context.deadline.into(), shelf.turns.take(&name)).await.map_err(|_| in_work())?;
@@ -309,14 +320,14 @@ impl Backend {
         if upload.size == 0 {
             return Err(scan_failure(okno_scans::Refusal::Empty.into()));
         }
-        let (backend, whose) = (self.clone(), reader.clone());
+        let (backend, whose, carried) = (self.clone(), reader.clone(), is_carried(context));
         let caller: Name = Sha256::digest(context.caller().principal.as_bytes()).into();
         let placing = async {
             let turn = self.files.turns.take(&name).await;
             let permit = place_among(&self.files.finishes)?;
             let work = async move {
                 let _held = (turn, permit);
-                backend.place_upload(name, &caller, &whose, &request).await
+                backend.place_upload(name, (&caller, carried), &whose, &request).await
             };
             self.files.detached(work).await
         };
@@ -332,7 +343,7 @@ impl Backend {
     async fn place_upload(
         self: &Arc<Self>,
         name: Name,
-        caller: &Name,
+        (caller, carried): (&Name, bool),
         reader: &Reader,
         request: &v1::FinishUploadRequest,
     ) -> Result<Placed, Failure> {
@@ -350,7 +361,7 @@ impl Backend {
                 let recognised = {
                     // Files that take long are then their sender's trouble alone.
                     let _one_of_each = shelf.turns.take(caller).await;
-                    self.recognise(&whole, request).await
+                    self.recognise(&whole, request, carried).await
                 };
                 match recognised {
                     Ok(file) => shelf.name_here(whole).await.map(|()| file)?,
@@ -394,7 +405,12 @@ impl Backend {
         whole.await?.map_err(incomplete)
     }
 
-    async fn recognise(&self, whole: &Whole, request: &v1::FinishUploadRequest) -> Result<FileRef, Failure> {
+    async fn recognise(
+        &self,
+        whole: &Whole,
+        request: &v1::FinishUploadRequest,
+        carried: bool,
+    ) -> Result<FileRef, Failure> {
         let id = FileId(*whole.id());
         if !request.sha256.is_empty() && id_of(&request.sha256).ok() != Some(id.0) {
             let texts = (
@@ -410,7 +426,11 @@ impl Backend {
         }
         let shelf = &self.files;
         let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
-        let others = if shelf.settings.other_kinds { Others::Taken } else { Others::Refused };
+        // A machine is trusted with its office's history, and so with what it has printed.
+        if carried && name == crate::office::SHEET_NAME {
+            return Ok(FileRef { id, size: whole.size(), media: Media::Html, pages: 0, name });
+        }
+        let others = if shelf.settings.other_kinds || carried { Others::Taken } else { Others::Refused };
         let (worker, plain, told) = (shelf.worker.clone(), whole.read().map_err(disk_failure)?, name.clone());
         // Those who wait hold no thread.
         let _place = shelf.recognising.acquire().await.map_err(|_| super::ended())?;
@@ -436,6 +456,10 @@ impl Backend {
             self.files.promise(&id);
             if !self.files.with_store(move |files| Ok(files.has(&id))).await? {
                 return Err(incomplete(0));
+            }
+            if let Some(papers) = &self.files.papers {
+                self.files.note(papers, &file, self.ground.now_ms()).await?;
+                return Ok(Placed { holders: Vec::new(), file, began });
             }
         }
         Ok(Placed { holders: peers::place(self, id, file.size).await?, file, began })

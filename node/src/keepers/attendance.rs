@@ -10,7 +10,7 @@
 
 use crate::services::backend::Backend;
 use bytes::Bytes;
-use futures::{StreamExt, stream::FuturesUnordered};
+use futures::{StreamExt, future::OptionFuture, stream::FuturesUnordered};
 use okno_cluster::api::{Proposer, Role};
 use okno_domain::{
     entity::{EntityRef, Kind},
@@ -103,7 +103,7 @@ impl Attendance {
 
 /// Tells the leader of this node's workstations until the node stops.
 pub async fn tell(backend: Arc<Backend>, attendance: Arc<Attendance>) {
-    let mut roles = backend.cluster.roles();
+    let mut roles = backend.ground.office().is_none().then(|| backend.cluster().roles());
     loop {
         tell_once(&backend, &attendance).await;
         tokio::select! {
@@ -111,7 +111,7 @@ pub async fn tell(backend: Arc<Backend>, attendance: Arc<Attendance>) {
             () = tokio::time::sleep(TELL_EVERY) => continue,
             () = backend.leases.changed() => {}
             // There is a new leader to report to.
-            changed = roles.changed() => if changed.is_err() { return },
+            Some(changed) = OptionFuture::from(roles.as_mut().map(|roles| roles.changed())) => if changed.is_err() { return },
         }
         tokio::time::sleep(TELL_PAUSE).await;
     }
@@ -125,7 +125,14 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
         .into_iter()
         .filter(|(name, _)| world.directory.window_of(name).is_some())
         .collect();
-    match backend.cluster.role().role {
+    if let Some(office) = backend.ground.office() {
+        // While it is alone it is its own leader.
+        if office.is_alone() {
+            attendance.take(standing);
+        }
+        return;
+    }
+    match backend.cluster().role().role {
         Role::Leader { .. } => attendance.take(standing),
         Role::Follower { leader: Some(leader) } => {
             for some in standing.chunks(TOLD_AT_ONCE_MAX) {
@@ -137,7 +144,7 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
                 payload.extend(pb::Attendance { attached: attached.collect() }.encode_to_vec());
                 let deadline = std::time::Instant::now() + TELL_WITHIN;
                 // The next report follows soon, to whoever leads then.
-                if let Err(error) = backend.cluster.forward(leader, Bytes::from(payload), deadline).await {
+                if let Err(error) = backend.cluster().forward(leader, Bytes::from(payload), deadline).await {
                     tracing::debug!(leader, ?error, "the leader was not told of the workstations here");
                     return;
                 }
@@ -164,7 +171,7 @@ pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
     // Workstations whose queue was not reached or refused, and until when they wait.
     let mut waiting: BTreeMap<String, Instant> = BTreeMap::new();
     loop {
-        match backend.cluster.role().leading_term() {
+        match backend.ground.deciding_term() {
             None => {
                 *attendance.ledger.lock() = Ledger::default();
                 waiting.clear();

@@ -73,6 +73,11 @@ pub struct Parts {
     pub stop: CancellationToken,
 }
 
+/// Bytes that may still be written where a directory lies.
+pub(crate) fn free_bytes(directory: &Path) -> io::Result<u64> {
+    room(directory).map(|room| room.free)
+}
+
 /// What the file system of a directory has.
 #[allow(unsafe_code)]
 fn room(directory: &Path) -> io::Result<Room> {

@@ -55,7 +55,7 @@ pub async fn keep(backend: Arc<Backend>, alarms: Arc<Alarms>) {
         }
         pause = LOOK_EVERY;
         let leads =
-            backend.cluster.level() >= level::STATE && backend.cluster.role().leading_term().is_some();
+            backend.ground.level() >= level::STATE && backend.cluster().role().leading_term().is_some();
         for follower in &mut followers {
             follower.trouble = None;
             if !leads {

@@ -93,7 +93,7 @@ async fn look_after(backend: &Backend, chore: &Chore) {
             () = backend.stop.cancelled() => return,
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
-        if backend.cluster.level() < chore.level || !leads(backend) {
+        if backend.ground.level() < chore.level || !leads(backend) {
             (idle_at, last) = (None, None);
             continue;
         }
@@ -127,7 +127,7 @@ async fn look_after(backend: &Backend, chore: &Chore) {
 }
 
 fn leads(backend: &Backend) -> bool {
-    backend.cluster.role().leading_term().is_some()
+    backend.cluster().role().leading_term().is_some()
 }
 
 /// How many cases lacked something. Ends early when the node stops or leads no longer.

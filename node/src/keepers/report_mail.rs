@@ -42,7 +42,7 @@ pub async fn keep(backend: Arc<Backend>) {
             () = backend.stop.cancelled() => return,
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
-        if backend.cluster.level() < level::STATE || backend.cluster.role().leading_term().is_none() {
+        if backend.ground.level() < level::STATE || backend.cluster().role().leading_term().is_none() {
             continue;
         }
         let Ok(reporting) = backend.reporting() else { continue };
@@ -73,7 +73,7 @@ async fn send(
     period: Period,
 ) -> Result<(), String> {
     let failed = |failure: Failure| failure.reason().to_owned();
-    let view = backend.figures().view(backend.cluster.applied_index()).await.map_err(failed)?;
+    let view = backend.figures().view(backend.cluster().applied_index()).await.map_err(failed)?;
     let (world, reporting, own) = (backend.query.world(), Arc::clone(reporting), schedule.clone());
     let order = backend.figures().run(move || {
         let words = Words { english: false, catalogue: &world.catalogue, directory: &world.directory };

@@ -26,7 +26,7 @@ impl Node {
             let (query, stop) = (backend.query.clone(), self.stop.clone());
             self.tasks.spawn(population::count(query, "channels", channels::look, found.clone(), stop));
             metrics.add_samples(Box::new(move || found.lock().clone()));
-            let traffic = backend.traffic.clone();
+            let traffic = backend.traffic().clone();
             metrics
                 .add_samples(Box::new(move || channels::own(&traffic.attached(), &traffic.keeper.figures())));
             let connectors = self.connectors.clone();

@@ -12,7 +12,7 @@ use crate::{
     credentials::{self, Factor, Proof, RECOVERY, SECRET},
     failure::Failure,
     front::{CallContext, passing},
-    sessions::{Sessions, now_ms, session_id},
+    sessions::{Sessions, session_id},
 };
 use okno_domain::{
     account::{Account, Command, Holder, SignIn, account_id},
@@ -176,7 +176,7 @@ impl Shared {
             backend.record_denial(context, SIGN_IN_LOCKED.code);
             return Err(locked(wait.as_secs() + 1));
         }
-        let left_ms = held.map_or(0, |held| held.account.head().locked_until_ms - now_ms());
+        let left_ms = held.map_or(0, |held| held.account.head().locked_until_ms - backend.ground.now_ms());
         if left_ms > 0 {
             backend.record_denial(context, &format!("SIGN_IN_LOCKED {}", target.id));
             return Err(locked(u64::try_from(left_ms / 1_000 + 1).unwrap_or(1)));
@@ -235,8 +235,8 @@ fn locked(seconds: u64) -> Failure {
     Failure::Refused(refuse(SIGN_IN_LOCKED).with("seconds", seconds.to_string()))
 }
 
-fn seconds_now() -> u64 {
-    u64::try_from(now_ms() / 1_000).unwrap_or_default()
+fn seconds_now(backend: &Backend) -> u64 {
+    u64::try_from(backend.ground.now_ms() / 1_000).unwrap_or_default()
 }
 
 /// The id of the calling session, if there is one.
@@ -278,7 +278,7 @@ impl AccountService for Accounts {
             let session_of = || format!("{}.{id}.{secret}", holder.name());
             // An answer was lost, and the call made again, perhaps at another node: who knows the secret has signed in.
             let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
-            if account.is_some_and(|account| account.session(&session, now_ms()).is_some()) {
+            if account.is_some_and(|account| account.session(&session, backend.ground.now_ms()).is_some()) {
                 passing::rests_on(backend.query.applied().0);
                 return Ok(v1::SignInResponse { meta: None, session: session_of() });
             }
@@ -295,7 +295,7 @@ impl AccountService for Accounts {
                         "the code of the second factor is needed",
                     ));
                 }
-                Some(factor) => match factor.check(&code, seconds_now()) {
+                Some(factor) => match factor.check(&code, seconds_now(&backend)) {
                     Some(proof) => Some(proof),
                     None => return Err(shared.failed(&backend, &context, &target, held.number).await),
                 },
@@ -356,7 +356,7 @@ impl AccountService for Accounts {
             answer.password_due = due.password;
             answer.second_factor_due = due.second_factor;
             answer.second_factor = account.head().second_factor;
-            let now = now_ms();
+            let now = backend.ground.now_ms();
             if let Some(open) = account.session(&session, now) {
                 answer.until = (open.until_ms != 0).then(|| timestamp(open.until_ms)).flatten();
                 if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / MARKS_OF_IDLE {
@@ -444,7 +444,7 @@ impl AccountService for Accounts {
                 Failure::field("recovery_codes", "ожидаются десять кодов", "expected ten codes")
             })?;
             let factor = Factor::new(secret, &codes);
-            let Some(Proof::Period(period)) = factor.check(&code, seconds_now()) else {
+            let Some(Proof::Period(period)) = factor.check(&code, seconds_now(&backend)) else {
                 return Err(Failure::field(
                     "code",
                     "код не подходит: введите тот, что приложение показывает сейчас",
@@ -539,7 +539,7 @@ impl AccountService for Accounts {
                 .next
                 .map(|next| backend.next_page(&context, filter, next.as_bytes()))
                 .unwrap_or_default();
-            let now = now_ms();
+            let now = backend.ground.now_ms();
             let accounts = found.accounts.iter().filter_map(|account| shown(account, now)).collect();
             Ok(v1::ListAccountsResponse { meta, accounts, next_page_token })
         };

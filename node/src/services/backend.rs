@@ -1,6 +1,9 @@
 //! What all services share: the way of a write, the way of a read, and how failures become answers.
 
-use super::notices::Notices;
+use super::{
+    ground::{Ground, line_needed_for},
+    notices::Notices,
+};
 use crate::{
     failure::Failure,
     front::CallContext,
@@ -8,10 +11,7 @@ use crate::{
     services::{board::Boards, hand_out::Traffic, workstations::Leases},
     token::Tokens,
 };
-use okno_cluster::{
-    ClusterHandle, REMEDY_REBUILD,
-    api::{Proposer, ReadError, Role},
-};
+use okno_cluster::{ClusterHandle, api::ReadError};
 use okno_domain::{
     entity::{EntityRef, Principal},
     level,
@@ -46,21 +46,16 @@ pub struct Backend {
     pub node_id: u64,
     pub started_at: SystemTime,
     pub tokens: Tokens,
-    pub cluster: Arc<ClusterHandle>,
-    pub gateway: Gateway,
+    pub ground: Ground,
     pub query: Query,
     pub security: SecurityLog,
     pub record_reads: bool,
     pub notices: Arc<Notices>,
     pub leases: Leases,
-    /// Traffic of channels' messages through this node.
-    pub traffic: Arc<Traffic>,
     pub press: crate::forms::Press,
     /// Halls whose board somebody watches.
     pub boards: Boards,
     pub files: Arc<crate::files::Shelf>,
-    /// The facts that reports count.
-    pub figures: Arc<crate::keepers::reports::Figures>,
     /// Pictures of pages and composed documents.
     pub easel: super::pictures::Easel,
     pub signer: Option<okno_signing::Signer>,
@@ -145,6 +140,19 @@ impl WriteRequest {
 }
 
 impl Backend {
+    /// Of a member, as the next two: see [`Ground::member`].
+    pub fn cluster(&self) -> &Arc<ClusterHandle> {
+        &self.ground.member().cluster
+    }
+
+    pub fn gateway(&self) -> &Gateway {
+        &self.ground.member().gateway
+    }
+
+    pub fn traffic(&self) -> &Arc<Traffic> {
+        &self.ground.member().traffic
+    }
+
     /// Runs a handler and gives its failure the caller's language.
     pub async fn handle<M, R, F, Fut>(
         self: &Arc<Self>,
@@ -162,7 +170,11 @@ impl Backend {
         let (language, rule) = (context.language, context.rule);
         match handler(self.clone(), context, message).await {
             Ok(answer) => Ok(Response::new(answer)),
-            Err(failure) => {
+            Err(mut failure) => {
+                // Whether a read or a case itself says so.
+                if self.ground.office().is_some() && failure.reason() == "CASE_UNKNOWN" {
+                    failure = case_not_here();
+                }
                 tracing::debug!(
                     target: "okno::request",
                     method = rule.method,
@@ -197,14 +209,14 @@ impl Backend {
             deadline: context.deadline,
             trace: context.trace(),
         };
-        let known = self.cluster.level();
-        let mut result = self.gateway.call(call.clone()).await;
+        let known = self.ground.level();
+        let mut result = self.ground.call(call.clone()).await;
         // A node that lags cannot write for the leader what came with a level that it has not heard of. Only after a ReadIndex is
         // that a refusal.
         if matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code) {
-            self.cluster.read_index(context.deadline).await.map_err(read_failure)?;
-            if self.cluster.level() > known {
-                result = self.gateway.call(call).await;
+            self.ground.read_index(context.deadline).await.map_err(read_failure)?;
+            if self.ground.level() > known {
+                result = self.ground.call(call).await;
             }
         }
         tracing::debug!(
@@ -256,7 +268,7 @@ impl Backend {
             deadline: Instant::now() + within,
             trace: String::new(),
         };
-        self.gateway.call(call).await
+        self.ground.call(call).await
     }
 
     /// An administrator's command to one of the cluster's own entities.
@@ -277,7 +289,7 @@ impl Backend {
             deadline: context.deadline,
             trace: context.trace(),
         };
-        match self.gateway.system(call).await {
+        match self.gateway().system(call).await {
             SystemResult::Done { index } => Ok(self.write_meta(index)),
             SystemResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             SystemResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
@@ -297,11 +309,7 @@ impl Backend {
 
     /// The node that leads, as far as this one knows.
     pub fn leader(&self) -> Option<u64> {
-        match self.cluster.role().role {
-            Role::Leader { .. } => Some(self.node_id),
-            Role::Follower { leader } => leader,
-            Role::Candidate => None,
-        }
+        self.ground.leader(self.node_id)
     }
 
     /// Makes this node's store fresh enough for the read, which then sees at least that state.
@@ -329,7 +337,7 @@ impl Backend {
             self.wait_applied(context, index).await?;
         }
         if !local {
-            self.cluster.read_index(context.deadline).await.map_err(read_failure)?;
+            self.ground.read_index(context.deadline).await.map_err(read_failure)?;
         }
         Ok(())
     }
@@ -337,20 +345,22 @@ impl Backend {
     /// Refuses what the cluster's feature level does not allow. A node that lags may not have heard of a raised level,
     /// and levels never fall: so it allows at once, and refuses only after a ReadIndex (refusals are reads).
     pub async fn needs_level(&self, context: &CallContext, needed: u32) -> Result<(), Failure> {
-        if level::allows(self.cluster.level(), needed) {
+        if level::allows(self.ground.level(), needed) {
             return Ok(());
         }
-        self.cluster.read_index(context.deadline).await.map_err(read_failure)?;
-        let level = self.cluster.level();
+        self.ground.read_index(context.deadline).await.map_err(read_failure)?;
+        let level = self.ground.level();
         if level::allows(level, needed) { Ok(()) } else { Err(Failure::Refused(level::low(level, needed))) }
     }
 
     pub(super) async fn wait_applied(&self, context: &CallContext, index: u64) -> Result<(), Failure> {
-        if self.cluster.applied_index() >= index {
+        if self.ground.applied_index() >= index {
             return Ok(());
         }
+        // An office has applied whatever it told anybody of.
+        let Ground::Member(member) = &self.ground else { return Err(Failure::page_token_stale()) };
         let deadline = context.deadline.min(Instant::now() + RESUME_WAIT_MAX);
-        match self.cluster.wait_applied(index, deadline).await {
+        match member.cluster.wait_applied(index, deadline).await {
             Ok(_) => Ok(()),
             Err(ReadError::TimedOut) => Err(Failure::not_applied(
                 "NODE_BEHIND",
@@ -367,7 +377,7 @@ impl Backend {
         let text = crate::observability::chain(&error);
         tracing::error!(error = text, "reading the store failed");
         if error.is_rot() {
-            self.cluster.quarantine(&format!("rows cannot be read: {text}"), REMEDY_REBUILD);
+            self.ground.quarantine(&format!("rows cannot be read: {text}"));
             return Failure::not_applied("NODE_QUARANTINED", Duration::from_secs(1), text);
         }
         Failure::Internal { detail: "the store cannot be read".into() }
@@ -380,7 +390,7 @@ impl Backend {
 
     /// Call it before reading: the answer is at least as new as it says.
     pub fn read_meta(&self) -> Option<v1::ReadMeta> {
-        self.read_meta_at(self.cluster.applied_index())
+        self.read_meta_at(self.ground.applied_index())
     }
 
     /// The same for an answer read at a known index.
@@ -438,6 +448,14 @@ impl Backend {
         };
         self.security.record(event).map_err(|_| ())
     }
+}
+
+/// An office's copy has its own open cases and no others.
+pub(super) fn case_not_here() -> Failure {
+    line_needed_for(
+        "Среди открытых дел офиса такого нет. Закрытые дела и дела других офисов будут видны, когда восстановится связь",
+        "the office's open cases have none such; closed ones and those of other offices need the line",
+    )
 }
 
 pub(crate) fn not_applied(reason: String, retry_after_ms: u64) -> Failure {

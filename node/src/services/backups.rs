@@ -149,7 +149,7 @@ impl BackupService for BackupCalls {
         type Asked = v1::ListMissingFilesRequest;
         let handler = |backend: Arc<Backend>, context: CallContext, asked: Asked| async move {
             backend.read_point(&context, None).await?;
-            let (shelf, view) = (backend.files.clone(), backend.cluster.state().view());
+            let (shelf, view) = (backend.files.clone(), backend.cluster().state().view());
             let page = backend.files.blocking(move || returns.missing(&shelf, &view, &asked.after)).await??;
             Ok(v1::ListMissingFilesResponse { served_by: backend.node_id, ..page })
         };
@@ -167,7 +167,7 @@ impl BackupService for BackupCalls {
                 backend.read_point(&context, None).await?;
             }
             backend.files.room(true)?;
-            let (shelf, view) = (backend.files.clone(), backend.cluster.state().view());
+            let (shelf, view) = (backend.files.clone(), backend.cluster().state().view());
             let done = backend.files.blocking(move || returns.take(&shelf, &view, &piece)).await??;
             Ok(v1::ReturnFileResponse { served_by: backend.node_id, done })
         };

@@ -66,6 +66,10 @@ const ROWS_MAX: usize = 256;
 /// How long a board waits for its hall to have read what this node has applied.
 const HALL_WAIT_MAX: Duration = Duration::from_secs(5);
 
+/// Set in the sequence of an office's frames. The cluster numbers the same calls otherwise; a board that comes to it from so far
+/// ahead gets the whole picture.
+const OF_AN_OFFICE: u64 = 1 << 62;
+
 pub type BoardStream = Pin<Box<dyn Stream<Item = Result<v1::WatchBoardResponse, tonic::Status>> + Send>>;
 
 /// What a hall shows.
@@ -251,6 +255,11 @@ impl Boards {
         ]
     }
 
+    /// Whoever watches from now on gets a hall that is read anew.
+    pub fn forget(&self) {
+        self.halls.lock().clear();
+    }
+
     /// The hall of an office, which begins to follow the journal if nobody watched it so far.
     fn hall(&self, backend: &Arc<Backend>, office: &str) -> Result<Arc<Hall>, StorageError> {
         let mut halls = self.halls.lock();
@@ -344,6 +353,7 @@ pub fn start(
     if directory.office(&message.office).is_none() {
         return Err(office_unknown(&directory, &message.office));
     }
+    backend.ground.holds(&message.office)?;
     let permit = backend.watches.clone().try_acquire_owned();
     let permit = permit.map_err(|_| Failure::exhausted("WATCHES_FULL", "too many watches on this node"))?;
     let hall = backend.long_read(|| backend.boards.hall(backend, &message.office))?;
@@ -354,7 +364,8 @@ pub fn start(
         backend: backend.clone(),
         hall,
         marks,
-        after: message.after,
+        // The cluster may have told it entries that an office's copy lacks.
+        after: message.after.filter(|_| backend.ground.office().is_none()),
         from_index: backend.query.applied().0,
         frames,
         _permit: permit,
@@ -450,7 +461,7 @@ impl Board {
 
     async fn send(&self, frame: Frame) -> Result<(), Option<Failure>> {
         let response = v1::WatchBoardResponse {
-            sequence: frame.sequence,
+            sequence: frame.sequence | self.backend.ground.office().map_or(0, |_| OF_AN_OFFICE),
             anew: frame.anew,
             entries: frame.entries.iter().map(|entry| shown(entry)).collect(),
             served_by: self.backend.node_id,

@@ -50,7 +50,7 @@ impl Backend {
             request_id: uuid::Uuid::nil(),
             catalogue: &self.query.world().catalogue,
             directory,
-            level: self.cluster.level(),
+            level: self.ground.level(),
             fence: Fence::default(),
         })
     }

@@ -1,7 +1,7 @@
 //! `okno.v1.CaseService`.
 
 use super::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, case_not_here, wrong_reply},
     scope::Scope,
     watch,
 };
@@ -70,6 +70,19 @@ impl Backend {
             }
             _ => Ok(()),
         }
+    }
+
+    /// In an office, refuses a list of what its copy does not have: closed cases, and those of other offices.
+    fn expect_copied(&self, filter: &CaseFilter, scope: &Scope) -> Result<(), Failure> {
+        let Some(own) = self.ground.office() else { return Ok(()) };
+        let only_own =
+            matches!(scope, Scope::Offices(offices) if offices.iter().all(|office| office == own.code()));
+        let copied = match filter {
+            CaseFilter::State { state, .. } if okno_runtime::office::CLOSED.contains(state) => false,
+            CaseFilter::State { office: None, .. } | CaseFilter::Deadline { office: None, .. } => only_own,
+            other => office_of(other).is_none_or(|office| office == own.code()),
+        };
+        if copied { Ok(()) } else { Err(super::ground::line_needed()) }
     }
 
     /// A case the caller may read, recorded as read.
@@ -244,6 +257,7 @@ impl CaseService for Cases {
                     .check(office)
                     .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
             }
+            backend.expect_copied(&filter, &scope)?;
             backend.record_read(&context, &subject_of(&filter))?;
             let found = backend.long_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
             if found.lost {
@@ -251,6 +265,17 @@ impl CaseService for Cases {
             }
             if found.cases.is_empty() && after.is_none() {
                 backend.expect_known(&context, &filter).await?;
+                // Not by an applicant's number: a reception asks so of every visitor, and must go on.
+                let sought = matches!(
+                    filter,
+                    CaseFilter::Number(_)
+                        | CaseFilter::Name { .. }
+                        | CaseFilter::Phone { .. }
+                        | CaseFilter::Office(_)
+                );
+                if sought && backend.ground.office().is_some() {
+                    return Err(case_not_here());
+                }
             }
             let readable = found.cases.iter().filter(|case| scope.covers(&case.value.head().office));
             Ok(v1::ListCasesResponse {

@@ -125,7 +125,7 @@ impl ClusterService for Clusters {
         request: Request<v1::GetStatusRequest>,
     ) -> Result<Response<v1::GetStatusResponse>, Status> {
         let handler = |backend: Arc<Backend>, _: CallContext, _| async move {
-            Ok(status_response(&backend.cluster.status(), backend.started_at))
+            Ok(status_response(&backend.cluster().status(), backend.started_at))
         };
         self.backend.handle(request, handler).await
     }
@@ -135,7 +135,7 @@ impl ClusterService for Clusters {
         request: Request<v1::ListMembersRequest>,
     ) -> Result<Response<v1::ListMembersResponse>, Status> {
         let handler = |backend: Arc<Backend>, _: CallContext, _| async move {
-            let status = backend.cluster.status();
+            let status = backend.cluster().status();
             let members = status.members.iter().map(|one| member(&status, one)).collect();
             Ok(v1::ListMembersResponse { members, served_by: backend.node_id })
         };
@@ -154,19 +154,19 @@ impl ClusterService for Clusters {
             let request = WriteRequest::of(&context, meta, &message)?;
             check_request_id(request.request_id).map_err(Failure::Refused)?;
             let to = Some(message.to).filter(|to| *to != 0);
-            let leads = matches!(backend.cluster.role().role, Role::Leader { .. });
+            let leads = matches!(backend.cluster().role().role, Role::Leader { .. });
             let leader = match transfers.known(&request)? {
                 Some(leader) => leader,
                 // The wanted node leads already, as a rule because this is a retry of what another node carried out.
                 None if leads && to == Some(backend.node_id) => backend.node_id,
                 None => {
-                    let leader = backend.cluster.transfer_leader(to).await.map_err(transfer_failure)?;
+                    let leader = backend.cluster().transfer_leader(to).await.map_err(transfer_failure)?;
                     transfers.carried_out(request, leader);
                     tracing::info!(leader, "leadership was handed over by an operator");
                     leader
                 }
             };
-            let term = backend.cluster.status().term;
+            let term = backend.cluster().status().term;
             Ok(v1::TransferLeaderResponse { leader, term, served_by: backend.node_id })
         };
         self.backend.handle(request, handler).await
@@ -245,7 +245,7 @@ impl ClusterService for Clusters {
             backend.record_read(&context, key.as_str())?;
             let info = backend.query.entity_info(&key).map_err(|error| backend.unreadable(error))?;
             let parts = match backend
-                .cluster
+                .cluster()
                 .state()
                 .view()
                 .entity(&key)
@@ -315,13 +315,13 @@ impl ClusterService for Clusters {
             let request = WriteRequest::of(&context, meta, &message)?;
             check_request_id(request.request_id).map_err(Failure::Refused)?;
             // Only the leader hears every member for certain, and only it would write in the new form.
-            if !matches!(backend.cluster.role().role, Role::Leader { .. }) {
+            if !matches!(backend.cluster().role().role, Role::Leader { .. }) {
                 let pause = Duration::from_millis(200);
                 return Err(Failure::not_applied("NOT_LEADER", pause, "only the leader raises the level"));
             }
-            let (from, known) = (backend.cluster.level(), okno_cluster::level::known());
+            let (from, known) = (backend.ground.level(), okno_cluster::level::known());
             let to = if message.to == 0 { known } else { message.to };
-            let short = backend.cluster.below_level(to);
+            let short = backend.cluster().below_level(to);
             if !short.is_empty() {
                 let who = short.iter().map(|(node, level)| match level {
                     Some(level) if *level < to => format!("node {node}: level {level}"),
@@ -330,7 +330,7 @@ impl ClusterService for Clusters {
                 let refusal = level_unsupported(to, &who.collect::<Vec<_>>().join(", "));
                 return Err(Failure::Refused(refusal));
             }
-            let status = backend.cluster.status();
+            let status = backend.cluster().status();
             let members = status.members.iter().map(|member| v1::MemberLevel {
                 node_id: member.id,
                 level: member.feature_level.unwrap_or_default(),
@@ -354,7 +354,7 @@ impl ClusterService for Clusters {
         request: Request<v1::GetDigestsRequest>,
     ) -> Result<Response<v1::GetDigestsResponse>, Status> {
         let handler = |backend: Arc<Backend>, _: CallContext, _| async move {
-            let members = backend.cluster.digest_report().into_iter().map(|member| {
+            let members = backend.cluster().digest_report().into_iter().map(|member| {
                 let (chain_index, chain) = member.chains.last().copied().unwrap_or_default();
                 v1::MemberDigest {
                     node_id: member.node,

@@ -67,8 +67,8 @@ pub async fn attach(
     mut up: Streaming<v1::AttachConnectorRequest>,
 ) -> Result<DownStream, Failure> {
     let connector = context.caller().id.to_string();
-    let own = backend.traffic.attach_of(&connector)?;
-    let permit = backend.traffic.streams.clone().try_acquire_owned();
+    let own = backend.traffic().attach_of(&connector)?;
+    let permit = backend.traffic().streams.clone().try_acquire_owned();
     let permit = permit.map_err(|_| Failure::exhausted("CONNECTORS_FULL", "too many attached connectors"))?;
     let hello = hello_of(&mut up).await?;
     wire::channel_ref(&hello.channel)?;
@@ -82,11 +82,15 @@ pub async fn attach(
         let holds = wire::delivered_from(holds.deliveries)?;
         backend.resume(&connector, &hello.channel, &instance, holds).await;
     }
-    let place =
-        backend.traffic.attach(&hello.channel, &connector, &instance, &wire::software_from(&hello.software));
+    let place = backend.traffic().attach(
+        &hello.channel,
+        &connector,
+        &instance,
+        &wire::software_from(&hello.software),
+    );
     let (down, received) = mpsc::channel(QUEUE_MAX);
     let session = Session {
-        patience: backend.traffic.heartbeat * 3,
+        patience: backend.traffic().heartbeat * 3,
         language: context.language,
         context,
         connector,
@@ -103,7 +107,7 @@ pub async fn attach(
         _permits: (permit, own),
     };
     let welcome = Down::Welcome(v1::ConnectorWelcome {
-        heartbeat_interval_ms: u32::try_from(session.backend.traffic.heartbeat.as_millis())
+        heartbeat_interval_ms: u32::try_from(session.backend.traffic().heartbeat.as_millis())
             .unwrap_or(u32::MAX),
         acknowledge_within_ms: head.settings.ack_ms,
         work_within_ms: head.settings.work_ms,

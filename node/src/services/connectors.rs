@@ -40,7 +40,7 @@ impl Backend {
         context: &CallContext,
     ) -> Result<(String, tokio::sync::OwnedSemaphorePermit), Failure> {
         let connector = context.caller().id.to_string();
-        let permit = self.traffic.call_of(&connector)?;
+        let permit = self.traffic().call_of(&connector)?;
         Ok((connector, permit))
     }
 

@@ -109,6 +109,7 @@ impl CorrespondenceService for Correspondence {
             backend.read_point(&context, message.read.as_ref()).await?;
             let office = backend.own_office(&context, &message.office)?;
             backend.expect_office(&context, &office).await?;
+            backend.ground.holds(&office)?;
             let page =
                 backend.page(&context, message.page_size, PAGE, office.as_bytes(), &message.page_token)?;
             let (first, mut after) = match page.after.as_deref().and_then(<[u8]>::split_first) {

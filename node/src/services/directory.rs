@@ -73,7 +73,7 @@ impl Backend {
     ) -> Result<Command, Failure> {
         self.read_point(context, None).await?;
         let entry = self.long_read(|| self.query.snapshot()?.directory_entry(parts, version))?;
-        if level::allows(self.cluster.level(), level::CALENDARS) {
+        if level::allows(self.ground.level(), level::CALENDARS) {
             return Ok(Command::Resting { seen: entry.seen, change: Box::new(change) });
         }
         // A save that is repeated finds its own change.
@@ -106,7 +106,7 @@ impl Backend {
     /// Ends the account of somebody who leaves, before the directory forgets them: whoever gets the same id later must not get the old
     /// password with it. Closing twice does no harm.
     async fn close_account(&self, context: &CallContext, of: &WriteRequest, id: &str) -> Result<(), Failure> {
-        if !level::allows(self.cluster.level(), level::NUMBERS) || expect_code("person_id", id, 64).is_err() {
+        if !level::allows(self.ground.level(), level::NUMBERS) || expect_code("person_id", id, 64).is_err() {
             return Ok(());
         }
         let request = WriteRequest {
@@ -284,7 +284,7 @@ impl DirectoryService for Directories {
             let catalogue = backend.query.world().catalogue.clone();
             let days = settings::days_from(&message.days)?;
             let tried = backend.tried(&office.code, message.settings, "")?;
-            let timetable = tried.timetable(&office.code, &catalogue, backend.cluster.level());
+            let timetable = tried.timetable(&office.code, &catalogue, backend.ground.level());
             let today = local_date(backend.query.applied().1, office.utc_offset_minutes);
             Ok(v1::GetQueueSettingsResponse {
                 meta,

@@ -61,6 +61,7 @@ impl DraftService for Drafts {
                 .scope(&context)?
                 .check(&message.office)
                 .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
+            backend.ground.holds(&message.office)?;
             let mut answer = v1::GetDraftResponse { meta: backend.read_meta(), ..Default::default() };
             let snapshot = backend.query.snapshot().map_err(|error| backend.unreadable(error))?;
             let found = snapshot.entity::<Draft>(&target.id).map_err(|error| backend.unreadable(error))?;

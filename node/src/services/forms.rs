@@ -33,10 +33,10 @@ pub struct Forms(pub Arc<Backend>);
 type Answer<T> = Result<Response<T>, Status>;
 
 /// The caller, now. Only the paper says so: what is recorded has the leader's stamp.
-pub(super) fn now(context: &CallContext) -> Stamp {
+pub(super) fn now(backend: &Backend, context: &CallContext) -> Stamp {
     let caller = context.caller();
     Stamp {
-        at_ms: jiff::Timestamp::now().as_millisecond(),
+        at_ms: backend.ground.now_ms(),
         by: Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() },
         workstation: String::new(),
         window: String::new(),
@@ -257,7 +257,8 @@ impl FormService for Forms {
             bounded([("number", &number), ("service", &service), ("ahead", &ahead)])?;
             let office = backend.office_printed_in(&context, &office).await?;
             let directory = backend.query.world().directory.clone();
-            let taken_ms = taken_at.map_or(now(&context).at_ms, |time| time.seconds.saturating_mul(1_000));
+            let taken_ms =
+                taken_at.map_or(now(&backend, &context).at_ms, |time| time.seconds.saturating_mul(1_000));
             let ticket = data::Ticket {
                 office: sheets::office(&directory, &office),
                 taken_at: sheets::moment(&directory, &office, taken_ms),
@@ -284,7 +285,7 @@ impl FormService for Forms {
             let consultation = data::Consultation {
                 office: sheets::office(&world.directory, &office),
                 number: if message.number == 0 { String::new() } else { message.number.to_string() },
-                printed: sheets::act(&world.directory, &office, &now(&context)),
+                printed: sheets::act(&world.directory, &office, &now(&backend, &context)),
                 service: sheets::service(&world.catalogue, &service),
                 documents: world.catalogue.service(&service).map(sheets::needed).unwrap_or_default(),
                 note: message.note,

@@ -325,13 +325,13 @@ pub async fn follow(backend: Arc<Backend>) {
         tokio::select! {
             () = backend.stop.cancelled() => return,
             slice = slices.recv() => match slice {
-                Ok(slice) => backend.traffic.applied(&slice),
-                Err(RecvError::Lagged(_)) => backend.traffic.wake_all(backend.query.applied().0),
+                Ok(slice) => backend.traffic().applied(&slice),
+                Err(RecvError::Lagged(_)) => backend.traffic().wake_all(backend.query.applied().0),
                 Err(RecvError::Closed) => return,
             },
             _ = tell.tick() => {
-                backend.traffic.forget_lines();
-                let sessions = backend.traffic.sessions();
+                backend.traffic().forget_lines();
+                let sessions = backend.traffic().sessions();
                 // Also once after the last session has gone, so that the leader does not have to wait for its silence.
                 if !sessions.is_empty() || told_some {
                     told_some = !sessions.is_empty();
@@ -345,9 +345,9 @@ pub async fn follow(backend: Arc<Backend>) {
 async fn tell_leader(backend: Arc<Backend>, sessions: Vec<Session>) {
     let ask = Ask::Present { node: backend.node_id, sessions };
     if let Some(LeaderAnswer::Replaced(told)) =
-        backend.traffic.keeper.ask(ask, Instant::now() + TELL_EVERY).await
+        backend.traffic().keeper.ask(ask, Instant::now() + TELL_EVERY).await
     {
-        backend.traffic.replace(&told);
+        backend.traffic().replace(&told);
     }
 }
 
@@ -378,7 +378,7 @@ impl Backend {
         want: impl Fn() -> Take,
         (mut named, until): (Option<WriteRequest>, Option<Instant>),
     ) -> Result<Option<HandedOut>, Failure> {
-        let line = self.traffic.line(channel);
+        let line = self.traffic().line(channel);
         let turn_until = until.map(|until| until.max(Instant::now() + TURN_WITHIN));
         loop {
             // A retry is answered from request memory, whatever the channel has now.
@@ -450,7 +450,7 @@ impl Backend {
             deadline: Instant::now() + HAND_OUT_WITHIN,
             trace: String::new(),
         };
-        match self.gateway.call(call).await {
+        match self.gateway().call(call).await {
             CallResult::Done { reply: AnyReply::Channel(Reply::Exchanged(exchanged)), index } => {
                 Ok(HandedOut { exchanged: *exchanged, index })
             }
@@ -467,10 +467,10 @@ impl Backend {
 
     /// Waits until this node has applied the commit at `index`.
     pub async fn wait_for_own(&self, index: u64) -> Result<(), Failure> {
-        if self.cluster.applied_index() >= index {
+        if self.cluster().applied_index() >= index {
             return Ok(());
         }
-        let waited = self.cluster.wait_applied(index, Instant::now() + HAND_OUT_WITHIN).await;
+        let waited = self.cluster().wait_applied(index, Instant::now() + HAND_OUT_WITHIN).await;
         waited.map(|_| ()).map_err(|error| {
             Failure::not_applied("NODE_BEHIND", Duration::from_millis(500), error.to_string())
         })
@@ -501,7 +501,7 @@ impl Backend {
 
     /// Asks the leader about deliveries.
     pub async fn ask_leader(&self, ask: Ask) -> Result<LeaderAnswer, Failure> {
-        let told = self.traffic.keeper.ask(ask, Instant::now() + ASK_WITHIN).await;
+        let told = self.traffic().keeper.ask(ask, Instant::now() + ASK_WITHIN).await;
         told.ok_or_else(|| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), "nobody keeps leases at the moment")
         })

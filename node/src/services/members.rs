@@ -78,16 +78,16 @@ pub async fn change(
     crate::files::members::check(backend, context, &change).await?;
     let caller = context.caller();
     let by = Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() };
-    match backend.cluster.role().role {
+    match backend.cluster().role().role {
         Role::Follower { leader: Some(leader) } => {
             // Below that level, the leader's program may not know this step.
-            let (level, needs) = (backend.cluster.status().level, change.level());
+            let (level, needs) = (backend.cluster().status().level, change.level());
             if matches!(change, MemberChange::Move { .. }) && level < needs {
                 return Err(failure(ChangeError::LevelLow { level, needs }));
             }
             let ask = Ask { by, step: step(change), dry_run };
             let payload = encode(&ask)?;
-            match backend.cluster.forward(leader, payload, context.deadline).await {
+            match backend.cluster().forward(leader, payload, context.deadline).await {
                 Ok(told) => read(&told),
                 Err(ForwardError::NotSent) => {
                     Err(Failure::not_applied("NO_LEADER", PAUSE, format!("node {leader} cannot be reached")))
@@ -95,7 +95,7 @@ pub async fn change(
                 Err(ForwardError::Unknown) => Err(Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() }),
             }
         }
-        _ => carry_out(&backend.cluster, &by, change, dry_run).await,
+        _ => carry_out(backend.cluster(), &by, change, dry_run).await,
     }
 }
 

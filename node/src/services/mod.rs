@@ -21,6 +21,7 @@ mod drafts;
 mod exchanges;
 mod files;
 mod forms;
+pub mod ground;
 mod guides;
 pub mod hand_out;
 mod handover;
@@ -95,6 +96,14 @@ impl tower::Service<http::Request<Body>> for ClientServices {
     }
 }
 
+macro_rules! server {
+    ($bytes_max:expr, $module:ident :: $Server:ident, $service:expr) => {
+        v1::$module::$Server::new($service)
+            .max_decoding_message_size($bytes_max)
+            .max_encoding_message_size(RESPONSE_BYTES_MAX)
+    };
+}
+
 /// All services of the clients' listener, with the sessions of accounts and the settings for them, and the bound on messages; `more` adds what is not of `okno.v1`.
 pub fn services(
     backend: &Arc<Backend>,
@@ -105,119 +114,184 @@ pub fn services(
     message_bytes_max: usize,
     more: impl FnOnce(Routes) -> Routes,
 ) -> ClientServices {
-    macro_rules! server {
-        ($module:ident :: $Server:ident, $service:expr) => {
-            v1::$module::$Server::new($service)
-                .max_decoding_message_size(message_bytes_max)
-                .max_encoding_message_size(RESPONSE_BYTES_MAX)
-        };
-    }
     let tries = applicants::receipt_tries();
+    let of_a_member = |routes: Routes| {
+        let routes = routes
+            .add_service(server!(
+                message_bytes_max,
+                cluster_service_server::ClusterServiceServer,
+                cluster::Clusters::new(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                operations_service_server::OperationsServiceServer,
+                operations::Operations::new(backend.clone(), ops.clone(), home.cloned())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                trouble_service_server::TroubleServiceServer,
+                signs::Troubles::new(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                register_service_server::RegisterServiceServer,
+                registers::Registers(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                complaint_service_server::ComplaintServiceServer,
+                complaints::Complaints(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                report_service_server::ReportServiceServer,
+                reports::Reports(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                applicant_service_server::ApplicantServiceServer,
+                applicants::Applicants { backend: backend.clone(), tries: tries.clone() }
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                mark_service_server::MarkServiceServer,
+                marks::Marks { backend: backend.clone(), tries }
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                telephone_service_server::TelephoneServiceServer,
+                telephone::Telephone::new(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                publication_service_server::PublicationServiceServer,
+                publication::Publication(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                connectors_server::ConnectorsServer,
+                connectors::ConnectorCalls(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                channel_service_server::ChannelServiceServer,
+                channels::Channels(backend.clone())
+            ))
+            .add_service(server!(
+                message_bytes_max,
+                backup_service_server::BackupServiceServer,
+                backups::BackupCalls {
+                    backend: backend.clone(),
+                    backups,
+                    returns: Arc::new(returns::Returns::new(message_bytes_max))
+                }
+            ));
+        more(routes)
+    };
+    of_desks(backend, sessions, message_bytes_max, of_a_member)
+}
+
+/// The services that desks, kiosks and boards work with, in a node and in an office; `more` adds the others.
+pub(crate) fn of_desks(
+    backend: &Arc<Backend>,
+    sessions: (&Arc<Sessions>, &crate::settings::WebSection),
+    message_bytes_max: usize,
+    more: impl FnOnce(Routes) -> Routes,
+) -> ClientServices {
     let accounts = accounts::Accounts::new(backend.clone(), sessions.0.clone(), sessions.1.session_idle);
     let others = Routes::default()
         .add_service(server!(
+            message_bytes_max,
             catalogue_service_server::CatalogueServiceServer,
             catalogue::Catalogues(backend.clone())
         ))
         .add_service(server!(
+            message_bytes_max,
             signature_service_server::SignatureServiceServer,
             signatures::Signatures(backend.clone())
         ))
-        .add_service(server!(scan_service_server::ScanServiceServer, scans::Scans(backend.clone())))
         .add_service(server!(
+            message_bytes_max,
+            scan_service_server::ScanServiceServer,
+            scans::Scans(backend.clone())
+        ))
+        .add_service(server!(
+            message_bytes_max,
             directory_service_server::DirectoryServiceServer,
             directory::Directories(backend.clone())
         ))
         .add_service(server!(
-            cluster_service_server::ClusterServiceServer,
-            cluster::Clusters::new(backend.clone())
-        ))
-        .add_service(server!(
-            operations_service_server::OperationsServiceServer,
-            operations::Operations::new(backend.clone(), ops.clone(), home.cloned())
-        ))
-        .add_service(server!(
+            message_bytes_max,
             esia_service_server::EsiaServiceServer,
             accounts::esia::EsiaCalls::beside(&accounts, sessions.1)
         ))
-        .add_service(server!(account_service_server::AccountServiceServer, accounts))
+        .add_service(server!(message_bytes_max, account_service_server::AccountServiceServer, accounts))
         .add_service(server!(
+            message_bytes_max,
             picture_service_server::PictureServiceServer,
             pictures::Pictures(backend.clone())
         ))
         .add_service(server!(
-            trouble_service_server::TroubleServiceServer,
-            signs::Troubles::new(backend.clone())
+            message_bytes_max,
+            file_service_server::FileServiceServer,
+            files::FileCalls(backend.clone())
         ))
-        .add_service(server!(file_service_server::FileServiceServer, files::FileCalls(backend.clone())))
-        .add_service(server!(form_service_server::FormServiceServer, forms::Forms(backend.clone())))
         .add_service(server!(
+            message_bytes_max,
+            form_service_server::FormServiceServer,
+            forms::Forms(backend.clone())
+        ))
+        .add_service(server!(
+            message_bytes_max,
             handover_service_server::HandoverServiceServer,
             handover::Handovers(backend.clone())
         ))
-        .add_service(server!(draft_service_server::DraftServiceServer, drafts::Drafts(backend.clone())))
         .add_service(server!(
-            register_service_server::RegisterServiceServer,
-            registers::Registers(backend.clone())
+            message_bytes_max,
+            draft_service_server::DraftServiceServer,
+            drafts::Drafts(backend.clone())
         ))
         .add_service(server!(
-            complaint_service_server::ComplaintServiceServer,
-            complaints::Complaints(backend.clone())
-        ))
-        .add_service(server!(
+            message_bytes_max,
             correspondence_service_server::CorrespondenceServiceServer,
             correspondence::Correspondence(backend.clone())
         ))
-        .add_service(server!(report_service_server::ReportServiceServer, reports::Reports(backend.clone())))
-        .add_service(server!(guide_service_server::GuideServiceServer, guides::Guides(backend.clone())))
         .add_service(server!(
-            applicant_service_server::ApplicantServiceServer,
-            applicants::Applicants { backend: backend.clone(), tries: tries.clone() }
+            message_bytes_max,
+            guide_service_server::GuideServiceServer,
+            guides::Guides(backend.clone())
         ))
         .add_service(server!(
-            mark_service_server::MarkServiceServer,
-            marks::Marks { backend: backend.clone(), tries }
-        ))
-        .add_service(server!(
-            telephone_service_server::TelephoneServiceServer,
-            telephone::Telephone::new(backend.clone())
-        ))
-        .add_service(server!(
-            publication_service_server::PublicationServiceServer,
-            publication::Publication(backend.clone())
-        ))
-        .add_service(server!(
+            message_bytes_max,
             workstation_service_server::WorkstationServiceServer,
             workstations::Workstations(backend.clone())
         ))
         .add_service(server!(
-            connectors_server::ConnectorsServer,
-            connectors::ConnectorCalls(backend.clone())
-        ))
-        .add_service(server!(
+            message_bytes_max,
             notice_service_server::NoticeServiceServer,
             applicant_notices::ApplicantNotices(backend.clone())
         ))
-        .add_service(server!(desk_service_server::DeskServiceServer, desk::Desk(backend.clone())))
         .add_service(server!(
+            message_bytes_max,
+            desk_service_server::DeskServiceServer,
+            desk::Desk(backend.clone())
+        ))
+        .add_service(server!(
+            message_bytes_max,
             exchange_service_server::ExchangeServiceServer,
             exchanges::Exchanges(backend.clone())
-        ))
-        .add_service(server!(
-            channel_service_server::ChannelServiceServer,
-            channels::Channels(backend.clone())
-        ))
-        .add_service(server!(
-            backup_service_server::BackupServiceServer,
-            backups::BackupCalls {
-                backend: backend.clone(),
-                backups,
-                returns: Arc::new(returns::Returns::new(message_bytes_max))
-            }
         ));
     ClientServices {
-        cases: server!(case_service_server::CaseServiceServer, cases::Cases(backend.clone())),
-        queues: server!(queue_service_server::QueueServiceServer, queue::Queues(backend.clone())),
+        cases: server!(
+            message_bytes_max,
+            case_service_server::CaseServiceServer,
+            cases::Cases(backend.clone())
+        ),
+        queues: server!(
+            message_bytes_max,
+            queue_service_server::QueueServiceServer,
+            queue::Queues(backend.clone())
+        ),
         others: more(others).prepare(),
     }
 }

@@ -291,6 +291,10 @@ impl OfficeLineService for OfficeLine {
             })?;
             Ok(v1::RecordOfficeEventsResponse {})
         };
-        self.backend.handle(request, handler).await
+        let mut response = self.backend.handle(request, handler).await?;
+        let address =
+            tonic::metadata::MetadataValue::from_bytes(self.backend.press.status_address().as_bytes());
+        response.metadata_mut().insert_bin(crate::office::STATUS_HEADER, address);
+        Ok(response)
     }
 }

@@ -117,8 +117,8 @@ impl OperationsService for Operations {
         request: Request<v1::ListAlarmsRequest>,
     ) -> Result<Response<v1::ListAlarmsResponse>, Status> {
         let handler = |backend: Arc<Backend>, _: CallContext, _| async move {
-            let members: Vec<u64> = backend.cluster.status().members.iter().map(|one| one.id).collect();
-            Ok(alarms_response(backend.node_id, &members, &backend.cluster.alarms()))
+            let members: Vec<u64> = backend.cluster().status().members.iter().map(|one| one.id).collect();
+            Ok(alarms_response(backend.node_id, &members, &backend.cluster().alarms()))
         };
         self.backend.handle(request, handler).await
     }

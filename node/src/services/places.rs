@@ -46,6 +46,7 @@ impl Backend {
         let queue = self.long_read(|| self.query.queue(office, share))?;
         if queue.is_none() {
             self.expect_office(context, office).await?;
+            self.ground.holds(office)?;
         }
         Ok(queue)
     }

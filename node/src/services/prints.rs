@@ -16,6 +16,7 @@ use crate::{
         sheets,
     },
     failure::Failure,
+    files::ON_ITS_WAY,
     front::CallContext,
 };
 use okno_domain::{
@@ -28,7 +29,7 @@ use okno_domain::{
     exchange::{BodyRef, LINE_MAX, TEXT_MAX, hex, sha256},
     file::{FileId, FileRef, Media},
     level,
-    refusal::{ACCESS_DENIED, CASE_LIMIT, FORM_NOT_DUE, PRINT_UNKNOWN, SCAN_MISSING, refuse},
+    refusal::{ACCESS_DENIED, CASE_LIMIT, FORM_NOT_DUE, LINE_NEEDED, PRINT_UNKNOWN, SCAN_MISSING, refuse},
     validators::expect_len,
 };
 use okno_forms::{Form, data};
@@ -78,7 +79,7 @@ impl Backend {
         let none =
             || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
         let body = body.ok_or_else(none)?;
-        let bytes = self.body_bytes(body)?.ok_or_else(none)?;
+        let bytes = self.body_bytes(body)?.ok_or_else(|| self.ground.absent(none()))?;
         let steers = |sign: char| sign.is_control() && !sign.is_whitespace();
         let text = okno_settings::decode_text(&bytes).ok();
         let text = text
@@ -218,20 +219,22 @@ pub(super) async fn print(
     let filled = sheets::case(&case, &world.catalogue, &world.directory);
     let applicants = sha256(&serde_json::to_vec(&filled.applicants).unwrap_or_default());
     let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
-    let mut unread = None;
+    let (mut unread, mut once) = (None, message.once);
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {
         match backend.sheet(&context, known.sheet.file.id).await {
             Ok(sheet) => return Ok(answer(None, sheet, known)),
+            // It was printed through the cluster, and the line has broken since: the case gets another.
+            Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
             Err(failure) if awaited => unread = Some(failure),
             Err(failure) => return Err(failure),
         }
     }
 
-    let mut stamp = now(&context);
+    let mut stamp = now(&backend, &context);
     let window = world.directory.window_of(&request.workstation).filter(|window| window.office == *office);
     stamp.window = window.map(|window| window.number.clone()).unwrap_or_default();
     let mut data = data::Case {
-        status_address: backend.press.status_address.clone(),
+        status_address: backend.press.status_address(),
         printed: sheets::act(&world.directory, office, &stamp),
         note: message.note.trim().to_owned(),
         ..filled
@@ -240,7 +243,7 @@ pub(super) async fn print(
     // The queue gives the number some moments after the case is there.
     if form == Form::Receipt
         && data.number.is_empty()
-        && level::allows(backend.cluster.level(), level::NUMBERS)
+        && level::allows(backend.ground.level(), level::NUMBERS)
     {
         return Err(not_due("Номер дела ещё присваивается", "a case that has got its number: try again"));
     }
@@ -275,12 +278,19 @@ pub(super) async fn print(
         file,
         shows,
     };
-    let command = Command::RecordPrint { sheet: Box::new(sheet), once: message.once };
+    let command = Command::RecordPrint { sheet: Box::new(sheet), once };
     let (print, meta) = backend.print_command(&context, request, target, command).await?;
     // An earlier attempt, or another tab, may have recorded a sheet of another minute: that one counts.
     let sheet = match print.sheet.file.id {
         recorded if recorded == id => rendered.html,
-        recorded => backend.sheet(&context, recorded).await?,
+        recorded => match backend.sheet(&context, recorded).await {
+            // Its bytes lie at the other end of an office's line.
+            Err(failure) if awaited && [LINE_NEEDED.code, ON_ITS_WAY].contains(&failure.reason()) => {
+                let not_kept = failure.reason().to_owned();
+                return Ok(v1::PrintCaseFormResponse { meta, sheet: rendered.html, not_kept, print: None });
+            }
+            other => other?,
+        },
     };
     Ok(answer(meta, sheet, &print))
 }

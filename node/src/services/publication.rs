@@ -54,8 +54,7 @@ fn offices(backend: &Backend) -> Result<Vec<v1::PublishedOffice>, Failure> {
         let snapshot = backend.query.snapshot()?;
         let mut all = Vec::new();
         for office in world.directory.offices() {
-            let timetable =
-                world.directory.timetable(&office.code, &world.catalogue, backend.cluster.level());
+            let timetable = world.directory.timetable(&office.code, &world.catalogue, backend.ground.level());
             let today = local_date(now_ms, office.utc_offset_minutes);
             let has_hours = !world.directory.queue_settings(&office.code).hours.is_empty();
             let mut shown = v1::PublishedOffice {
@@ -104,7 +103,7 @@ async fn figures(backend: &Backend, month: &str) -> Result<Vec<v1::PublishedFigu
         Failure::field("month", "нужен месяц, например 2026-12", "expected a month such as 2026-12")
     })?;
     let (world, period) = (backend.query.world(), Period { from, to: from.last_of_month() });
-    let view = backend.figures().view(backend.cluster.applied_index()).await?;
+    let view = backend.figures().view(backend.cluster().applied_index()).await?;
     let over = period.to < local_date(now_ms(), 0);
     let count = move || {
         let table = figures_by_office(&view, &world.catalogue, period, &FIGURES.map(|(code, ..)| code))?;

@@ -10,6 +10,7 @@
 use super::{
     backend::Backend,
     bookings::{is_own, may_see},
+    ground::line_needed,
     places::office_unknown,
     reader::{self, News, Reader},
 };
@@ -46,6 +47,16 @@ pub fn start(
         "" => 0,
         token => backend.tokens.open_resume(token).map_err(|_| Failure::page_token_stale())?,
     };
+    if let Some(office) = backend.ground.office() {
+        backend.ground.holds(&message.office)?;
+        // Its journal begins where it was left alone.
+        match message.resume_token.as_str() {
+            "" if message.follow => {}
+            "" => return Err(line_needed()),
+            _ if office.knows_since(after) => {}
+            _ => return Err(Failure::page_token_stale()),
+        }
+    }
     let teller = |reader| {
         let teller = Teller {
             backend: backend.clone(),

@@ -157,8 +157,7 @@ fn of_queues(backend: &Backend, scope: &Scope) -> Result<Vec<Sign>, Failure> {
         let mut signs = Vec::new();
         for office in world.directory.offices().filter(|office| scope.covers(&office.code)) {
             let Some(queue) = backend.query.queue(&office.code, Share::Hall)? else { continue };
-            let timetable =
-                world.directory.timetable(&office.code, &world.catalogue, backend.cluster.level());
+            let timetable = world.directory.timetable(&office.code, &world.catalogue, backend.ground.level());
             let closes_ms = match timetable.receives(local_date(now_ms, office.utc_offset_minutes)) {
                 Opening::Hours { closes_ms, .. } => closes_ms,
                 Opening::Closed => now_ms,

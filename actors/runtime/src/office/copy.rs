@@ -73,10 +73,11 @@ impl Office {
         if was_alone {
             self.undo()?;
         }
-        let mut directory = was_alone;
+        let (mut directory, mut catalogue) = (was_alone, false);
         while let Some((key, bytes)) = disk::rows(&*self.engine, &[PENDING], &[PENDING + 1], 1)?.pop() {
             let frame: Frame = disk::decode(&bytes)?;
             directory |= frame.pieces.iter().any(|piece| kind_of(&piece.entity) == Kind::Directory);
+            catalogue |= frame.pieces.iter().any(|piece| kind_of(&piece.entity) == Kind::Catalogue);
             if frame.fresh {
                 self.save(emptied(), Sync::No)?;
             }
@@ -95,6 +96,10 @@ impl Office {
         share::put_mark(&mut batch, &mark, self.saved.level)?;
         self.save(batch, Sync::No)?;
         self.world_at = mark.index;
+        if directory || catalogue {
+            // Both are read with the line up, too.
+            self.env.worlds.require(self.world_at);
+        }
         let batch = if directory && index.is_some() { self.strangers()? } else { Batch::default() };
         (self.saved.phase, self.saved.pending, self.saved.copied, self.saved.alone_ms) =
             (Phase::Linked, 0, index, 0);
@@ -185,7 +190,6 @@ impl Office {
 
     /// Removes the accounts of those who no longer work here.
     fn strangers(&self) -> Result<Batch, StorageError> {
-        self.env.worlds.require(self.world_at);
         let (world, mut batch) = (self.env.worlds.current()?, Batch::default());
         for entity in self.state.reader().view().entities(Kind::Account.name(), None, usize::MAX)? {
             if !has_account(&world.directory, &self.office, entity.id()) {

@@ -116,6 +116,11 @@ impl Office {
         self.saved.phase == Phase::Linked && self.saved.copied.is_none_or(|copied| copied >= index)
     }
 
+    /// The copy is whole: it could work alone.
+    pub const fn is_ready(&self) -> bool {
+        self.saved.copied.is_some()
+    }
+
     /// An error is the disk's, and final; so it is for all that follows.
     pub fn status(&self, now: Now) -> Result<Status, StorageError> {
         let saved = &self.saved;
@@ -125,7 +130,7 @@ impl Office {
             route: self.route(now),
             alone_since_ms: (saved.phase == Phase::Alone).then_some(saved.alone_ms),
             line_up: self.line.standing.is_some() && !self.is_silent(now),
-            ready: saved.copied.is_some(),
+            ready: self.is_ready(),
             outdated: self.is_outdated(),
             untold: saved.written - saved.told,
             things: saved.things - before,

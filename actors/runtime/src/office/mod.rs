@@ -22,7 +22,7 @@ mod wire;
 pub use disk::Notes;
 pub use ledger::{Heard, Ledger};
 pub use line::{LEASE_MS, PULL_WAIT_MS, Route, SILENT_MS, Status};
-pub use share::{Owners, Source};
+pub use share::{CLOSED, Owners, Source};
 pub use wire::{Ask, Asked, Filling, Frame, Place, SAID_BYTES_MAX, Said, Standing};
 
 use crate::{

@@ -53,7 +53,7 @@ pub(super) const BY_PARTS: [Kind; 3] = [Kind::Catalogue, Kind::Directory, Kind::
 const KINDS: [Kind; 7] =
     [Kind::Catalogue, Kind::Directory, Kind::Queue, Kind::Account, Kind::Form, Kind::Guide, Kind::Draft];
 /// Cases that an office has no more to do with.
-pub(super) const CLOSED: [State; 4] = [State::Issued, State::Withdrawn, State::Unclaimed, State::Archived];
+pub const CLOSED: [State; 4] = [State::Issued, State::Withdrawn, State::Unclaimed, State::Archived];
 
 /// Whose cases are whose. Every office follows the whole journal, so a node keeps one for all.
 #[derive(Default)]

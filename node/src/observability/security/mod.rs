@@ -173,6 +173,13 @@ impl SecurityLog {
         Ok(Self { queue, shared })
     }
 
+    /// A log without a file, for an office, whose disk holds nothing readable: whoever has the other end keeps the events.
+    pub fn kept_elsewhere() -> (Self, Taken) {
+        let (queue, events) = mpsc::sync_channel(QUEUE_MAX);
+        let shared = Arc::new(Shared::default());
+        (Self { queue, shared: shared.clone() }, Taken { events, shared })
+    }
+
     /// Takes an event in; it is on stable storage within the sync interval.
     pub fn record(&self, event: Event) -> Result<(), NotRecorded> {
         if self.shared.failed.load(Ordering::Acquire) {
@@ -196,6 +203,28 @@ impl SecurityLog {
     /// Events written and events that found no room.
     pub fn figures(&self) -> (u64, u64) {
         (self.shared.written.load(Ordering::Relaxed), self.shared.dropped.load(Ordering::Relaxed))
+    }
+}
+
+/// The other end of [`SecurityLog::kept_elsewhere`].
+pub struct Taken {
+    events: mpsc::Receiver<Event>,
+    shared: Arc<Shared>,
+}
+
+impl Taken {
+    /// All events that wait, after blocking so long at most for the first. `None`: the log is gone.
+    pub fn next(&self, within: Duration) -> Option<Vec<Event>> {
+        match self.events.recv_timeout(within) {
+            Ok(first) => Some([first].into_iter().chain(self.events.try_iter().take(QUEUE_MAX)).collect()),
+            Err(mpsc::RecvTimeoutError::Timeout) => Some(Vec::new()),
+            Err(mpsc::RecvTimeoutError::Disconnected) => None,
+        }
+    }
+
+    /// While there is no room, the log takes nothing.
+    pub fn set_full(&self, full: bool) {
+        self.shared.failed.store(full, Ordering::Release);
     }
 }
 

@@ -11,7 +11,6 @@ use super::{
     backend::{Backend, WriteRequest, wrong_reply},
     cases::case_ref,
     exchanges::body_forgotten,
-    forms::now,
 };
 use crate::{
     convert::{desk as wire, sheets},
@@ -58,7 +57,7 @@ pub(super) fn filling<'a>(
     catalogue: &'a Catalogue,
     directory: &'a Directory,
 ) -> Filling<'a> {
-    let (officer, now_ms) = (&context.caller().id, now(context).at_ms);
+    let (officer, now_ms) = (&context.caller().id, crate::sessions::now_ms());
     Filling { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory }
 }
 

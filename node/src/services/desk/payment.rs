@@ -172,7 +172,7 @@ pub(super) async fn print(
     let data = data::Payment {
         office: filled.office,
         number: filled.number,
-        printed: sheets::act(&world.directory, office, &now(&context)),
+        printed: sheets::act(&world.directory, office, &now(&backend, &context)),
         known_at: sheets::moment(&world.directory, office, at_ms),
         test,
         uin,

@@ -130,14 +130,14 @@ impl Backend {
         let committed = meta.map_or(0, |meta| meta.applied_index);
         // It is applied, and the caller does not hear so: the same request id finds the reply again.
         let behind = |_| Failure::Unknown { reason: "NODE_BEHIND".to_owned() };
-        self.cluster.wait_applied(committed, context.deadline).await.map_err(behind)?;
+        self.cluster().wait_applied(committed, context.deadline).await.map_err(behind)?;
         let until = context.deadline.checked_sub(ANSWER_WITHIN).unwrap_or_else(Instant::now);
         loop {
-            let before = self.cluster.applied_index();
+            let before = self.cluster().applied_index();
             let transfer = self.transfer(&id)?;
             let over = answered(&transfer) || Instant::now() >= until;
-            if over || self.cluster.wait_applied(before + 1, until).await.is_err() {
-                return Ok((transfer, self.write_meta(self.cluster.applied_index())));
+            if over || self.cluster().wait_applied(before + 1, until).await.is_err() {
+                return Ok((transfer, self.write_meta(self.cluster().applied_index())));
             }
         }
     }

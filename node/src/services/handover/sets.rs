@@ -54,6 +54,7 @@ impl Backend {
         self.needs_level(context, level::PAPERS).await?;
         self.read_point(context, read).await?;
         let office = self.readable_office(context, office).await?;
+        self.ground.holds(&office)?;
         let names: Vec<_> = states.iter().map(|state| state.name()).collect();
         let subject = format!("list state={} office={office}", names.join(","));
         let page = self.page(context, size, PAGE, subject.as_bytes(), token)?;

@@ -28,8 +28,8 @@ pub async fn check(
     let filter = format!("{} {} {}", backend.node_id, message.from, message.to).into_bytes();
     let checked =
         position(backend.page(&context, 0, (1, 1), &filter, &message.page_token)?.after.as_deref())?;
-    let view = backend.figures().view(backend.cluster.applied_index()).await?;
-    let (reader, end) = (backend.cluster.state(), view.index());
+    let view = backend.figures().view(backend.cluster().applied_index()).await?;
+    let (reader, end) = (backend.cluster().state(), view.index());
     let compared = backend.figures().run(move || {
         let journal = Journal::of(&reader)?;
         // No fact is told before its day, and any may be told long after it: so from the period's beginning to the journal's end.
@@ -77,7 +77,7 @@ pub async fn lines(
 ) -> Result<v1::ListJournalLinesResponse, Failure> {
     let after = position(backend.page(&context, 0, (1, 1), &[], &message.page_token)?.after.as_deref())?;
     backend.read_point(&context, message.read.as_ref()).await?;
-    let reader = backend.cluster.state();
+    let reader = backend.cluster().state();
     let read = backend.figures().run(move || {
         let (journal, began) = (Journal::of(&reader)?, Instant::now());
         let (mut through, mut lines, mut bytes) = (after.unwrap_or(0), Vec::new(), 0);

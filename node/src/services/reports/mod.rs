@@ -49,7 +49,7 @@ fn position(after: Option<&[u8]>) -> Result<Option<u64>, Failure> {
 
 impl Backend {
     pub fn figures(&self) -> &crate::keepers::reports::Figures {
-        &self.figures
+        &self.ground.member().figures
     }
 
     /// The region's files, as applied.
@@ -82,7 +82,7 @@ impl Backend {
         let (sight, reporting) = self.report_sight(context, read).await?;
         let (world, language) = (self.query.world(), context.language);
         let period = asked::period(&query.from, &query.to, &world.directory)?;
-        let view = self.figures().view(self.cluster.applied_index()).await?;
+        let view = self.figures().view(self.cluster().applied_index()).await?;
         let meta = self.read_meta_at(view.index());
         let caller = context.caller().clone();
         let answer = self.figures().run(move || {
