@@ -3,7 +3,7 @@
 //! The script puts the message above the form that was sent, marks its fields, and leaves the form alone. Without the script it is
 //! a page of its own, from which one goes back to the form.
 
-use crate::ui::{Language, page, words};
+use crate::ui::{Language, page};
 use axum::{
     Extension,
     response::{IntoResponse, Response},
@@ -24,8 +24,6 @@ pub struct Trouble {
     pub fields: BTreeMap<String, String>,
     /// Facts that the cluster gave with its refusal.
     pub details: BTreeMap<String, String>,
-    /// The office works alone, and the cluster might have had the answer.
-    pub waits_for_line: bool,
 }
 
 /// What screens answer.
@@ -41,7 +39,6 @@ impl Trouble {
             text: text.into(),
             fields: BTreeMap::new(),
             details: BTreeMap::new(),
-            waits_for_line: false,
         }
     }
 
@@ -78,17 +75,9 @@ impl Trouble {
             l,
             status: if refused { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::SERVICE_UNAVAILABLE },
             reason: problem.reason.clone(),
-            text: match problem.reason.as_str() {
-                // In English, the cluster's words are for programmers.
-                "LINE_NEEDED" if l == Language::English => {
-                    "This needs the line to the centre. Try again when it is back.".to_owned()
-                }
-                _ if refused => problem.message.clone(),
-                _ => wait.to_owned(),
-            },
+            text: if refused { problem.message.clone() } else { wait.to_owned() },
             fields: BTreeMap::new(),
             details: problem.details.clone(),
-            waits_for_line: problem.reason == "LINE_NEEDED",
         }
     }
 
@@ -96,17 +85,13 @@ impl Trouble {
         self.reason == reason
     }
 
-    /// The same as an office says it that works alone: what its copy has not may well exist.
-    #[must_use]
-    pub fn alone(self) -> Self {
-        if !self.is("CASE_UNKNOWN") {
-            return self;
-        }
-        Self { text: words::only_open_cases(self.l).to_owned(), waits_for_line: true, ..self }
+    /// The office works alone, and only the cluster has the answer.
+    pub fn waits_for_line(&self) -> bool {
+        self.is("LINE_NEEDED")
     }
 
     pub fn title(&self) -> &'static str {
-        match self.waits_for_line {
+        match self.waits_for_line() {
             true => self.l.t("Нужна связь с центром", "This needs the line"),
             false => self.l.t("Не получилось", "That did not work"),
         }

@@ -74,7 +74,7 @@ impl Visit {
 
     /// A call that needs nobody's session.
     pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
-        call(&self.client_of("", ""), self, request).await
+        call(&self.client_of("", ""), self.l, request).await
     }
 
     /// A call of whoever has signed in, for what a page asks by itself: it does not keep the session from ending.
@@ -82,7 +82,7 @@ impl Visit {
         if self.session.is_empty() {
             return Err(Trouble::sign_in(self.l));
         }
-        call(&self.client_of(&self.session, ""), self, request).await
+        call(&self.client_of(&self.session, ""), self.l, request).await
     }
 
     /// Keeps a person's session in the browser, until it is closed.
@@ -132,11 +132,10 @@ fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
         .find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
 }
 
-async fn call<C: Call>(client: &Client, visit: &Visit, request: C) -> Shown<C::Response> {
+async fn call<C: Call>(client: &Client, l: Language, request: C) -> Shown<C::Response> {
     match client.call(request).await {
         Ok(answer) => Ok(answer.response),
-        Err(error) if visit.is_alone() => Err(Trouble::of(visit.l, &error).alone()),
-        Err(error) => Err(Trouble::of(visit.l, &error)),
+        Err(error) => Err(Trouble::of(l, &error)),
     }
 }
 
@@ -154,7 +153,7 @@ pub struct Signed {
 impl Signed {
     /// A call of this person.
     pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
-        call(&self.client, &self.visit, request).await
+        call(&self.client, self.l, request).await
     }
 
     /// Where the person works now: the workstation's office, or the first of the own.
@@ -198,13 +197,13 @@ pub struct Device {
 
 impl Device {
     pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
-        call(&self.client, &self.visit, request).await
+        call(&self.client, self.l, request).await
     }
 }
 
 /// Who a session is of; the session is marked as used.
 async fn who(visit: &Visit, session: &str) -> Shown<v1::GetSessionResponse> {
-    call(&visit.client_of(session, ""), visit, v1::GetSessionRequest {}).await
+    call(&visit.client_of(session, ""), visit.l, v1::GetSessionRequest {}).await
 }
 
 /// What a request gets instead of its screen.

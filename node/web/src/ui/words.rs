@@ -62,14 +62,6 @@ pub fn number(number: &str) -> String {
     format!("{} {} {}", &number[..3], &number[3..7], &number[7..])
 }
 
-/// Why a case may be missing while the office works alone.
-pub const fn only_open_cases(l: Language) -> &'static str {
-    l.t(
-        "Пока нет связи, здесь есть только открытые дела этого офиса. Закрытые дела и дела других офисов найдутся, когда она появится.",
-        "While the line is down, only this office's open cases are here. Closed cases and those of other offices are found when it is back.",
-    )
-}
-
 /// What stands wrong with the cluster, for people who cannot do anything about it and must know.
 pub fn notices(l: Language, standing: &[Notice]) -> Markup {
     html! {

@@ -4,7 +4,7 @@
 
 use crate::{
     trouble::{Shown, Trouble},
-    ui::{Language, parts::nothing, words},
+    ui::{Language, parts::nothing},
     visit::Signed,
 };
 use futures::future::join_all;
@@ -92,6 +92,7 @@ pub async fn find(signed: &Signed, text: &str) -> Shown<Found> {
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
             }
             Err(trouble) if trouble.is("SESSION_OVER") => return Err(trouble),
+            Err(trouble) if trouble.waits_for_line() => found.alone = true,
             Err(trouble) => found.troubles.push((*way, trouble)),
         }
     }
@@ -107,13 +108,18 @@ impl Found {
         html! {
             @if self.short {
                 (nothing(l.t("Введите две буквы фамилии или номер целиком", "Type two letters of the last name, or a whole number")))
+            } @else if self.alone {
+                @if self.cases.is_empty() { (nothing(l.t("Среди открытых дел офиса ничего не найдено", "Nothing was found among the office's open cases"))) }
+                p.waits #only-open { (l.t(
+                    "Пока нет связи, здесь есть только открытые дела этого офиса. Закрытые дела и дела других офисов найдутся, когда она появится.",
+                    "While the line is down, only this office's open cases are here. Closed cases and those of other offices are found when it is back.",
+                )) }
             } @else if self.cases.is_empty() {
                 (nothing(l.t("Ничего не найдено", "Nothing was found")))
                 @if self.troubles.iter().any(|one| wrong_digit(&one)) {
                     p { (l.t("Если это номер дела, одна из цифр неверна: сверьте с распиской.", "If this is the number of a case, a digit is wrong.")) }
                 }
             }
-            @if self.alone && !self.short { p.waits #only-open { (words::only_open_cases(l)) } }
             @if self.more { p { (l.t("Показаны не все: введите больше.", "There are more: type on.")) } }
             @for (_, trouble) in self.troubles.iter().filter(|one| !wrong_digit(one)) { (not_yet(l, trouble)) }
         }

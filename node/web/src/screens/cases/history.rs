@@ -10,8 +10,8 @@ use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};
 use std::collections::BTreeMap;
 
-/// The whole history, oldest first; of an office that works alone, what it has.
-pub async fn events(signed: &Signed, id: &str) -> Shown<Vec<v1::JournalEvent>> {
+/// The whole history, oldest first; `None`: the office works alone, and has no journal.
+pub async fn events(signed: &Signed, id: &str) -> Shown<Option<Vec<v1::JournalEvent>>> {
     let mut events = Vec::new();
     let mut page_token = String::new();
     loop {
@@ -22,15 +22,30 @@ pub async fn events(signed: &Signed, id: &str) -> Shown<Vec<v1::JournalEvent>> {
             ..Default::default()
         };
         let page = match signed.call(request).await {
-            Err(trouble) if trouble.is("LINE_NEEDED") => return Ok(events),
+            Err(trouble) if trouble.waits_for_line() => return Ok(None),
             page => page?,
         };
         events.extend(page.events);
         page_token = page.next_page_token;
         if page_token.is_empty() {
-            return Ok(events);
+            return Ok(Some(events));
         }
     }
+}
+
+/// What the case itself knows of its history: the opening and the steps.
+pub fn of_steps(case: &v1::Case) -> Vec<v1::JournalEvent> {
+    let (time, actor) = (case.opened_at, case.opened_by.clone());
+    let opened = v1::JournalEvent { kind: "opened".to_owned(), time, actor, ..Default::default() };
+    let steps = case.steps.iter().map(|step| v1::JournalEvent {
+        kind: "stepped".to_owned(),
+        time: step.time,
+        actor: step.actor.clone(),
+        text: step.step.clone(),
+        details: [("step".to_owned(), step.step.clone()), ("note".to_owned(), step.note.clone())].into(),
+        ..Default::default()
+    });
+    std::iter::once(opened).chain(steps).collect()
 }
 
 /// Id of who works on the case; empty: nobody. Whoever opened it has it until somebody else gets it.
@@ -72,7 +87,7 @@ pub fn section(
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
     offset: i32,
-    alone: bool,
+    partial: bool,
 ) -> Markup {
     // What the cluster does within itself tells an officer nothing, and a refusal is told by its step.
     let within =
@@ -86,7 +101,7 @@ pub fn section(
     html! {
         section #history.panel {
             h2 { (l.t("История", "History")) }
-            @if alone { p.waits { (l.t("Без связи видна только часть истории: то, что сделано в офисе с тех пор, как она пропала.", "Without the line only a part of the history is seen: what the office has done since it broke.")) } }
+            @if partial { p.waits { (l.t("Без связи история неполная: видны только шаги дела.", "Without the line the history is partial: only the steps are seen.")) } }
             ol.timeline { @for events in told.chunk_by(together).rev() {
                 li {
                     time { (time::moment(events[0].time.as_ref(), offset)) }

@@ -1,7 +1,7 @@
 //! One case: what it is, how it stands, and what can be done with it now.
 
 use super::{
-    WORKERS, applicant, case, catalogue::Catalogue, documents, history, list::due, offset, people, steps,
+    WORKERS, applicant, case, catalogue::Catalogue, documents, history, list::{due, listed}, offset, people, steps,
 };
 use crate::{
     screens::{
@@ -20,7 +20,7 @@ use crate::{
 };
 use axum::{Router, extract::Path, routing::get};
 use maud::{Markup, html};
-use okno_client::v1::{self, CaseOutcome, CaseState};
+use okno_client::v1::{self, CaseOutcome, CaseState, case_filter::{By, OfficerFilter}};
 use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {
@@ -38,13 +38,12 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
         notices::load(&signed, &id)
     );
     let notices = match notices {
-        Err(trouble) if trouble.waits_for_line => None,
+        Err(trouble) if trouble.waits_for_line() => None,
         notices => Some(notices?),
     };
     // A node of the release before knows no scans, and the case is shown all the same.
     let scans = scans.unwrap_or_default();
     let printed = prints::list(&signed, &id).await.unwrap_or_default();
-    let alone = signed.visit.is_alone();
     let asked = asks::load(&signed, &id).await;
     let offset = offset(&signed, &case.office);
     let guide = guides::panel(&signed, &case.service, false).await;
@@ -54,7 +53,12 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
         "" => l.t("Новое дело", "New case").to_owned(),
         number => format!("{} {}", l.t("Дело", "Case"), words::number(number)),
     };
-    let officer = history::officer(&case, &events);
+    let partial = events.is_none();
+    let events = events.unwrap_or_else(|| history::of_steps(&case));
+    let officer = match partial {
+        false => Some(history::officer(&case, &events)),
+        true => is_mine(&signed, &id).await.then_some(signed.me.id.as_str()),
+    };
     let content = html! {
         h1 { (title) " " span.state data-state=(i32::from(case.state())) { (state) } }
         p.subject { (catalogue.service(&case.service)) }
@@ -70,7 +74,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
                     Some(notices) => (notices::section(l, &case, notices, offset)),
                     None => (waits_for_line(l, "told", l.t("Уведомления заявителю", "Notices to the applicant"))),
                 }
-                (history::section(l, &case, &events, &catalogue, &people, offset, alone))
+                (history::section(l, &case, &events, &catalogue, &people, offset, partial))
             }
             div {
                 section.panel { (facts(l, &case, &people, officer, offset)) (take_over(&signed, &case, officer)) }
@@ -88,6 +92,12 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
         }
     };
     Ok(page::full(&signed, &title, content))
+}
+
+/// Without the history, this is all that can be known of who has a case.
+async fn is_mine(signed: &Signed, id: &str) -> bool {
+    let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
+    listed(signed, mine, "", 200).await.is_ok_and(|mine| mine.cases.iter().any(|case| case.case_id == id))
 }
 
 /// What needs attention, above everything else.
@@ -108,7 +118,7 @@ fn facts(
     l: Language,
     case: &v1::Case,
     people: &BTreeMap<String, String>,
-    officer: &str,
+    officer: Option<&str>,
     offset: i32,
 ) -> Markup {
     let today = time::today(offset).to_string();
@@ -140,7 +150,11 @@ fn facts(
             }
             @if !case.reason.is_empty() { dt { (l.t("Причина", "Reason")) } dd { (case.reason) } }
             @if !case.received_by.is_empty() { dt { (l.t("Кто получил", "Received by")) } dd { (case.received_by) } }
-            dt { (l.t("Ведёт", "Officer")) } dd #officer { @if officer.is_empty() { (l.t("никто", "nobody")) } @else { (name(officer)) } }
+            dt { (l.t("Ведёт", "Officer")) } dd #officer { @match officer {
+                Some("") => (l.t("никто", "nobody")),
+                Some(officer) => (name(officer)),
+                None => span.waits { (l.t("будет видно, когда появится связь", "seen when the line is back")) },
+            } }
             dt { (l.t("Открыто", "Opened")) } dd { (time::moment(case.opened_at.as_ref(), offset)) }
             @if let Some(ticket) = &case.ticket { dt { (l.t("Талон", "Ticket")) } dd { (ticket.number) } }
             @if !case.note.is_empty() { dt { (l.t("Заметка", "Note")) } dd { (case.note) } }
@@ -148,11 +162,11 @@ fn facts(
     }
 }
 
-fn take_over(signed: &Signed, case: &v1::Case, officer: &str) -> Markup {
+fn take_over(signed: &Signed, case: &v1::Case, officer: Option<&str>) -> Markup {
     let l = signed.l;
     let over = matches!(case.state(), CaseState::Issued | CaseState::Withdrawn | CaseState::Archived);
     html! {
-        @if !over && officer != signed.me.id {
+        @if !over && officer != Some(signed.me.id.as_str()) {
             (act(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Take the case over"), "", "small", html! {}))
         }
     }

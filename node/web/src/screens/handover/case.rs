@@ -45,7 +45,7 @@ pub async fn panel(signed: &Signed, case: &v1::Case) -> Markup {
     let l = signed.l;
     match set {
         Ok(set) => way(l, case, &set),
-        Err(trouble) if trouble.waits_for_line && case.state() == CaseState::Accepted => {
+        Err(trouble) if trouble.waits_for_line() && case.state() == CaseState::Accepted => {
             waits_for_line(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
         }
         Err(_) => html! {},

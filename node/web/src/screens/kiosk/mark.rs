@@ -53,7 +53,7 @@ async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
     let l = device.l;
     let checked = match device.call(sent.check()).await {
         Err(trouble) if trouble.reason.starts_with("MARK_") => return Ok(number(l, &trouble.text)),
-        Err(trouble) if trouble.waits_for_line => return Ok(number(l, later(l))),
+        Err(trouble) if trouble.waits_for_line() => return Ok(number(l, later(l))),
         checked => checked?,
     };
     let content = html! {
@@ -93,7 +93,7 @@ async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
 async fn give(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
     let l = device.l;
     match device.call(sent.give()).await {
-        Err(trouble) if trouble.waits_for_line => return Ok(number(l, later(l))),
+        Err(trouble) if trouble.waits_for_line() => return Ok(number(l, later(l))),
         given => given?,
     };
     let content = html! {

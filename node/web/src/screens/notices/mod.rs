@@ -66,7 +66,7 @@ fn looks_mobile(phone: &str) -> bool {
 pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
     let l = signed.l;
     let ways = match or_nothing(signed.call(v1::GetNoticeRulesRequest::default()).await) {
-        Err(trouble) if trouble.waits_for_line => return Ok(later(l)),
+        Err(trouble) if trouble.waits_for_line() => return Ok(later(l)),
         rules => rules?.ways,
     };
     let offers = [

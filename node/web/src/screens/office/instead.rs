@@ -27,20 +27,13 @@ pub async fn instead(State(app): State<Arc<App>>, request: Request, next: Next) 
     }
     let response = next.run(Request::from_parts(parts.clone(), body)).await;
     let refused = response.extensions().get::<Trouble>().filter(|_| parts.method == Method::GET);
-    let Some(trouble) = refused.filter(|trouble| trouble.waits_for_line).cloned() else { return response };
+    let Some(trouble) = refused.filter(|trouble| trouble.waits_for_line()).cloned() else { return response };
     // The clerk keeps the sections and the queue's strip, and goes on with something else.
     let Ok(signed) = Signed::from_request_parts(&mut parts, &app).await else { return response };
     let title = trouble.title();
-    let words = match trouble.is("LINE_NEEDED") {
-        true => l.t(
-            "Эта страница будет доступна, когда появится связь.",
-            "This page will be available when the line is back.",
-        ),
-        false => trouble.text.as_str(),
-    };
     let content = html! {
         h1 { (title) }
-        p.nothing #line-needed { (words) }
+        p.nothing #line-needed { (trouble.text) }
         p { (l.t("Без связи работают очередь, приём документов, открытые дела офиса и выдача.", "The queue, the reception, the office's open cases and handing out work without the line.")) }
     };
     (trouble.status, page::full(&signed, title, content)).into_response()

@@ -5,7 +5,7 @@ use crate::{
     trouble::Shown,
     ui::{
         Language,
-        parts::{request, waits_for_line},
+        parts::request,
         time,
     },
     visit::{Signed, Visit},
@@ -19,7 +19,7 @@ use okno_client::v1;
 pub struct Requests {
     proposed: v1::ProposeRequestsResponse,
     made: Vec<v1::KindExchange>,
-    /// The office works alone, and can tell nothing of it.
+    /// The office works alone, and can ask nothing.
     waits: bool,
     /// Since when it works alone.
     alone_ms: Option<i64>,
@@ -38,7 +38,7 @@ pub async fn load(signed: &Signed, id: &str) -> Requests {
         signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }),
         signed.call(v1::ListKindRequestsRequest { case_id: id.to_owned(), read: None })
     );
-    let waits = made.as_ref().is_err_and(|trouble| trouble.waits_for_line);
+    let waits = proposed.as_ref().is_err_and(|trouble| trouble.waits_for_line());
     let alone_ms = signed.visit.app.settings.alone_ms();
     Requests {
         proposed: proposed.unwrap_or_default(),
@@ -58,10 +58,6 @@ pub(super) async fn follow(
 }
 
 pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Markup {
-    let heading = l.t("Запросы в ведомства", "Requests to authorities");
-    if requests.waits {
-        return waits_for_line(l, "asks", heading);
-    }
     let (id, several) = (case.case_id.as_str(), case.applicants.len() > 1);
     let all: Vec<_> =
         requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
@@ -78,9 +74,13 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
     by_module.sort_by_key(|(_, kind)| &kind.module_title);
     // A case that waits for answers looks otherwise when they have come.
     let waits = case.state() == v1::CaseState::Interagency;
-    html! { @if !all.is_empty() || !requests.made.is_empty() {
+    html! { @if !all.is_empty() || !requests.made.is_empty() || requests.waits {
         section #asks.panel {
-            h2 { (heading) }
+            h2 { (l.t("Запросы в ведомства", "Requests to authorities")) }
+            @if requests.waits { p.waits.unprinted { (l.t(
+                "Отправить электронный запрос можно будет, когда появится связь. Запрос письмом или по телефону можно записать и сейчас.",
+                "An electronic request can be sent when the line is back. One by letter or telephone can be recorded now.",
+            )) } }
             @if !needed.is_empty() {
                 form #needed.unprinted method="post" action=(format!("/cases/{id}/asks")) {
                     (request())
