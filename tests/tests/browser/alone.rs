@@ -56,7 +56,8 @@ async fn a_reception_goes_on_whatever_happens_to_the_line() {
     let mut scene = Scene::set().await;
     let case = scene.play(Trouble::Cut).await;
     scene.task(&case).await;
-    for trouble in [Trouble::Silence, Trouble::Flapping, Trouble::LeaderLostInTheSync, Trouble::NodeRestored] {
+    for trouble in [Trouble::Silence, Trouble::Flapping, Trouble::LeaderLostInTheSync, Trouble::NodeRestored]
+    {
         scene.play(trouble).await;
     }
     scene.given_up().await;
@@ -155,7 +156,11 @@ impl Scene {
 
         // The line breaks as she presses the last button, twice.
         self.machine.settled().await;
-        if trouble == Trouble::Cut { self.machine.line.cut() } else { self.machine.line.silence() }
+        if trouble == Trouble::Cut {
+            self.machine.line.cut()
+        } else {
+            self.machine.line.silence()
+        }
         let (broken, from) = (Instant::now(), seconds(desk::now().into()));
         clerk.double_click("#accept button").await;
         clerk.see("#case-number", "").await;
@@ -198,7 +203,10 @@ impl Scene {
         assert_eq!(numbers, [number.replace(|letter: char| !letter.is_ascii_digit(), "")], "{trouble:?}");
         let case = self.cluster.officer().case(&found[0].case_id).await.expect("read");
         let accepted = seconds(case.steps[0].time.expect("a step has its time"));
-        assert!((from - 2..=until + 2).contains(&accepted), "{trouble:?}: {accepted} is not from {from} to {until}");
+        assert!(
+            (from - 2..=until + 2).contains(&accepted),
+            "{trouble:?}: {accepted} is not from {from} to {until}"
+        );
         number
     }
 
@@ -274,13 +282,25 @@ impl Scene {
                 cluster.wait_ready().await;
             }
             Trouble::NodeRestored => {
-                eventually("a backup", WITHIN, async || oknoctl(cluster, &["backup", "now"]).await.result()).await;
+                eventually("a backup", WITHIN, async || oknoctl(cluster, &["backup", "now"]).await.result())
+                    .await;
                 // A restored node is of another cluster: it answers, and the office must not believe it.
                 cluster.kill(3);
                 cluster.wipe(3);
-                let (id, to) = (uuid::Uuid::new_v4().to_string(), format!("3={}", cluster.entry(3).data.display()));
+                let (id, to) =
+                    (uuid::Uuid::new_v4().to_string(), format!("3={}", cluster.entry(3).data.display()));
                 let members = cluster.founders();
-                let restore = ["restore", "--from", &self.backups, "--members", members, "--new-cluster", &id, "--to", &to];
+                let restore = [
+                    "restore",
+                    "--from",
+                    &self.backups,
+                    "--members",
+                    members,
+                    "--new-cluster",
+                    &id,
+                    "--to",
+                    &to,
+                ];
                 oknoctl(cluster, &restore).await.done();
                 cluster.set_of(3, "cluster", "id", id.as_str());
                 cluster.start_node(3);
@@ -342,7 +362,9 @@ impl Scene {
         centre.press("Да, выдать код").await;
         centre.see("#secret", "").await;
         centre.is_accessible().await;
-        let mut next = Machine::prepare(&self.cluster, Setup { time: Some(self.time.clone()), ..Setup::default() }).await;
+        let mut next =
+            Machine::prepare(&self.cluster, Setup { time: Some(self.time.clone()), ..Setup::default() })
+                .await;
         next.join(&centre.text("#secret").await).await.expect("the code on the page is good");
     }
 }

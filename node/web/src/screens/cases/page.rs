@@ -1,7 +1,11 @@
 //! One case: what it is, how it stands, and what can be done with it now.
 
 use super::{
-    WORKERS, applicant, case, catalogue::Catalogue, documents, history, list::{due, listed}, offset, people, steps,
+    WORKERS, applicant, case,
+    catalogue::Catalogue,
+    documents, history,
+    list::{due, listed},
+    offset, people, steps,
 };
 use crate::{
     screens::{
@@ -20,7 +24,10 @@ use crate::{
 };
 use axum::{Router, extract::Path, routing::get};
 use maud::{Markup, html};
-use okno_client::v1::{self, CaseOutcome, CaseState, case_filter::{By, OfficerFilter}};
+use okno_client::v1::{
+    self, CaseOutcome, CaseState,
+    case_filter::{By, OfficerFilter},
+};
 use std::{collections::BTreeMap, sync::Arc};
 
 pub fn routes() -> Router<Arc<App>> {

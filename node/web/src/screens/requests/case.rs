@@ -3,11 +3,7 @@
 use super::{Asked, advice, tag};
 use crate::{
     trouble::Shown,
-    ui::{
-        Language,
-        parts::request,
-        time,
-    },
+    ui::{Language, parts::request, time},
     visit::{Signed, Visit},
 };
 use axum::extract::{Path, Query};
