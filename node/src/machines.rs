@@ -27,6 +27,8 @@ const CONFIRM_WITHIN: Duration = Duration::from_millis(800);
 const JUDGED_FOR: Duration = Duration::from_millis(500);
 /// Exchanges of one office at a time. A machine has one; those that it gave up on, and a fenced copy's, may not have ended.
 const EXCHANGES_MAX: usize = 8;
+/// A fenced machine asks every second, perhaps for weeks.
+const NAME_EVERY: Duration = Duration::from_secs(60);
 
 /// See the module. Its maps are bounded by the certificates of offices.
 pub struct Machines {
@@ -40,6 +42,8 @@ pub struct Machines {
     /// By office: the pass that was last found in charge, and when.
     in_charge: Mutex<HashMap<String, (Pass, Instant)>>,
     exchanges: Mutex<HashMap<String, Arc<Semaphore>>>,
+    /// By office: when the security log last heard of a fenced machine.
+    named: Mutex<HashMap<String, Instant>>,
 }
 
 impl Machines {
@@ -53,6 +57,7 @@ impl Machines {
             confirmed: Mutex::default(),
             in_charge: Mutex::default(),
             exchanges: Mutex::default(),
+            named: Mutex::default(),
         }
     }
 
@@ -147,6 +152,13 @@ impl Machines {
             Ok(heard) => self.take(&heard),
             Err(error) => tracing::warn!(from, %error, "what a node tells of offices cannot be read"),
         }
+    }
+
+    /// Whether it is time to record again that a fenced machine of this office asks.
+    pub fn names_fenced(&self, office: &str) -> bool {
+        let mut named = self.named.lock();
+        named.retain(|_, at| at.elapsed() < NAME_EVERY);
+        !named.contains_key(office) && named.insert(office.to_owned(), Instant::now()).is_none()
     }
 
     /// The right to one exchange.

@@ -320,6 +320,7 @@ impl Node {
         self.tasks.spawn(keepers::attendance::keep(backend.clone(), self.attendance.clone()));
         self.tasks.spawn(keepers::offices::tell(backend.clone(), self.machines.clone()));
         self.tasks.spawn(keepers::offices::keep(backend.clone(), self.machines.clone()));
+        self.tasks.spawn(keepers::office_alarms::keep(backend.clone(), self.cluster.clone(), self.alarms.clone()));
         self.tasks.spawn(keepers::older_cases::keep(backend.clone()));
         self.tasks.spawn(keepers::feeds::keep(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(quarantine::keep(
@@ -533,7 +534,7 @@ impl Node {
             sessions,
             message_bytes_max,
             |routes| {
-                services::with_office_line(routes, backend, &self.machines)
+                services::with_offices(routes, backend, &self.machines, message_bytes_max)
                     .add_service(health)
                     .add_service(reflection_v1)
                     .add_service(reflection_v1alpha)

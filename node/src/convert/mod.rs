@@ -11,6 +11,7 @@ pub mod forms;
 pub mod handover;
 pub mod history;
 pub mod notices;
+pub mod offices;
 pub mod outside;
 pub mod people;
 pub mod queue;

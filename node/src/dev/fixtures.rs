@@ -43,6 +43,7 @@ pub fn identities() -> Vec<(&'static str, String)> {
         ("auditor", "revizor".into()),
         ("web", "pages".into()),
         ("telephone", "centre".into()),
+        ("office", STORY_OFFICE.into()),
     ];
     all.extend((0..WRITERS).map(|n| ("operator", writer_officer(n))));
     all

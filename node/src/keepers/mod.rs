@@ -6,6 +6,7 @@ pub mod backups;
 pub mod connectors;
 pub mod disk;
 pub mod feeds;
+pub mod office_alarms;
 pub mod offices;
 pub mod older_cases;
 pub mod power;

@@ -16,6 +16,7 @@ const CHANNELS_MAX: usize = 500;
 pub fn look(query: &Query) -> Result<Vec<Sample>, StorageError> {
     let view = query.snapshot()?;
     let mut samples = crate::keepers::feeds::samples(&view)?;
+    samples.extend(crate::keepers::office_alarms::samples(&view)?);
     for code in view.channels(None, CHANNELS_MAX)? {
         if let Some(head) = view.channel_head(&code)? {
             samples.extend(of_channel(&head, view.time_ms));

@@ -171,6 +171,10 @@ described! {
     Gauge "okno_files_unfinished_bytes" "Unfinished uploads and copies on this disk, as last counted";
     Counter "okno_files_uploaded_bytes_total" "Bytes of the uploads that were finished at this node";
     Counter "okno_files_uploaded_total" "Uploads that were finished at this node";
+    Gauge "okno_outpost_alone_seconds" "How long an office has been alone, as the cluster counts; 0: it is not";
+    Gauge "okno_outpost_numbers" "Case numbers in the blocks of an office's machine, as last told";
+    Gauge "okno_outpost_oldest_task_seconds" "How long the oldest open task of an office has waited; 0: there is none";
+    Gauge "okno_outpost_tasks" "Open tasks that an office's work alone has left";
     Gauge "okno_peers_certificate_expiry_timestamp_seconds" "When our certificate for members ends, Unix time";
     Gauge "okno_peers_connections" "Connections of members now";
     Counter "okno_peers_connections_total" "Connections of members taken";

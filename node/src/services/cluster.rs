@@ -330,6 +330,16 @@ impl ClusterService for Clusters {
                 let refusal = level_unsupported(to, &who.collect::<Vec<_>>().join(", "));
                 return Err(Failure::Refused(refusal));
             }
+            // An office whose program cannot read the cluster's forms could not work alone.
+            let outposts = backend.long_read(|| backend.query.snapshot()?.outposts())?;
+            let outdated = outposts.iter().filter_map(|outpost| {
+                let knows = outpost.in_charge().map(|machine| machine.knows).filter(|knows| (1..to).contains(knows))?;
+                Some(format!("office {}: level {knows}", outpost.office()))
+            });
+            let outdated: Vec<_> = outdated.collect();
+            if to > from && !outdated.is_empty() {
+                return Err(Failure::Refused(level_unsupported(to, &outdated.join(", "))));
+            }
             let status = backend.cluster().status();
             let members = status.members.iter().map(|member| v1::MemberLevel {
                 node_id: member.id,

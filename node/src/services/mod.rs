@@ -30,6 +30,7 @@ mod marks;
 pub(crate) mod members;
 pub mod notices;
 mod office_line;
+mod offices;
 mod operations;
 mod paging;
 pub mod pictures;
@@ -296,14 +297,16 @@ pub(crate) fn of_desks(
     }
 }
 
-/// Adds the service that offices' machines call. Only a node of the cluster has it.
-pub fn with_office_line(
+/// Adds the services for and about offices' machines. Only a node of the cluster has them.
+pub fn with_offices(
     routes: Routes,
     backend: &Arc<Backend>,
-    machines: &Arc<crate::machines::Machines>,
-) -> Routes {
+    machines: &Arc<crate::machines::Machines>, message_bytes_max: usize) -> Routes {
     let line = office_line::OfficeLine { backend: backend.clone(), machines: machines.clone() };
-    routes.add_service(
+    let offices = v1::office_service_server::OfficeServiceServer::new(offices::Offices(backend.clone()))
+        .max_decoding_message_size(message_bytes_max)
+        .max_encoding_message_size(RESPONSE_BYTES_MAX);
+    routes.add_service(offices).add_service(
         v1::office_line_service_server::OfficeLineServiceServer::new(line)
             .max_decoding_message_size(office_line::REQUEST_BYTES_MAX)
             .max_encoding_message_size(RESPONSE_BYTES_MAX),

@@ -214,7 +214,7 @@ impl Exchange<'_> {
         if said.frame.as_ref().is_some_and(Frame::is_fresh) {
             self.backend.record_operated(self.context, &format!("first fetch by generation {generation}"))?;
         }
-        if said.standing.verdict == Verdict::Fenced {
+        if said.standing.verdict == Verdict::Fenced && self.machines.names_fenced(self.office) {
             self.backend.record_denial(self.context, OFFICE_MACHINE_FENCED.code);
         }
         Ok(())

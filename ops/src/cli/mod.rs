@@ -64,6 +64,7 @@ mod log_level;
 mod marks;
 mod members;
 mod notify;
+mod offices;
 mod output;
 mod progress;
 mod queue;
@@ -195,6 +196,9 @@ pub enum Command {
     /// People and devices that work through pages
     #[command(subcommand)]
     Account(account::AccountCommand),
+    /// Offices' own machines, which work on when the line is down, and their tasks
+    #[command(subcommand)]
+    Office(offices::OfficeCommand),
     /// Any call of the contract, with its request in JSON
     Call(call::CallArgs),
     /// Single entities: what is known about them, ending a quarantine
@@ -234,6 +238,8 @@ impl Command {
             Self::Register(_) | Self::Guide(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Report(_) => None,
+            Self::Office(offices::OfficeCommand::Tasks { .. } | offices::OfficeCommand::CloseTask { .. }) => Some("operator"),
+            Self::Office(_) => None,
             Self::Scan(_) => Some("operator"),
             Self::Signature(signatures::SignatureCommand::Owner { .. }) => None,
             Self::Signature(_) => Some("operator"),
@@ -493,6 +499,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Notify(command) => notify::run(session, command).await,
         Command::Directory(command) => directory::run(session, command).await,
         Command::Account(command) => account::run(session, command).await,
+        Command::Office(command) => offices::run(session, command).await,
         Command::Call(args) => call::run(session, args).await,
         Command::Entity(command) => cluster::entity(session, command).await,
         Command::Level(command) => cluster::level(session, command).await,

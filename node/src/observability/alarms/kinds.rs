@@ -99,6 +99,10 @@ kinds! {
     // Integration channels (R-I1).
     CONNECTOR_FAILS: Warning, false, "connector-fails", "Программа обмена с внешней системой завершается снова и снова: запросы этой системе ждут";
     FEED_BEHIND: Warning, false, "feed-behind", "Статусы для портала или факты для мониторинга давно не уходят";
+    // Offices' own machines (R-R8).
+    OFFICE_WORKS_ALONE: Warning, false, "office-alone", "Офис работает без связи с центром, или его сервер выключен";
+    OFFICE_NUMBERS_LOW: Warning, false, "office-alone", "У офисного сервера мало номеров дел для работы без связи";
+    OFFICE_TASKS_WAIT: Warning, false, "office-tasks", "Расхождения после работы офиса без связи не разобраны больше трёх дней";
     // The node's own records.
     SECURITY_LOG: Alarm, false, "security-log", "Журнал событий безопасности не записывается: чтение персональных данных не выполняется";
     SECURITY_LOG_FILES: Warning, false, "security-log", "Заполненные файлы журнала событий безопасности не уходят в архив";

@@ -116,6 +116,18 @@ const ALL: [Advice; 18] = [
         "Work goes on, and nothing is lost. Applicants see old statuses on the portal: tell the engineer today.",
     ),
     advice(
+        "office-alone",
+        "An office works without its line",
+        "Позвоните в офис. Если его страницы открываются, приём идёт: сообщите инженеру о линии. Если сервер офиса неисправен, отключите его, и офис продолжит работу на страницах центра.",
+        "Call the office. If its pages open, work goes on: tell the engineer of the line. If its machine is broken, give it up, and the office goes on at the centre's pages.",
+    ),
+    advice(
+        "office-tasks",
+        "An office has not dealt with what its work alone has left",
+        "Попросите руководителя офиса разобрать расхождения сегодня: у заявителя может быть бумага, о которой центр не знает.",
+        "Ask the office's head to deal with the tasks today: an applicant may hold a paper that the centre does not act on.",
+    ),
+    advice(
         "files",
         "A server lacks scans, or cannot keep them",
         "Приём идёт, другие серверы выручают. Позвоните инженеру сегодня; если какой-то скан не открывается — сейчас, и сохраните его бумагу.",

@@ -1,0 +1,165 @@
+//! `oknoctl office …`: offices' own machines, and the tasks that their work alone has left.
+
+use super::{
+    Failure, Format, Session,
+    output::{self, moment, plain, table},
+};
+use clap::Subcommand;
+use okno_client::v1;
+use std::fmt::Write;
+
+/// Characters of an invitation's code, and of each group in which it is shown.
+const CODE: (usize, usize) = (24, 4);
+/// Tasks that are asked for at a time.
+const PAGE: u32 = 200;
+
+#[derive(Debug, Subcommand)]
+pub enum OfficeCommand {
+    /// Make the one-time code with which an office's machine joins; the machine that it had is given up
+    Invite {
+        office: String,
+        /// Case numbers that the machine is to have at hand, at most 50000 [default: 5000]
+        #[arg(long)]
+        reserve: Option<u32>,
+        /// The code of an invitation whose outcome was unknown, to repeat it with --request-id
+        #[arg(long)]
+        code: Option<String>,
+    },
+    /// Fence an office's machine, which is stolen or broken; the cluster keeps the hall again
+    GiveUp { office: String },
+    /// Let a machine that was given up open its disk and tell what it did to cases
+    Admit {
+        office: String,
+        /// As `office list` shows it
+        generation: u64,
+    },
+    /// Offices that have or had a machine
+    List { office: Option<String> },
+    /// What the cluster and an office that was alone decided differently
+    Tasks { office: String },
+    /// Say that a task was dealt with
+    CloseTask {
+        office: String,
+        number: u64,
+        /// What was done about it
+        #[arg(long)]
+        note: String,
+    },
+}
+
+pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failure> {
+    match command {
+        OfficeCommand::Invite { office, reserve, code } => invite(session, office, reserve, code).await?,
+        OfficeCommand::GiveUp { office } => {
+            session.ask(&format!(
+                "The machine of {office} is fenced. What it has not told yet stays on its disk until it is admitted."
+            ))?;
+            let response = session.call(v1::GiveUpMachineRequest { meta: session.meta(), office }).await?;
+            output::print(session.format, &response, |_| {
+                "given up: the office works on the centre's pages. If the machine was stolen, revoke its certificate too".to_owned()
+            });
+        }
+        OfficeCommand::Admit { office, generation } => {
+            let request = v1::AdmitMachineRequest { meta: session.meta(), office, generation };
+            output::print(session.format, &session.call(request).await?, |_| {
+                "admitted: start the machine, and it tells what it did to cases".to_owned()
+            });
+        }
+        OfficeCommand::List { office } => {
+            let request = v1::ListOfficeMachinesRequest { read: session.read(), office: office.unwrap_or_default() };
+            output::print(session.format, &session.call(request).await?, machines);
+        }
+        OfficeCommand::Tasks { office } => output::print(session.format, &all_tasks(session, office).await?, tasks),
+        OfficeCommand::CloseTask { office, number, note } => {
+            let request = v1::CloseOfficeTaskRequest { meta: session.meta(), office, number, note };
+            output::print(session.format, &session.call(request).await?, |_| "closed".to_owned());
+        }
+    }
+    Ok(())
+}
+
+async fn invite(session: &Session, office: String, reserve: Option<u32>, code: Option<String>) -> Result<(), Failure> {
+    if !session.repeats() {
+        let known = session.call(v1::ListOfficeMachinesRequest { read: session.read(), office: office.clone() }).await?;
+        let mut machines = known.offices.iter().flat_map(|office| &office.machines);
+        if machines.any(|machine| machine.stage() == v1::MachineStage::InCharge) {
+            session.consent(&format!("{office} has a machine in charge. A new invitation gives it up."))?;
+        }
+    }
+    let code = code.unwrap_or_else(|| {
+        let letters: Vec<char> = okno_client::new_code(CODE.0).chars().collect();
+        letters.chunks(CODE.1).map(String::from_iter).collect::<Vec<_>>().join("-")
+    });
+    let reserve = reserve.unwrap_or_default();
+    let request = v1::InviteMachineRequest { meta: session.meta(), office, code: code.clone(), reserve };
+    let response = session.call(request).await.inspect_err(|failure| {
+        if failure.exit_code() == output::exit::UNKNOWN && session.format == Format::Table {
+            eprintln!("oknoctl: to repeat this very invitation, add --code {code}");
+        }
+    })?;
+    if session.format == Format::Json {
+        let mut json = output::to_json(&response);
+        json["code"] = code.into();
+        output::line(&json.to_string());
+    } else {
+        output::line(&format!(
+            "generation {} is invited; the code works once, within a day. On the office's machine run\n  okno-office join --code {code}",
+            response.generation
+        ));
+    }
+    Ok(())
+}
+
+fn machines(response: &v1::ListOfficeMachinesResponse) -> String {
+    if response.offices.is_empty() {
+        return "no office has a machine".to_owned();
+    }
+    let rows = response.offices.iter().flat_map(|office| {
+        office.machines.iter().enumerate().map(move |(place, machine)| {
+            // What is the office's stands beside its newest machine.
+            let own = |text: String| if place == 0 { text } else { String::new() };
+            [
+                own(office.office.clone()),
+                machine.generation.to_string(),
+                plain(machine.stage().as_str_name(), "MACHINE_STAGE_"),
+                moment(machine.since.as_ref()),
+                machine.told.to_string(),
+                own(moment(office.alone_since.as_ref())),
+                own(office.numbers.to_string()),
+                own(office.tasks_open.to_string()),
+            ]
+        })
+    });
+    table(["OFFICE", "GENERATION", "STAGE", "SINCE", "TOLD", "ALONE SINCE", "NUMBERS", "TASKS"], rows)
+}
+
+async fn all_tasks(session: &Session, office: String) -> Result<v1::ListOfficeTasksResponse, Failure> {
+    let mut request = v1::ListOfficeTasksRequest { read: session.read(), office, after: 0, page_size: PAGE };
+    let mut all = v1::ListOfficeTasksResponse::default();
+    for _ in 0..super::PAGES_MAX {
+        let mut page = session.call(request.clone()).await?;
+        let last = page.tasks.last().map(|task| task.number).filter(|_| page.tasks.len() >= PAGE as usize);
+        all.tasks.append(&mut page.tasks);
+        (all.meta, all.open) = (page.meta, page.open);
+        let Some(last) = last else { break };
+        request.after = last;
+    }
+    Ok(all)
+}
+
+fn tasks(response: &v1::ListOfficeTasksResponse) -> String {
+    if response.tasks.is_empty() {
+        return "no open tasks".to_owned();
+    }
+    let mut text = String::new();
+    for task in &response.tasks {
+        let case = if task.case_number.is_empty() { &task.case_id } else { &task.case_number };
+        let stands = if task.stands { "in force" } else { "not in force" };
+        let _ = writeln!(text, "{}  {}  {case}", task.number, task.title);
+        let _ = writeln!(text, "  in the office, {}, {} ({stands}):", moment(task.done_at.as_ref()), task.done_by);
+        let _ = writeln!(text, "    {}", task.in_office.join("\n    "));
+        let _ = writeln!(text, "  in the cluster:\n    {}", task.in_cluster.join("\n    "));
+        let _ = writeln!(text, "  {}\n", task.advice);
+    }
+    text
+}
