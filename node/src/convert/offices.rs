@@ -225,7 +225,7 @@ impl Words<'_> {
     }
 
     fn service(&self, code: &str) -> String {
-        self.world.catalogue.service(code).map_or_else(|| code.to_owned(), |service| format!("{} ({code})", service.name))
+        self.world.catalogue.service(code).map_or_else(|| code.to_owned(), |service| format!("{} ({code})", service.name.of(self.language == Language::English)))
     }
 
     fn person(&self, id: &str) -> String {
