@@ -18,7 +18,7 @@ const UNKNOWN: Advice = advice(
     "Call the engineer who looks after the servers, and read out what stands below.",
 );
 
-const ALL: [Advice; 18] = [
+const ALL: [Advice; 20] = [
     advice(
         "on-battery",
         "A server runs on its battery",
