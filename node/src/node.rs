@@ -320,7 +320,11 @@ impl Node {
         self.tasks.spawn(keepers::attendance::keep(backend.clone(), self.attendance.clone()));
         self.tasks.spawn(keepers::offices::tell(backend.clone(), self.machines.clone()));
         self.tasks.spawn(keepers::offices::keep(backend.clone(), self.machines.clone()));
-        self.tasks.spawn(keepers::office_alarms::keep(backend.clone(), self.cluster.clone(), self.alarms.clone()));
+        self.tasks.spawn(keepers::office_alarms::keep(
+            backend.clone(),
+            self.cluster.clone(),
+            self.alarms.clone(),
+        ));
         self.tasks.spawn(keepers::older_cases::keep(backend.clone()));
         self.tasks.spawn(keepers::feeds::keep(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(quarantine::keep(

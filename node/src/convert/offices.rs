@@ -57,7 +57,13 @@ fn machine(machine: &Machine) -> v1::OfficeMachine {
 }
 
 /// A task of `office`. `case` is the one that it is about, if the cluster has it and it is that office's.
-pub fn task(task: &Task, office: &str, case: Option<&Case>, world: &World, language: Language) -> v1::OfficeTask {
+pub fn task(
+    task: &Task,
+    office: &str,
+    case: Option<&Case>,
+    world: &World,
+    language: Language,
+) -> v1::OfficeTask {
     let offset_minutes = world.directory.office(office).map_or(0, |office| office.utc_offset_minutes);
     let words = Words { world, language, offset_minutes };
     let (entry, doubt) = (&task.finding.entry, &task.finding.doubt);
@@ -72,7 +78,10 @@ pub fn task(task: &Task, office: &str, case: Option<&Case>, world: &World, langu
         title: words.pick(title).to_owned(),
         stands: doubt.stands,
         case_id: if is_of_case { entry.entity.clone() } else { String::new() },
-        case_number: case.and_then(Case::shown_number).map(|number| number.to_string()).unwrap_or_default(),
+        case_number: case
+            .and_then(|case| case.head().shown_number())
+            .map(|number| number.to_string())
+            .unwrap_or_default(),
         done_at: timestamp(entry.at_ms),
         done_by: words.doer(entry),
         found_at: timestamp(task.found_ms),
@@ -91,7 +100,10 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
     match doubt.why {
         Why::ServiceEnded => (
             "SERVICE_ENDED",
-            ("Дело принято по услуге, которую уже не оказывают", "A case was taken for a service that had ended"),
+            (
+                "Дело принято по услуге, которую уже не оказывают",
+                "A case was taken for a service that had ended",
+            ),
             (
                 "Расписка действительна. Узнайте в ведомстве, примет ли оно дело; если нет, сообщите заявителю и верните документы.",
                 "The receipt is good. Ask the authority whether it takes the case; if not, tell the applicant and return the documents.",
@@ -99,7 +111,10 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
         ),
         Why::TermChanged => (
             "TERM_CHANGED",
-            ("Срок в расписке отличается от срока в центре", "The receipt names another deadline than the centre"),
+            (
+                "Срок в расписке отличается от срока в центре",
+                "The receipt names another deadline than the centre",
+            ),
             either(
                 (
                     "Действует срок из расписки. Если новый срок короче, поторопите дело; если длиннее, предупредите ведомство.",
@@ -113,7 +128,10 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
         ),
         Why::CaseMoved => (
             "CASE_MOVED",
-            ("Дело изменили и в офисе, и в центре", "The case was changed both in the office and at the centre"),
+            (
+                "Дело изменили и в офисе, и в центре",
+                "The case was changed both in the office and at the centre",
+            ),
             either(
                 (
                     "Сделанное в офисе внесено в дело. Откройте его историю и проверьте, не нужно ли сообщить заявителю или ведомству.",
@@ -221,11 +239,15 @@ impl Words<'_> {
     fn moment(&self, at_ms: i64) -> String {
         let local = at_ms.saturating_add(i64::from(self.offset_minutes) * MINUTE_MS);
         let form = self.pick(("%d.%m.%Y %H:%M", "%Y-%m-%d %H:%M"));
-        jiff::Timestamp::from_millisecond(local).map_or_else(|_| at_ms.to_string(), |at| at.strftime(form).to_string())
+        jiff::Timestamp::from_millisecond(local)
+            .map_or_else(|_| at_ms.to_string(), |at| at.strftime(form).to_string())
     }
 
     fn service(&self, code: &str) -> String {
-        self.world.catalogue.service(code).map_or_else(|| code.to_owned(), |service| format!("{} ({code})", service.name.of(self.language == Language::English)))
+        self.world.catalogue.service(code).map_or_else(
+            || code.to_owned(),
+            |service| format!("{} ({code})", service.name.of(self.language == Language::English)),
+        )
     }
 
     fn person(&self, id: &str) -> String {
@@ -237,7 +259,9 @@ impl Words<'_> {
         match principal.split_once('/') {
             Some(("operator", id)) => self.person(id),
             Some(("portal", id)) => format!("{} {id}", self.pick(("портал", "the portal"))),
-            Some(("connector", id)) => format!("{} {id}", self.pick(("внешняя система", "the outside system"))),
+            Some(("connector", id)) => {
+                format!("{} {id}", self.pick(("внешняя система", "the outside system")))
+            }
             Some(("web", _)) => self.pick(("заявитель на сайте", "the applicant on the site")).to_owned(),
             Some(("node", _)) => self.pick(("система", "the system")).to_owned(),
             Some((_, id)) => id.to_owned(),
@@ -260,23 +284,32 @@ impl Words<'_> {
                 // An opening names its own.
                 let opens = done.events.iter().any(|event| matches!(event, case::Event::Opened(_)));
                 let applicants = case.filter(|_| !opens).into_iter().flat_map(Case::applicants);
-                let applicants = applicants.map(|one| self.line(("Заявитель", "applicant"), &one.display_name()));
+                let applicants =
+                    applicants.map(|one| self.line(("Заявитель", "applicant"), &one.display_name()));
                 done.events.iter().flat_map(|event| self.of_case(event)).chain(applicants).collect()
             }
             Deed::Queue(done) => done.events.iter().filter_map(|event| self.of_queue(event)).collect(),
             Deed::Draft(_) => vec![self.line(("Изменён черновик", "a draft was changed"), &entry.entity)],
-            Deed::Account(_) => vec![self.line(("Работа под учётной записью", "an account was used"), &self.doer(entry))],
+            Deed::Account(_) => {
+                vec![self.line(("Работа под учётной записью", "an account was used"), &self.doer(entry))]
+            }
         };
-        if lines.is_empty() { vec![self.pick(("Служебная запись", "a note of the system")).to_owned()] } else { lines }
+        if lines.is_empty() {
+            vec![self.pick(("Служебная запись", "a note of the system")).to_owned()]
+        } else {
+            lines
+        }
     }
 
     fn of_case(&self, event: &case::Event) -> Vec<String> {
         let mut lines = vec![history::tell(&AnyEvent::Case(event.clone()), self.language).text];
         match event {
             case::Event::Opened(opened) => {
-                lines = vec![self.line(("Открыто дело", "case opened"), &self.service(&opened.opening.service))];
+                lines =
+                    vec![self.line(("Открыто дело", "case opened"), &self.service(&opened.opening.service))];
                 let applicants = opened.opening.applicants.iter();
-                lines.extend(applicants.map(|one| self.line(("Заявитель", "applicant"), &one.display_name())));
+                lines
+                    .extend(applicants.map(|one| self.line(("Заявитель", "applicant"), &one.display_name())));
             }
             case::Event::Stepped(stepped) => {
                 let step = &stepped.record.step;
@@ -285,7 +318,9 @@ impl Words<'_> {
                 } else {
                     ("Срок", "deadline")
                 };
-                lines.extend(stepped.due.as_ref().map(|due| self.line(label, &self.day(due.deadlines.ready.date))));
+                lines.extend(
+                    stepped.due.as_ref().map(|due| self.line(label, &self.day(due.deadlines.ready.date))),
+                );
                 lines.extend(Some(step_note(step)).filter(|note| !note.is_empty()));
             }
             case::Event::NumberGiven(number) => {
@@ -313,11 +348,20 @@ impl Words<'_> {
                 let what = match booking.state {
                     BookingState::Booked => ("Сделана запись", "booked"),
                     BookingState::Cancelled { .. } => ("Отменена запись", "booking cancelled"),
-                    BookingState::Came { .. } => ("Посетитель пришёл по записи", "the visitor came for booking"),
-                    BookingState::Lapsed { .. } => ("Посетитель не пришёл по записи", "nobody came for booking"),
+                    BookingState::Came { .. } => {
+                        ("Посетитель пришёл по записи", "the visitor came for booking")
+                    }
+                    BookingState::Lapsed { .. } => {
+                        ("Посетитель не пришёл по записи", "nobody came for booking")
+                    }
                 };
                 let service = self.service(&booking.service);
-                let facts = [booking.booking.code.clone(), self.moment(booking.slot_ms), service, booking.reference.clone()];
+                let facts = [
+                    booking.booking.code.clone(),
+                    self.moment(booking.slot_ms),
+                    service,
+                    booking.reference.clone(),
+                ];
                 let facts: Vec<_> = facts.into_iter().filter(|fact| !fact.is_empty()).collect();
                 self.line(what, &facts.join(", "))
             }
@@ -332,10 +376,12 @@ impl Words<'_> {
 
     fn in_cluster(&self, entry: &Entry, doubt: &Doubt) -> Vec<String> {
         /// The order in which people read them; what a later release adds comes last.
-        const ORDER: [&str; 8] = ["service", "state", "ticket", "booking", "slot_ms", "reference", "at_ms", "by"];
+        const ORDER: [&str; 8] =
+            ["service", "state", "ticket", "booking", "slot_ms", "reference", "at_ms", "by"];
         let mut facts: Vec<_> = doubt.there.iter().filter(|(_, value)| !value.is_empty()).collect();
         facts.sort_by_key(|(name, _)| ORDER.iter().position(|known| known == name).unwrap_or(ORDER.len()));
-        let mut lines: Vec<_> = facts.into_iter().filter_map(|(name, value)| self.fact(entry, doubt.why, name, value)).collect();
+        let mut lines: Vec<_> =
+            facts.into_iter().filter_map(|(name, value)| self.fact(entry, doubt.why, name, value)).collect();
         lines.extend(doubt.refusal.as_ref().map(|refusal| {
             self.line(("Отказ", "refused"), self.language.pick(&refusal.text_ru, &refusal.text_en))
         }));
@@ -357,16 +403,24 @@ impl Words<'_> {
             }
             ("state", _) => (("Состояние", "state"), self.state(entry, value).to_owned()),
             ("number", _) => (("Номер, который дал центр", "the centre's number"), value.to_owned()),
-            ("ticket", _) => (("Другой талон с этим номером", "another ticket of this number"), value.to_owned()),
-            ("booking", Why::BookingCancelled) => (("Запись отменена", "booking cancelled"), value.to_owned()),
+            ("ticket", _) => {
+                (("Другой талон с этим номером", "another ticket of this number"), value.to_owned())
+            }
+            ("booking", Why::BookingCancelled) => {
+                (("Запись отменена", "booking cancelled"), value.to_owned())
+            }
             ("booking", _) => (("Другая запись", "another booking"), value.to_owned()),
-            ("new_code", _) => (("Новый код записи из офиса", "new code of the office's booking"), value.to_owned()),
+            ("new_code", _) => {
+                (("Новый код записи из офиса", "new code of the office's booking"), value.to_owned())
+            }
             ("slot_ms", _) => (("На время", "for"), moment()),
             ("reference", _) => (("Пометка", "reference"), value.to_owned()),
             ("at_ms", Why::ClockWrong) => (("Записано временем", "recorded with the time"), moment()),
             ("at_ms", _) => (("Когда", "when"), moment()),
             ("by", _) => (("Кто", "by"), self.who(value)),
-            ("person", _) => (("Больше не работает в этом офисе", "no longer works in this office"), self.person(value)),
+            ("person", _) => {
+                (("Больше не работает в этом офисе", "no longer works in this office"), self.person(value))
+            }
             ("account", _) => {
                 let what = match value {
                     "closed" => ("закрыта", "closed"),

@@ -42,7 +42,8 @@ fn look(snapshot: &Snapshot) -> Result<Vec<Seen>, StorageError> {
     let age = |since_ms: i64| if since_ms == 0 { 0 } else { (now_ms - since_ms).max(0) };
     let seen = |outpost: Outpost| {
         let wanted = usize::from(outpost.head().tasks_open != 0);
-        let oldest = snapshot.office_tasks(outpost.office(), 0, wanted)?.first().map_or(0, |task| task.found_ms);
+        let oldest =
+            snapshot.office_tasks(outpost.office(), 0, wanted)?.first().map_or(0, |task| task.found_ms);
         Ok(Seen { alone_ms: age(outpost.head().alone_ms), oldest_task_ms: age(oldest), outpost })
     };
     snapshot.outposts()?.into_iter().map(seen).collect()
@@ -69,10 +70,12 @@ pub async fn keep(backend: Arc<Backend>, cluster: Arc<ClusterHandle>, alarms: Ar
         let alone = alone.map(|one| format!("{} for {} min", one.outpost.office(), one.alone_ms / MINUTE_MS));
         alarms.set(OFFICE_WORKS_ALONE, named("without its line", alone));
         let waiting = seen.iter().filter(|one| one.oldest_task_ms >= TASK_WAITS_MS);
-        let waiting = waiting.map(|one| format!("{} for {} days", one.outpost.office(), one.oldest_task_ms / DAY_MS));
+        let waiting =
+            waiting.map(|one| format!("{} for {} days", one.outpost.office(), one.oldest_task_ms / DAY_MS));
         alarms.set(OFFICE_TASKS_WAIT, named("tasks are open", waiting));
         let outposts = seen.iter().map(|one| &one.outpost).filter(|outpost| outpost.in_charge().is_some());
-        let short: Vec<_> = outposts.filter(|outpost| numbers(outpost) * 2 < u64::from(outpost.head().reserve)).collect();
+        let short: Vec<_> =
+            outposts.filter(|outpost| numbers(outpost) * 2 < u64::from(outpost.head().reserve)).collect();
         let still = short.iter().filter(|outpost| short_before.contains(outpost.office()));
         let still = still.map(|outpost| format!("{} has {}", outpost.office(), numbers(outpost)));
         alarms.set(OFFICE_NUMBERS_LOW, named("under half of the reserve of case numbers", still));

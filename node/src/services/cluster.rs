@@ -333,7 +333,10 @@ impl ClusterService for Clusters {
             // An office whose program cannot read the cluster's forms could not work alone.
             let outposts = backend.long_read(|| backend.query.snapshot()?.outposts())?;
             let outdated = outposts.iter().filter_map(|outpost| {
-                let knows = outpost.in_charge().map(|machine| machine.knows).filter(|knows| (1..to).contains(knows))?;
+                let knows = outpost
+                    .in_charge()
+                    .map(|machine| machine.knows)
+                    .filter(|knows| (1..to).contains(knows))?;
                 Some(format!("office {}: level {knows}", outpost.office()))
             });
             let outdated: Vec<_> = outdated.collect();

@@ -301,7 +301,9 @@ pub(crate) fn of_desks(
 pub fn with_offices(
     routes: Routes,
     backend: &Arc<Backend>,
-    machines: &Arc<crate::machines::Machines>, message_bytes_max: usize) -> Routes {
+    machines: &Arc<crate::machines::Machines>,
+    message_bytes_max: usize,
+) -> Routes {
     let line = office_line::OfficeLine { backend: backend.clone(), machines: machines.clone() };
     let offices = v1::office_service_server::OfficeServiceServer::new(offices::Offices(backend.clone()))
         .max_decoding_message_size(message_bytes_max)

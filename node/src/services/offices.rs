@@ -72,7 +72,11 @@ impl OfficeService for Offices {
             message.code = hex::encode(code);
             let request = WriteRequest::of(&context, meta, &message)?;
             if !INVITATION_CHARACTERS.contains(&invitation_letters(&typed).chars().count()) {
-                return Err(Failure::field("code", "от 20 до 200 букв и цифр", "expected 20 to 200 letters and digits"));
+                return Err(Failure::field(
+                    "code",
+                    "от 20 до 200 букв и цифр",
+                    "expected 20 to 200 letters and digits",
+                ));
             }
             let command = Command::Invite { code, reserve: message.reserve };
             match give(&backend, &context, request, &message.office, command).await? {
@@ -114,7 +118,9 @@ impl OfficeService for Offices {
         &self,
         request: Request<v1::ListOfficeMachinesRequest>,
     ) -> Result<Response<v1::ListOfficeMachinesResponse>, Status> {
-        let handler = |backend: Arc<Backend>, context: CallContext, message: v1::ListOfficeMachinesRequest| async move {
+        let handler = |backend: Arc<Backend>,
+                       context: CallContext,
+                       message: v1::ListOfficeMachinesRequest| async move {
             backend.read_point(&context, message.read.as_ref()).await?;
             let (scope, meta) = (sight(&backend, &context)?, backend.read_meta());
             let mut outposts = if message.office.trim().is_empty() {
@@ -130,7 +136,8 @@ impl OfficeService for Offices {
             };
             outposts.retain(|outpost| outpost.exists() && scope.covers(outpost.office()));
             let world = backend.query.world();
-            let offices = outposts.iter().map(|outpost| offices::machines(outpost, &world.directory)).collect();
+            let offices =
+                outposts.iter().map(|outpost| offices::machines(outpost, &world.directory)).collect();
             Ok(v1::ListOfficeMachinesResponse { meta, offices })
         };
         self.0.handle(request, handler).await
@@ -165,7 +172,10 @@ impl OfficeService for Offices {
                 backend.expect_office(&context, &office).await?;
             }
             if let (Some(first), Some(last)) = (tasks.first(), tasks.last()) {
-                backend.record_read(&context, &format!("outpost/{office} tasks {}-{}", first.number, last.number))?;
+                backend.record_read(
+                    &context,
+                    &format!("outpost/{office} tasks {}-{}", first.number, last.number),
+                )?;
             }
             Ok(v1::ListOfficeTasksResponse { meta, tasks, open: outpost.head().tasks_open })
         };
@@ -176,7 +186,9 @@ impl OfficeService for Offices {
         &self,
         request: Request<v1::CloseOfficeTaskRequest>,
     ) -> Result<Response<v1::CloseOfficeTaskResponse>, Status> {
-        let handler = |backend: Arc<Backend>, context: CallContext, mut message: v1::CloseOfficeTaskRequest| async move {
+        let handler = |backend: Arc<Backend>,
+                       context: CallContext,
+                       mut message: v1::CloseOfficeTaskRequest| async move {
             let meta = message.meta.take();
             let request = WriteRequest::of(&context, meta, &message)?;
             let command = Command::CloseTask { number: message.number, note: message.note };

@@ -238,7 +238,9 @@ impl Command {
             Self::Register(_) | Self::Guide(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Report(_) => None,
-            Self::Office(offices::OfficeCommand::Tasks { .. } | offices::OfficeCommand::CloseTask { .. }) => Some("operator"),
+            Self::Office(offices::OfficeCommand::Tasks { .. } | offices::OfficeCommand::CloseTask { .. }) => {
+                Some("operator")
+            }
             Self::Office(_) => None,
             Self::Scan(_) => Some("operator"),
             Self::Signature(signatures::SignatureCommand::Owner { .. }) => None,

@@ -66,10 +66,13 @@ pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failur
             });
         }
         OfficeCommand::List { office } => {
-            let request = v1::ListOfficeMachinesRequest { read: session.read(), office: office.unwrap_or_default() };
+            let request =
+                v1::ListOfficeMachinesRequest { read: session.read(), office: office.unwrap_or_default() };
             output::print(session.format, &session.call(request).await?, machines);
         }
-        OfficeCommand::Tasks { office } => output::print(session.format, &all_tasks(session, office).await?, tasks),
+        OfficeCommand::Tasks { office } => {
+            output::print(session.format, &all_tasks(session, office).await?, tasks)
+        }
         OfficeCommand::CloseTask { office, number, note } => {
             let request = v1::CloseOfficeTaskRequest { meta: session.meta(), office, number, note };
             output::print(session.format, &session.call(request).await?, |_| "closed".to_owned());
@@ -78,9 +81,16 @@ pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failur
     Ok(())
 }
 
-async fn invite(session: &Session, office: String, reserve: Option<u32>, code: Option<String>) -> Result<(), Failure> {
+async fn invite(
+    session: &Session,
+    office: String,
+    reserve: Option<u32>,
+    code: Option<String>,
+) -> Result<(), Failure> {
     if !session.repeats() {
-        let known = session.call(v1::ListOfficeMachinesRequest { read: session.read(), office: office.clone() }).await?;
+        let known = session
+            .call(v1::ListOfficeMachinesRequest { read: session.read(), office: office.clone() })
+            .await?;
         let mut machines = known.offices.iter().flat_map(|office| &office.machines);
         if machines.any(|machine| machine.stage() == v1::MachineStage::InCharge) {
             session.consent(&format!("{office} has a machine in charge. A new invitation gives it up."))?;
@@ -156,7 +166,12 @@ fn tasks(response: &v1::ListOfficeTasksResponse) -> String {
         let case = if task.case_number.is_empty() { &task.case_id } else { &task.case_number };
         let stands = if task.stands { "in force" } else { "not in force" };
         let _ = writeln!(text, "{}  {}  {case}", task.number, task.title);
-        let _ = writeln!(text, "  in the office, {}, {} ({stands}):", moment(task.done_at.as_ref()), task.done_by);
+        let _ = writeln!(
+            text,
+            "  in the office, {}, {} ({stands}):",
+            moment(task.done_at.as_ref()),
+            task.done_by
+        );
         let _ = writeln!(text, "    {}", task.in_office.join("\n    "));
         let _ = writeln!(text, "  in the cluster:\n    {}", task.in_cluster.join("\n    "));
         let _ = writeln!(text, "  {}\n", task.advice);

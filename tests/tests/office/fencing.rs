@@ -12,11 +12,7 @@ use okno_tests::{
     people::{self, BUSY_OFFICE, QUIET_OFFICE},
 };
 use proto::{AccountKind, MachineStage, queue_service_client::QueueServiceClient};
-use std::{
-    collections::BTreeSet,
-    fmt::Debug,
-    time::Duration,
-};
+use std::{collections::BTreeSet, fmt::Debug, time::Duration};
 use tonic::transport::Channel;
 
 /// Longer than a lease and the leader's next look.
@@ -36,18 +32,29 @@ async fn listed(cluster: &Cluster) -> proto::OfficeMachines {
 /// Waits until the cluster gives tickets itself.
 async fn the_hall_is_the_clusters(cluster: &Cluster) {
     let officer = cluster.officer();
-    eventually("a ticket from the cluster", WITHIN, async || officer.take_ticket(QUIET_OFFICE, people::SERVICE).await).await;
-    eventually("the office is not alone", WITHIN, async || listed(cluster).await.alone_since.map_or(Ok(()), Err)).await;
+    eventually("a ticket from the cluster", WITHIN, async || {
+        officer.take_ticket(QUIET_OFFICE, people::SERVICE).await
+    })
+    .await;
+    eventually("the office is not alone", WITHIN, async || {
+        listed(cluster).await.alone_since.map_or(Ok(()), Err)
+    })
+    .await;
 }
 
 /// Lines of all nodes' security logs that hold this.
 fn recorded(cluster: &Cluster, text: &str) -> usize {
-    let logs = cluster.file.nodes.iter().map(|node| std::fs::read_to_string(node.data.join("security.log")).unwrap());
+    let logs = cluster
+        .file
+        .nodes
+        .iter()
+        .map(|node| std::fs::read_to_string(node.data.join("security.log")).unwrap());
     logs.map(|log| log.lines().filter(|line| line.contains(text)).count()).sum()
 }
 
 async fn is_recorded(cluster: &Cluster, text: &str) {
-    eventually(text, WITHIN, async || (recorded(cluster, text) > 0).then_some(()).ok_or("no such line")).await;
+    eventually(text, WITHIN, async || (recorded(cluster, text) > 0).then_some(()).ok_or("no such line"))
+        .await;
 }
 
 /// The reason of an alarm, once it stands.
@@ -66,7 +73,8 @@ struct ByHand {
 impl ByHand {
     /// With the pass that lies on a machine's disk now.
     fn new(cluster: &Cluster, certificate: &Pair, machine: &Machine, session: &str) -> Self {
-        let file: toml::Table = std::fs::read_to_string(machine.data.join("machine.toml")).unwrap().parse().unwrap();
+        let file: toml::Table =
+            std::fs::read_to_string(machine.data.join("machine.toml")).unwrap().parse().unwrap();
         let text = |name: &str| file[name].as_str().map_or_else(|| file[name].to_string(), str::to_owned);
         Self {
             queues: QueueServiceClient::new(desk::channel(&cluster.file, certificate, cluster.entry(1))),
@@ -91,14 +99,17 @@ impl ByHand {
             service: people::SERVICE.into(),
             ..Default::default()
         };
-        let response = self.queues.clone().take_ticket(self.request(message)).await.map_err(|status| why(&status))?;
-        let header = response.metadata().get(metadata::APPLIED).map(|value| value.to_str().unwrap().to_owned());
+        let response =
+            self.queues.clone().take_ticket(self.request(message)).await.map_err(|status| why(&status))?;
+        let header =
+            response.metadata().get(metadata::APPLIED).map(|value| value.to_str().unwrap().to_owned());
         Ok((response.into_inner().meta.unwrap().applied_index, header))
     }
 
     async fn is_refused(&self, expected: &str) {
         // A node that has not heard the leader in time says only that.
-        let refused = async || self.ticket().await.err().filter(|reason| reason != "NO_LEADER").ok_or("not refused");
+        let refused =
+            async || self.ticket().await.err().filter(|reason| reason != "NO_LEADER").ok_or("not refused");
         assert_eq!(eventually("a refusal", WITHIN, refused).await, expected);
     }
 
@@ -110,7 +121,8 @@ impl ByHand {
 }
 
 fn why(status: &tonic::Status) -> String {
-    tonic_types::StatusExt::get_details_error_info(status).map_or_else(|| status.to_string(), |info| info.reason)
+    tonic_types::StatusExt::get_details_error_info(status)
+        .map_or_else(|| status.to_string(), |info| info.reason)
 }
 
 /// Accepts applications without the line, and leaves it cut.
@@ -134,20 +146,30 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     let invited = oknoctl(&cluster, &["office", "invite", QUIET_OFFICE]).await.done();
     let code = invited["code"].as_str().unwrap();
     let mut first = Machine::prepare(&cluster, Setup::default()).await;
-    let mut neighbour = Machine::prepare(&cluster, Setup { office: BUSY_OFFICE.into(), ..Setup::default() }).await;
+    let mut neighbour =
+        Machine::prepare(&cluster, Setup { office: BUSY_OFFICE.into(), ..Setup::default() }).await;
     let mut second = Machine::prepare(&cluster, Setup::default()).await;
     neighbour.join(code).await.unwrap_err();
     first.join(&okno_client::new_code(24)).await.unwrap_err();
     first.join(&code.to_lowercase().replace('-', " ")).await.unwrap();
     second.join(code).await.unwrap_err();
-    eventually("three refusals of a code", WITHIN, async || match recorded(&cluster, "OFFICE_INVITATION_WRONG") {
-        3.. => Ok(()),
-        fewer => Err(fewer),
+    eventually("three refusals of a code", WITHIN, async || {
+        match recorded(&cluster, "OFFICE_INVITATION_WRONG") {
+            3.. => Ok(()),
+            fewer => Err(fewer),
+        }
     })
     .await;
     let again = oknoctl(&cluster, &["office", "invite", QUIET_OFFICE]).await;
-    assert!(again.code != 0 && again.error.contains("--yes"), "nobody gives a machine up by the way: {again:?}");
-    let short = proto::InviteMachineRequest { office: QUIET_OFFICE.into(), code: "1234-5678".into(), ..Default::default() };
+    assert!(
+        again.code != 0 && again.error.contains("--yes"),
+        "nobody gives a machine up by the way: {again:?}"
+    );
+    let short = proto::InviteMachineRequest {
+        office: QUIET_OFFICE.into(),
+        code: "1234-5678".into(),
+        ..Default::default()
+    };
     assert_eq!(reason(cluster.admin().call(short).await), "FIELD_INVALID");
 
     // A follower's word keeps the lease.
@@ -158,12 +180,16 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     first.settled().await;
     is_recorded(&cluster, "disk secret of generation 1").await;
     is_recorded(&cluster, "first fetch by generation 1").await;
-    let lapses = || cluster.ids().iter().map(|node| cluster.log(*node).matches("counts as alone").count()).sum::<usize>();
+    let lapses = || {
+        cluster.ids().iter().map(|node| cluster.log(*node).matches("counts as alone").count()).sum::<usize>()
+    };
     eventually("a lease's time with the line up and no lapse", WITHIN, async || {
         first.settled().await;
         let before = lapses();
         tokio::time::sleep(PAST_A_LEASE).await;
-        (lapses() == before && listed(&cluster).await.alone_since.is_none()).then_some(()).ok_or("it has lapsed")
+        (lapses() == before && listed(&cluster).await.alone_since.is_none())
+            .then_some(())
+            .ok_or("it has lapsed")
     })
     .await;
 
@@ -181,7 +207,9 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     .await;
 
     // A certificate alone is worth nothing, nor is the pass under another office's.
-    ByHand::new(&cluster, &neighbour.pair, &first, &officer.session).is_refused("OFFICE_MACHINE_FENCED").await;
+    ByHand::new(&cluster, &neighbour.pair, &first, &officer.session)
+        .is_refused("OFFICE_MACHINE_FENCED")
+        .await;
     let bare = cluster.desk_with(&second.pair);
     let of = OnBehalf { session: officer.session.clone(), ..OnBehalf::default() };
     let with_session = Desk { client: bare.client.on_behalf(of) };
@@ -236,9 +264,11 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     // The lease lapses: the hall is the machine's, and after some minutes operators hear of it.
     let centre = cluster.officer();
     eventually("the office is alone", WITHIN, async || listed(&cluster).await.alone_since.ok_or(())).await;
-    eventually("the hall is the machine's", WITHIN, async || match centre.take_ticket(QUIET_OFFICE, people::SERVICE).await {
-        Err(error) if error.reason() == "OFFICE_ALONE" => Ok(()),
-        other => Err(other),
+    eventually("the hall is the machine's", WITHIN, async || {
+        match centre.take_ticket(QUIET_OFFICE, people::SERVICE).await {
+            Err(error) if error.reason() == "OFFICE_ALONE" => Ok(()),
+            other => Err(other),
+        }
     })
     .await;
     assert_eq!(alarm(&cluster, "OFFICE_WORKS_ALONE").await, Err(()));
@@ -253,7 +283,8 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     the_hall_is_the_clusters(&cluster).await;
 
     // With a line again, it tells nothing and passes no call; restarted, it gets no key.
-    let (told, secrets) = (listed(&cluster).await.machines[0].told, recorded(&cluster, "disk secret of generation 1"));
+    let (told, secrets) =
+        (listed(&cluster).await.machines[0].told, recorded(&cluster, "disk secret of generation 1"));
     old.line.mend();
     old.wait("fenced").await;
     assert_eq!(reason(old.sign_in(&officer).await), "OFFICE_MACHINE_FENCED");
@@ -276,17 +307,27 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     // It is found again, after its service has ended. Admitted, it tells its cases, once however often it starts.
     let mut files = shipped_catalogue();
     let code = format!("code = \"{}\"\n", people::SERVICE);
-    files.iter_mut().for_each(|file| file.text = file.text.replace(&code, &format!("{code}active = false\n")));
+    files
+        .iter_mut()
+        .for_each(|file| file.text = file.text.replace(&code, &format!("{code}active = false\n")));
     assert_eq!(cluster.admin().load_catalogue(&files).await.unwrap().changed, 1);
     oknoctl(&cluster, &["office", "admit", QUIET_OFFICE, "1"]).await.done();
     receipts.extend(of_new);
     for _ in 0..2 {
-        old.until("it has told everything", |status| status.ready && status.line_up && status.untold == 0).await;
-        eventually("all is in its cases", WITHIN, async || Some(listed(&cluster).await).filter(|now| now.unsettled == 0).ok_or(())).await;
+        old.until("it has told everything", |status| status.ready && status.line_up && status.untold == 0)
+            .await;
+        eventually("all is in its cases", WITHIN, async || {
+            Some(listed(&cluster).await).filter(|now| now.unsettled == 0).ok_or(())
+        })
+        .await;
         for receipt in &receipts {
             let case = centre.case(&receipt.case_id).await.unwrap();
-            let documents: Vec<_> = case.documents.iter().map(|document| document.reference.clone()).collect();
-            assert_eq!((&case.number, &documents, case.state), (&receipt.number, &receipt.documents, receipt.case.state));
+            let documents: Vec<_> =
+                case.documents.iter().map(|document| document.reference.clone()).collect();
+            assert_eq!(
+                (&case.number, &documents, case.state),
+                (&receipt.number, &receipt.documents, receipt.case.state)
+            );
         }
         assert_eq!(reason(old.sign_in(&officer).await), "OFFICE_MACHINE_FENCED", "it decides nothing");
         old.kill();
@@ -298,18 +339,26 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
 
     // Both sides of what was decided differently, for the office's own officers.
     let request = proto::ListOfficeTasksRequest { office: QUIET_OFFICE.into(), ..Default::default() };
-    assert_eq!(reason(cluster.desk("operator", &people::writer(0)).call(request.clone()).await), "OFFICE_FOREIGN");
+    assert_eq!(
+        reason(cluster.desk("operator", &people::writer(0)).call(request.clone()).await),
+        "OFFICE_FOREIGN"
+    );
     let found = centre.call(request.clone()).await.unwrap();
     println!("{found:#?}");
-    let about: BTreeSet<_> = found.tasks.iter().map(|task| (task.why.as_str(), task.stands, &task.case_number)).collect();
+    let about: BTreeSet<_> =
+        found.tasks.iter().map(|task| (task.why.as_str(), task.stands, &task.case_number)).collect();
     assert_eq!(about, receipts[..2].iter().map(|receipt| ("SERVICE_ENDED", true, &receipt.number)).collect());
     for task in &found.tasks {
         assert_eq!(task.done_by, "Липова Вера Примеровна");
         assert!(task.in_office.iter().any(|line| line.starts_with("applicant: Посетителев")), "{task:?}");
-        assert_eq!(task.in_cluster, ["the service has ended: Registration of rights to real estate (rosreestr.rights)"]);
+        assert_eq!(
+            task.in_cluster,
+            ["the service has ended: Registration of rights to real estate (rosreestr.rights)"]
+        );
     }
     is_recorded(&cluster, "outpost/tikhaya tasks 1-").await;
-    let page = centre.call(proto::ListOfficeTasksRequest { after: 1, page_size: 1, ..request }).await.unwrap();
+    let page =
+        centre.call(proto::ListOfficeTasksRequest { after: 1, page_size: 1, ..request }).await.unwrap();
     assert_eq!((&page.tasks[..], page.open), (&found.tasks[1..2], found.open));
     let russian = oknoctl(&cluster, &["office", "tasks", QUIET_OFFICE]).await.done();
     assert_eq!(russian["tasks"][0]["title"], "Дело принято по услуге, которую уже не оказывают", "{russian}");
@@ -322,5 +371,6 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
         oknoctl(&cluster, &close).await.done();
         assert_eq!(oknoctl(&cluster, &close).await.refused(), "OFFICE_TASK_UNKNOWN");
     }
-    eventually("no alarm", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await.map_or(Ok(()), Err)).await;
+    eventually("no alarm", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await.map_or(Ok(()), Err))
+        .await;
 }
