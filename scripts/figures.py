@@ -62,7 +62,7 @@ class Journal:
 
     def ticket(self, office, line):
         outcome = {"finished": "served", "did-not-come": "did_not_come", "left": "left", "day-over": "unserved"}.get(line["move"])
-        if outcome:
+        if outcome and not line.get("counted_before"):
             wait = None if line["called_first_ms"] is None else max(line["called_first_ms"] - line["waits_from_ms"], 0)
             self.note("visit", office, line, day=date(line["day"]), hour=self.clock(office, line["taken_ms"]).hour,
                       outcome=outcome, wait=wait, norm=self.norms.get(office, 15) * MINUTE, detail=line["purpose"],
@@ -86,7 +86,7 @@ class Journal:
         elif event == "marked" and line["mark"] == "deadline-passed":
             overdue()
         elif event == "marked" and line["mark"] == "storage-over":
-            note("storage-over")
+            case["storage-over"] = note("storage-over")
         elif event == "step":
             step, today, own = line["step"], self.clock(case["office"], at).date(), {"officer": who, "window": line["window"]}
             moved, case["deadline"] = case.get("deadline") != line["deadline"], line["deadline"]
@@ -98,7 +98,9 @@ class Journal:
                 quick = today <= last and 2 * (today - case["accepted_on"]).days <= max((last - case["accepted_on"]).days, 1)
                 note("done", took=at - case["accepted"], late=today > last, quick=quick)
             elif step == "issue":
-                note("issued", lay=at - case["ready"], later=line["from"] == "unclaimed", **own)
+                note("issued", lay=at - case["ready"] if "ready" in case else None, later=line["from"] == "unclaimed", **own)
+                if "storage-over" in case and "storage-over" in line["cleared"]:
+                    case.pop("storage-over")["kind"] = "taken back"
             elif step == "withdraw" and "accepted" in case:
                 note("withdrawn", **own)
             elif step == "refuse-application":

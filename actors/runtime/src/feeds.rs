@@ -44,7 +44,7 @@ impl Snapshot {
                 None => gathering.pass(row.index),
                 Some((key, entity)) => {
                     let added =
-                        gathering.add(row.index, row.time_ms, &entity, &events(entity.kind, key, row)?);
+                        gathering.add(row.index, row.decided_ms, &entity, &events(entity.kind, key, row)?);
                     if added.is_err() || gathering.is_full() {
                         return Ok((gathering.finish(), added.err()));
                     }

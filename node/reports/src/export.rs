@@ -53,6 +53,7 @@ fn told(event: &AnyEvent) -> Option<Value> {
                 "purpose": ticket.purpose.name(), "service": ticket.service, "officer": ticket.officer, "window": moved.window,
                 "taken_ms": ticket.taken_ms, "waits_from_ms": ticket.wait_from_ms, "called_first_ms": ticket.called_first_ms,
                 "begun_ms": begun_ms, "finished_ms": finished_ms, "served_before_ms": ticket.served_before_ms,
+                "counted_before": ticket.counted_before,
             })
         }
         AnyEvent::Queue(queue::Event::Consulted { consultation: one, .. }) => json!({

@@ -26,7 +26,10 @@ const AUTHORITY_MAX: usize = 100;
 #[derive(Debug, Clone, Copy)]
 pub struct Entry<'a> {
     pub index: u64,
+    /// When it was decided.
     pub time_ms: i64,
+    /// How much later the journal got it: days, if an office decided it alone.
+    pub delay_ms: i64,
     pub entity: &'a EntityRef,
     pub events: &'a [AnyEvent],
 }
@@ -51,9 +54,12 @@ struct Known {
     service: String,
     officer: String,
     deadline: Option<Date>,
-    ready_ms: i64,
+    /// `None`: an office has issued what the cluster had not made ready.
+    ready_ms: Option<i64>,
     /// The day on which it is counted as overdue, and for whom.
     overdue: Option<(Date, String)>,
+    /// The day on which its storage term is counted as over.
+    storage_over: Option<Date>,
     /// Requests without an answer.
     open: Vec<Open>,
 }
@@ -66,7 +72,7 @@ struct Open {
     kind: String,
 }
 
-/// When the journal learned of something, by an office's clock.
+/// When something happened, by an office's clock.
 struct Moment<'a> {
     entry: Entry<'a>,
     offset: i32,
@@ -78,14 +84,16 @@ impl Moment<'_> {
     }
 
     fn fact_on(&self, kind: FactKind, day: Date, office: &str) -> Fact {
-        let Entry { index, time_ms, entity, .. } = self.entry;
+        let Entry { index, time_ms, delay_ms, entity, .. } = self.entry;
+        let late = local_date(time_ms + delay_ms, self.offset) > day;
         let hour = (time_ms + i64::from(self.offset) * MINUTE_MS).rem_euclid(DAY_MS) / HOUR_MS;
         Fact {
             index,
-            at_ms: time_ms,
+            // Of a correction, people are told when it came.
+            at_ms: if late { time_ms + delay_ms } else { time_ms },
             hour: u8::try_from(hour).unwrap_or(0),
             subject: entity.id.clone(),
-            late: local_date(time_ms, self.offset) > day,
+            late,
             ..Fact::new(kind, day, office)
         }
     }
@@ -250,7 +258,11 @@ impl Known {
                     self.step(stepped, &Moment { entry, ..at }, facts);
                 }
                 E::Marked { mark: Mark::DeadlinePassed } => self.miss(&at, facts),
-                E::Marked { mark: Mark::StorageOver } => facts.push(self.fact(FactKind::StorageOver, &at)),
+                E::Marked { mark: Mark::StorageOver } => {
+                    let fact = self.fact(FactKind::StorageOver, &at);
+                    self.storage_over = Some(fact.day);
+                    facts.push(fact);
+                }
                 E::Asked(dealt) | E::Exchanged(dealt) => {
                     for request in &dealt.requests {
                         let exchange = dealt.exchanges.iter().rfind(|one| one.number == request.number);
@@ -308,10 +320,10 @@ impl Known {
                     outcome: named(outcome),
                     ..fact
                 });
-                self.ready_ms = now_ms;
+                self.ready_ms = Some(now_ms);
             }
             (Step::Issue { .. }, Life::Issued { outcome, .. }, _) => facts.push(Fact {
-                value: Some((now_ms - self.ready_ms).max(0)),
+                value: self.ready_ms.map(|ready_ms| (now_ms - ready_ms).max(0)),
                 good: record.from != State::Unclaimed,
                 outcome: named(outcome),
                 ..own(FactKind::Issued)
@@ -324,6 +336,16 @@ impl Known {
         }
         if let Some(request) = &stepped.request {
             self.request(request, "", "answered", at, facts);
+        }
+        // An office had issued it in time, and could not say so.
+        if record.to == State::Issued
+            && stepped.cleared.contains(&Mark::StorageOver)
+            && let Some(day) = self.storage_over.take()
+        {
+            facts.push(Fact {
+                retracts: true,
+                ..self.about(at.fact_on(FactKind::StorageOver, day, &self.office))
+            });
         }
         let cleared = stepped.cleared.contains(&Mark::DeadlinePassed);
         if (cleared || before != self.deadline)

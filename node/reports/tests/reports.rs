@@ -69,6 +69,8 @@ impl Journal {
         (1..).zip(&self.0).map(|(index, (time_ms, entity, events))| Entry {
             index,
             time_ms: *time_ms,
+            // The journal's own time never goes back.
+            delay_ms: self.0[..index as usize].iter().map(|(at_ms, ..)| at_ms - time_ms).max().unwrap_or(0),
             entity,
             events,
         })
@@ -222,6 +224,47 @@ fn a_new_calendar_corrects_the_days_on_which_cases_were_overdue_and_says_so() {
     let opened =
         question(report, &["day"], &catalogue).open(&view, column, &["2026-03-13".into()], 0, 10).unwrap();
     assert_eq!((opened.total, &opened.facts[0].0.subject), (1, &uuid::Uuid::from_u64_pair(7, 9).to_string()));
+}
+
+#[test]
+fn what_an_office_tells_days_late_lands_on_its_own_day() {
+    let mut journal = Journal::of_march();
+    journal.0.truncate(1);
+    let (mut quick, mut lying, mut withdrawn) = (journal.accept(1), journal.accept(2), journal.accept(3));
+    journal.ready(&mut lying, 3);
+    journal.step(
+        &mut withdrawn,
+        4,
+        Step::Withdraw { reason: String::new() },
+        Life::Withdrawn { reason: String::new() },
+        &[],
+    );
+    journal.tell(&quick, 13, case::Event::Marked { mark: Mark::DeadlinePassed });
+    journal.tell(&lying, 14, case::Event::Marked { mark: Mark::StorageOver });
+    // The line is back on the fourteenth.
+    let life = Life::ReadyForIssue { since_ms: at(10), outcome: Outcome::Result, keep_until: None };
+    journal.step(&mut quick, 10, Step::MakeReady { note: String::new() }, life, &[Mark::DeadlinePassed]);
+    for (case, cleared) in [(&mut lying, &[Mark::StorageOver][..]), (&mut withdrawn, &[])] {
+        let life = Life::Issued { at_ms: at(11), outcome: Outcome::Result, received_by: String::new() };
+        journal.step(case, 11, Step::Issue { received_by: String::new(), paper_copy: false }, life, cleared);
+    }
+    let (folder, store) = stored(&journal.facts_after(0));
+    let view = store.view();
+    assert_eq!(some(&view, Period::day(march(10)), &["done", "done_late"]), [1.0, 0.0].map(Some));
+    assert_eq!(some(&view, Period::day(march(11)), &["issued", "lay_average"]), [2.0, 8.0].map(Some));
+    let codes = ["overdue", "storage_over", "issued", "lay_average"];
+    assert_eq!(some(&view, MARCH, &codes), [0.0, 0.0, 2.0, 8.0].map(Some));
+    let issued = view.facts(MARCH, &[FactKind::Issued]).unwrap();
+    assert!(issued.iter().all(|fact| fact.late && fact.at_ms == at(14) && fact.hour == 1), "{issued:?}");
+
+    let file = folder.path().join("export");
+    fs::write(&file, journal.entries().flat_map(export::lines).collect::<Vec<_>>().join("\n")).unwrap();
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/figures.py");
+    let output =
+        Command::new("python3").arg(script).arg(&file).args(["2026-03-01", "2026-03-31"]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let counted: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(some(&view, MARCH, &codes), codes.map(|code| counted["total"][code].as_f64()));
 }
 
 #[test]

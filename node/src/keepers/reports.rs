@@ -247,9 +247,15 @@ impl Journal {
         mut each: impl FnMut(Entry<'_>) -> Result<(), Error>,
     ) -> Result<u64, Error> {
         let read = self.0.changes(after, ENTRIES).map_err(unreadable)?;
-        for Change { index, time_ms, entity, events, .. } in &read.changes {
+        for Change { index, time_ms, decided_ms, entity, events, .. } in &read.changes {
             if let Some(entity) = entity {
-                each(Entry { index: *index, time_ms: *time_ms, entity, events })?;
+                each(Entry {
+                    index: *index,
+                    time_ms: *decided_ms,
+                    delay_ms: time_ms - decided_ms,
+                    entity,
+                    events,
+                })?;
             }
         }
         Ok(read.through)
@@ -274,7 +280,14 @@ impl Past for Journal {
         loop {
             let page = self.0.history(entity, after, ENTRIES).map_err(unreadable)?;
             for old in page.iter().filter(|old| old.index < before) {
-                each(Entry { index: old.index, time_ms: old.time_ms, entity, events: &old.events });
+                // The past gives no facts, so nothing in it is late.
+                each(Entry {
+                    index: old.index,
+                    time_ms: old.time_ms,
+                    delay_ms: 0,
+                    entity,
+                    events: &old.events,
+                });
             }
             match page.last() {
                 Some(last) if page.len() == ENTRIES && last.index < before => after = last.index,

@@ -149,7 +149,7 @@ impl Watch {
             let entity = change.entity.filter(|entity| entity.kind == Kind::Case)?;
             Some(Moved {
                 index: change.index,
-                time_ms: change.time_ms,
+                time_ms: change.decided_ms,
                 id: entity.id,
                 origin: change.origin,
                 events: change.events,

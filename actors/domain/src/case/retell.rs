@@ -17,7 +17,6 @@ use super::{
     ask::BODIES_TIMER,
     decide::{done, known},
     life::leads_to,
-    notices::Fate,
     officer::is_done,
     scans::Act,
     terms,
@@ -293,9 +292,9 @@ impl Case {
         } else if self.prints().any(|print| print.stamp.at_ms >= accepted_ms) {
             Retelling::nothing(None).doubted(twice(false))
         } else {
-            let left = |fate: &Fate| matches!(fate, Fate::Sending | Fate::Recalled(_) | Fate::Sent);
-            let heard = self.root.due.is_some() && self.notices().any(|notice| left(&notice.fate));
-            given.doubted(twice(true).filter(|_| heard))
+            // From the acceptance on, the portal and notices may have named it.
+
+            given.doubted(twice(true).filter(|_| self.root.due.is_some()))
         }
     }
 
@@ -353,6 +352,10 @@ impl Case {
         if decision.events.is_empty() {
             return decision;
         }
+        // The office had no numbers left. Feeds wait for an accepted case's number.
+        if decision.events.iter().any(|event| matches!(event, Event::Stepped(_))) {
+            decision = self.with_number(decision, context);
+        }
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let mut case = self.clone();
         for event in &mut decision.events {
@@ -365,6 +368,9 @@ impl Case {
                 let mut after = Root { life, due, marks: case.root.marks.clone(), ..Root::default() };
                 let at_ms = if goes_on { told.now_ms } else { context.now_ms };
                 stepped.cleared = terms::clear_outdated(&mut after, at_ms, &place);
+                let fetched =
+                    stepped.record.to == State::Issued && after.marks.storage_over_ms > Some(context.now_ms);
+                stepped.cleared.extend(fetched.then_some(Mark::StorageOver));
             }
             case.evolve(event, &meta);
         }

@@ -59,7 +59,7 @@ impl<'a, J: Journal> Gathering<'a, J> {
             || items.iter().map(|item| item.body.0.len()).sum::<usize>() >= BYTES_ENOUGH
     }
 
-    /// Adds the next entry that concerns the feed.
+    /// Adds the next entry that concerns the feed. `time_ms`: when it was decided, which an office may tell days later.
     pub fn add(
         &mut self,
         index: u64,

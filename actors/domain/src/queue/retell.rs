@@ -9,9 +9,9 @@
 //! - nothing of the office's sweeps, timers and case numbers is taken: the queue has its own.
 
 use super::{
-    BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, CONSULTATIONS_PER_DAY_MAX, Consultation, Desk,
-    Event, Move, Moved, Queue, TICKETS_PER_LETTER_MAX, Ticket, TicketRef, TicketState, WORK_MAX,
-    draft::Draft, restored,
+    BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, CONSULTATIONS_PER_DAY_MAX, Closing,
+    Consultation, Desk, Event, Move, Moved, Queue, TICKETS_PER_LETTER_MAX, Ticket, TicketRef, TicketState,
+    WORK_MAX, draft::Draft, restored,
 };
 use crate::{
     entity::{Context, Entity, EventMeta, Refusal},
@@ -173,11 +173,12 @@ impl Taking<'_> {
     fn take_ticket(&mut self, told: &Ticket) {
         let queue = self.draft.queue;
         let own = queue.ticket(&told.ticket);
-        let again = |own: &Ticket| self.repeated || own.taken_ms.abs_diff(told.taken_ms) <= AGAIN_MS;
-        if own.is_some_and(|own| is_visit(own, told) && (self.repeated || (again(own) && is_as(own, told)))) {
+        let again = |own: &Ticket| own.taken_ms.abs_diff(told.taken_ms) <= AGAIN_MS && is_as(own, told);
+        if own.is_some_and(|own| is_visit(own, told) && !own.counted_before && (self.repeated || again(own)))
+        {
             return;
         }
-        // The same request may have got a later number here.
+        // The same request may have got a later number here. That is no visit of its own.
         let twice = self.repeated || told.booking.is_some();
         let later = queue.tickets.range(told.ticket.clone()..).map(|(_, ticket)| ticket);
         let mut later =
@@ -185,7 +186,14 @@ impl Taking<'_> {
         let unheard = later.find(|one| {
             twice && one.ticket != told.ticket && is_visit(one, told) && one.state == TicketState::Waiting
         });
-        self.draft.events.extend(unheard.map(|one| Event::Swept { tickets: vec![one.ticket.clone()] }));
+        if let Some(unheard) = unheard {
+            let state = TicketState::Closed { closed_ms: self.draft.at.now_ms, why: Closing::Left };
+            self.draft.moved(
+                Ticket { state, counted_before: true, ..Ticket::clone(unheard) },
+                Move::Left,
+                "",
+            );
+        }
         let mut revision = 0;
         if let Some(own) = own {
             let served = matches!(

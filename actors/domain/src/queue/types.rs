@@ -337,7 +337,7 @@ pub struct Ticket {
     /// For the office's people alone: neither the hall nor an outside system sees it.
     #[serde(with = "Since::<4>")]
     pub note: String,
-    /// It had ended and was counted in the cluster while it went on in its office: its end is not counted again.
+    /// Its end is not counted: it had ended in the cluster while it went on in its office, or its visitor got another one there.
     #[serde(with = "Since::<8>")]
     pub counted_before: bool,
 }

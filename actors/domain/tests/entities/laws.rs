@@ -44,7 +44,7 @@ fn document(note: String) -> case::Command {
     }
 }
 
-fn steps() -> impl Strategy<Value = Step> {
+pub fn steps() -> impl Strategy<Value = Step> {
     let text = || Just("по заявлению".to_owned());
     prop_oneof![
         3 => Just(Step::Accept),

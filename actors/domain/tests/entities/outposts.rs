@@ -131,6 +131,22 @@ fn an_entry_is_passed_on_once_and_the_hall_comes_back_after_the_last() {
 }
 
 #[test]
+fn one_task_says_a_thing_of_a_case_but_each_entry_that_is_not_in_force_has_its_own() {
+    let mut bench = Bench::new();
+    let entry = Arc::clone(&bench.telling(1..=1).entries[0]);
+    for (why, stands) in
+        [(Why::PersonBarred, true), (Why::CaseMoved, false), (Why::ServiceEnded, true)].repeat(2)
+    {
+        let finding = okno_domain::outpost::Finding {
+            entry: Arc::clone(&entry),
+            doubt: okno_domain::outpost::Doubt::new(why, stands),
+        };
+        bench.hear(&Message::Retold(Some(Arc::new(finding))));
+    }
+    assert_eq!(bench.whys(), [Why::PersonBarred, Why::CaseMoved, Why::ServiceEnded, Why::CaseMoved]);
+}
+
+#[test]
 fn entities_that_do_not_answer_hold_the_journal_up_for_a_minute() {
     let mut bench = Bench::new();
     for first in (1..=u64::from(UNSETTLED_MAX)).step_by(256) {

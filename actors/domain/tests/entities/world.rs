@@ -8,6 +8,10 @@
 //! - a body is written once under a number never given before, and is what the references to it say;
 //! - retrying a decision gives the same decision.
 
+mod alone;
+
+pub use alone::Apart;
+
 use okno_domain::{
     account::Account,
     case::Case,
@@ -174,6 +178,8 @@ pub struct World {
     pub queue_events: Vec<(i64, queue::Event)>,
     /// Every commit with its time, where a test wants them. An index is a place here, from 1.
     pub journal: Option<Vec<(i64, EntityRef, Vec<AnyEvent>)>>,
+    /// `Some`: it is an office's copy, and this its journal.
+    alone: Option<Vec<okno_domain::outpost::Entry>>,
 }
 
 impl World {
@@ -208,6 +214,7 @@ impl World {
             log: Vec::new(),
             queue_events: Vec::new(),
             journal: None,
+            alone: None,
         }
     }
 
@@ -534,6 +541,7 @@ impl World {
         decision: Decision<E>,
         input: &Input<'_, E>,
     ) -> E::Reply {
+        let decision = self.written_down(entity, decision, input);
         let meta = EventMeta { time_ms: self.now_ms, origin: self.origin.clone() };
         let sets = decision.timers.iter().any(|change| matches!(change, TimerChange::Set { .. }));
         assert!(!sets || !decision.events.is_empty(), "a timer is set without an event");

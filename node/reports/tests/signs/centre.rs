@@ -76,7 +76,8 @@ impl Around {
         let meta = EventMeta { time_ms: self.now_ms, origin };
         decision.events.iter().for_each(|event| entity.evolve(event, &meta));
         let events: Vec<AnyEvent> = decision.events.into_iter().map(E::event_into).collect();
-        let entry = Entry { index: self.commits, time_ms: self.now_ms, entity: &this, events: &events };
+        let entry =
+            Entry { index: self.commits, time_ms: self.now_ms, delay_ms: 0, entity: &this, events: &events };
         self.extractor.take(entry, &NoPast, &mut self.facts).unwrap();
         decision.reply
     }
