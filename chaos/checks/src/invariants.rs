@@ -64,6 +64,13 @@ catalogue! {
     AsksBounded "asks-bounded" "a request waits for all requests within it; these are bounded in number, depth and time";
     LetterOnce "letter-once" "a letter that comes again is known";
     FilesKept "files-kept" "a file is on the disks of a quorum when a commit names it, and stays there while it is named";
+    OfficeKept "office-kept" "what was done in an office, with its line or without, is in force once, or whole in a task";
+    OfficeOrder "office-order" "what an office did to a case or a draft alone comes to the cluster in that order";
+    ReceiptTrue "receipt-true" "a case has the number, the time of acceptance and the deadline that stand on its receipt";
+    CaseNumberOnce "case-number-once" "a case number is one case's in the whole region";
+    OfficeGoesOn "office-goes-on" "an office answers within 3 s of the loss of its line";
+    OfficeReturns "office-returns" "an office comes back to the cluster, and its copy is the cluster's share";
+    OfficeFenced "office-fenced" "a machine that was given up changes nothing until it is admitted";
 }
 
 /// Whether an invariant held in one run, and what was seen.

@@ -10,6 +10,7 @@
 //! | [`survive`] | what the stores hold in the end against what was told |
 //! | [`linear`], [`models`] | whether an order of the operations exists in which a sequential model answers alike |
 //! | [`hall`], [`exchange`] | what must hold of an office's queue and of channels, judged commit by commit |
+//! | [`office`] | what must hold of an office that works on without its line |
 //! | [`report`] | the report of a drill, as JSON |
 //! | [`page`] | reports as a page for people |
 
@@ -23,6 +24,7 @@ pub mod history;
 pub mod invariants;
 pub mod linear;
 pub mod models;
+pub mod office;
 pub mod page;
 pub mod report;
 pub mod requests;

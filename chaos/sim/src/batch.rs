@@ -20,6 +20,9 @@ const SUCCEEDED_MIN: f64 = 0.5;
 /// Fewer runs than this cannot be expected to meet every kind of fault.
 pub const KINDS_FROM_RUNS: u64 = 200;
 
+/// The same of runs with an office, for its kinds.
+const OFFICES_FROM_RUNS: u64 = 60;
+
 /// And fewer than this to see what happens once in some hundred.
 const SELDOM_FROM_RUNS: u64 = 2_000;
 
@@ -55,7 +58,7 @@ pub struct BatchReport {
     /// Runs in which an invariant was judged to hold.
     pub held: BTreeMap<Invariant, u64>,
     pub figures: Figures,
-    /// Of halls and channels.
+    /// Of halls, channels and offices.
     pub facts: Facts,
     /// Name → highest seen and bound.
     pub peaks: BTreeMap<&'static str, (usize, usize)>,
@@ -98,6 +101,7 @@ impl BatchReport {
         self.figures.add(&report.figures);
         self.facts.hall.add(&report.facts.hall);
         self.facts.exchange.add(&report.facts.exchange);
+        self.facts.office.add(&report.facts.office);
         if let Some(failure) = report.failure {
             self.failures += 1;
             self.failed.push(Failed { config: report.config, failure });
@@ -129,6 +133,7 @@ impl BatchReport {
         self.figures.add(&other.figures);
         self.facts.hall.add(&other.facts.hall);
         self.facts.exchange.add(&other.facts.exchange);
+        self.facts.office.add(&other.facts.office);
         for (name, (value, bound)) in other.peaks {
             let peak = self.peaks.entry(name).or_insert((value, bound));
             if value > peak.0 {
@@ -146,11 +151,21 @@ impl BatchReport {
     /// What the batch as a whole lacks.
     fn lacking(&self) -> Vec<String> {
         let mut lacks = Vec::new();
-        if self.runs >= KINDS_FROM_RUNS {
+        let office = &self.facts.office;
+        if office.runs >= OFFICES_FROM_RUNS {
+            let missing = self.kinds.iter().filter(|kind| kind.is_of_office() && !self.injected.contains_key(kind));
+            let seen = [("receipts given alone", office.receipts_alone), ("requests on both sides", office.crossed), ("tasks", office.tasks)];
+            let unseen = seen.iter().filter(|(_, n)| *n == 0 && self.kinds.len() == Kind::ALL.len());
+            let never: Vec<&str> = missing.map(|kind| kind.id()).chain(unseen.map(|(what, _)| *what)).collect();
+            if !never.is_empty() {
+                lacks.push(format!("never in an office: {}", never.join(", ")));
+            }
+        }
+        if self.runs - office.runs >= KINDS_FROM_RUNS * 3 / 4 && self.runs >= KINDS_FROM_RUNS {
             let missing: Vec<&str> = self
                 .kinds
                 .iter()
-                .filter(|kind| !self.injected.contains_key(kind))
+                .filter(|kind| !kind.is_of_office() && !self.injected.contains_key(kind))
                 .map(|kind| kind.id())
                 .collect();
             if !missing.is_empty() {

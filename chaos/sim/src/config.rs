@@ -133,6 +133,31 @@ kinds! {
     Upload "upload";
     /// The power goes between a file's first byte on a disk and its commit.
     FilePowerLoss "file-power-loss";
+    // From here on: in runs with an office.
+    /// An office's line is cut behind some message, also within a reunion.
+    LineCut "line-cut";
+    /// The same in one direction.
+    LineOneWay "line-one-way";
+    /// The line comes and goes.
+    LineFlaps "line-flaps";
+    /// An answer is lost on the line.
+    LostAnswer "lost-answer";
+    /// An ask or a call comes to its node seconds late, when it was given up.
+    LateAsk "late-ask";
+    /// An office's machine stops: what was not synced may be gone.
+    OfficeCrash "office-crash";
+    /// The same between two writes of one step.
+    OfficeTorn "office-torn";
+    /// Its clock is set back or ahead, by seconds to days.
+    OfficeClock "office-clock";
+    /// Minutes to eleven days go by while the line is cut.
+    DaysAlone "days-alone";
+    /// A service ends, comes back, or gets another term.
+    ServiceChanges "service-changes";
+    /// Another machine is invited; the one before works on until it hears of it, and is admitted later.
+    MachineGivenUp "machine-given-up";
+    /// An image of the machine's disk is started beside it.
+    DiskCopied "disk-copied";
 }
 
 impl fmt::Display for Kind {
@@ -156,6 +181,8 @@ pub struct Config {
     pub nodes: Option<usize>,
     /// Clients; `None`: drawn.
     pub clients: Option<usize>,
+    /// An office with a machine of its own takes the place of all other clients; `None`: drawn.
+    pub office: Option<bool>,
     /// The planted fault. It holds for the whole process, so runs side by side must agree on it.
     pub mutant: Option<Mutant>,
     /// Write the trace a person can follow.
@@ -170,6 +197,7 @@ impl Config {
             kinds: Kind::ALL.iter().copied().collect(),
             nodes: None,
             clients: None,
+            office: None,
             mutant: None,
             trace: false,
         }
@@ -193,6 +221,9 @@ impl fmt::Display for Config {
         }
         if let Some(clients) = self.clients {
             write!(f, " clients={clients}")?;
+        }
+        if let Some(office) = self.office {
+            write!(f, " office={}", u8::from(office))?;
         }
         if let Some(mutant) = self.mutant {
             write!(f, " mutant={}", mutant.name())?;
@@ -225,6 +256,7 @@ impl FromStr for Config {
                 "steps" => config.steps = number()?,
                 "nodes" => config.nodes = Some(count()?),
                 "clients" => config.clients = Some(count()?),
+                "office" => config.office = Some(number()? != 0),
                 "kinds" => config.kinds = kinds_of(value)?,
                 "mutant" => {
                     let found = Mutant::ALL.iter().copied().find(|mutant| mutant.name() == value);

@@ -4,6 +4,7 @@ use crate::{
     clock::START_MS,
     config::Kind,
     net::Net,
+    office::Told,
     queue::{Queue, To, What},
     trace::Trace,
     tune::Tune,
@@ -101,6 +102,8 @@ pub struct Core {
     pub table: Arc<MemberTable>,
     /// Learners that became voters in this event, and by which entry.
     pub promoted: Vec<(usize, u64)>,
+    /// What nodes have come to in this event with the tags of [`crate::office`].
+    pub told: Vec<(u64, Told)>,
     next_id: u64,
 }
 
@@ -136,6 +139,7 @@ impl Core {
             wiped: vec![false; nodes],
             table: Arc::default(),
             promoted: Vec::new(),
+            told: Vec::new(),
             next_id: 1,
         }
     }

@@ -8,6 +8,7 @@ use crate::{
     config::{Config, Kind},
     core::{DRIFT_MAX_PPM, End, stream},
     members::Absence,
+    office,
     queue::{To, What},
     world::World,
 };
@@ -106,16 +107,21 @@ impl Faults {
             })
             .collect();
         let mut plan = Vec::new();
-        for kind in &config.kinds {
+        let with_office = office::is_in(config);
+        let longer = if with_office { office::LONGER } else { 1 };
+        for kind in config.kinds.iter().filter(|kind| with_office || !kind.is_of_office()) {
             let mut rng = stream(config.seed, KINDS_FROM + number(*kind));
-            if !rng.gen_bool(CHOSEN) {
+            // An office that keeps its line shows nothing.
+            if !rng.gen_bool(CHOSEN) && *kind != Kind::LineCut {
                 continue;
             }
             let mut step = 0;
             loop {
-                step += rng.gen_range(GAP.0..=GAP.1) * slower;
+                // The cluster has as many faults as in another run.
+                let stretch = if kind.is_of_office() { 1 + u64::from(*kind != Kind::LineCut) } else { slower * longer };
+                step += rng.gen_range(GAP.0..=GAP.1) * stretch;
                 let seed = rng.r#gen();
-                if step >= config.steps {
+                if step >= config.steps * longer {
                     break;
                 }
                 plan.push(Planned { step, kind: *kind, seed });
@@ -236,6 +242,7 @@ impl World {
             | Kind::Wipe => {
                 return self.process_fault(kind, r);
             }
+            _ if kind.is_of_office() => return self.office_fault(kind, r),
             _ => {}
         }
         match kind {
@@ -609,6 +616,7 @@ impl World {
         self.faults.under_way.iter_mut().for_each(|undo| *undo = None);
         self.w.net.heal();
         self.end_members();
+        self.heal_office();
         for node in 0..self.machines.len() {
             self.mend_clock(node);
             self.w.starved_until[node] = 0;

@@ -87,6 +87,7 @@ impl World {
             && self.equally_far()
             && self.members_at_rest()
             && self.files_at_rest()
+            && self.office_unrest().is_none()
             && self.ready_leader().is_some_and(|leader| self.drained(leader) && self.services_rest(leader))
     }
 
@@ -158,6 +159,7 @@ impl World {
         if !self.files_at_rest() {
             why.push("members lack files".to_owned());
         }
+        why.extend(self.office_unrest());
         match self.ready_leader() {
             None => why.push("nobody leads".to_owned()),
             Some(leader) if !self.drained(leader) => why.push("messages or due timers wait".to_owned()),
@@ -193,6 +195,7 @@ impl World {
             }
         }
         self.compare_services();
+        self.compare_office();
         if digests.len() > 1 {
             let shown: Vec<String> = digests
                 .iter()

@@ -7,6 +7,7 @@
 //! | [`world`], [`faults`], [`members`], [`finish`] | the events of a run, what goes wrong in it, who joins and leaves, how it ends |
 //! | [`node`] | a machine and the process on it, made of production's cores |
 //! | [`files`] | files beside the log: uploads, their commits, repair and removal |
+//! | [`office`] | an office with a machine of its own, its line, and its people |
 //! | [`net`], [`clock`], [`queue`], [`core`] | network, clocks, events in virtual time, what all share |
 //! | [`watch`], [`services`], [`judge`] | invariants seen from outside, of halls and channels, and from the clients' histories |
 //! | [`image`], [`tune`] | the state runs begin with; what differs between them |
@@ -32,6 +33,7 @@ pub mod members;
 pub mod minimise;
 pub mod net;
 pub mod node;
+pub mod office;
 pub mod port;
 pub mod queue;
 pub mod run;

@@ -1,6 +1,6 @@
 //! Events in virtual time, in the order of (time, sequence): who comes first at the same moment is who was scheduled first.
 
-use crate::{core::End, net::Arrival, port};
+use crate::{core::End, net::Arrival, office::Happening, port};
 use std::{cmp::Ordering, collections::BinaryHeap};
 
 /// What can happen. What carries no node is the world's own.
@@ -53,6 +53,7 @@ pub enum What {
     },
     /// A fault ends, or goes on to its next stage.
     Fault(usize),
+    Office(Box<Happening>),
 }
 
 impl What {
@@ -81,6 +82,7 @@ impl What {
             Self::Client { .. } => 17,
             Self::Start { .. } => 18,
             Self::Fault(_) => 19,
+            Self::Office(_) => 23,
         }
     }
 }

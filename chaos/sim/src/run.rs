@@ -3,7 +3,8 @@
 use crate::{
     clients::fixtures,
     config::{Config, Kind},
-    services::{Facts, Services},
+    office,
+    services::Facts,
     watch::Figures,
     world::World,
 };
@@ -51,7 +52,7 @@ pub struct RunReport {
     pub outcomes: BTreeMap<String, u64>,
     pub operations: u64,
     pub figures: Figures,
-    /// What was judged of a hall and of channels, in runs that have them.
+    /// What was judged of a hall, of channels and of an office, in runs that have them.
     pub facts: Facts,
     /// Every bound that was watched: name, highest seen, bound.
     pub peaks: Vec<(&'static str, usize, usize)>,
@@ -110,8 +111,9 @@ fn play(config: &Config) -> RunReport {
     let mut world = World::new(config);
     // Who is away comes back first: what it is to meet then needs clients that go on.
     let longest = LONGEST * config.steps;
+    let steps = config.steps * if world.office.is_some() { office::LONGER } else { 1 };
     let goes_on =
-        |world: &World| world.steps < config.steps || world.steps < longest && world.is_somebody_away();
+        |world: &World| world.steps < steps || world.steps < longest && world.is_somebody_away();
     while goes_on(&world) && !world.w.watch.broken() {
         world.cause_faults();
         world.step();
@@ -169,7 +171,7 @@ fn report(config: &Config, mut world: World) -> RunReport {
         outcomes,
         operations: histories.iter().map(|history| history.operations.len() as u64).sum(),
         figures: w.watch.figures,
-        facts: w.watch.services.as_ref().map(Services::facts).unwrap_or_default(),
+        facts: w.watch.facts(),
         peaks: w.watch.peaks().collect(),
         verdicts,
         failure,

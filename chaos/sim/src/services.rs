@@ -8,6 +8,7 @@ use okno_checks::{
     hall::{self, Hall, Rules, outside},
     history::TicketName,
     invariants::Invariant,
+    office,
 };
 use okno_domain::{
     case::{self, Case, ExchangeState},
@@ -50,17 +51,18 @@ struct Request {
     command: AnyCommand,
 }
 
-/// What was judged of halls and channels.
+/// What was judged of halls, channels and offices.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Facts {
     pub hall: hall::Facts,
     pub exchange: exchange::Facts,
+    pub office: office::Facts,
 }
 
 impl Facts {
     /// Figures for the summary of many runs. They show whether the runs reach the situations they are meant to test.
     pub fn named(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        let (hall, exchange) = (&self.hall, &self.exchange);
+        let Self { hall, exchange, office } = self;
         [
             ("tickets", hall.taken),
             ("visits", hall.served),
@@ -87,6 +89,14 @@ impl Facts {
             ("deepest", exchange.deepest),
             ("impossible", exchange.impossible),
             ("letters", exchange.letters),
+            ("offices", office.runs),
+            ("done-alone", office.alone),
+            ("done-on-both-sides", office.crossed),
+            ("receipts-alone", office.receipts_alone),
+            ("tasks", office.tasks),
+            ("reunions", office.reunions),
+            ("papers-admitted", office.admitted),
+            ("longest-wait-ms", office.wait_max_ms),
         ]
         .into_iter()
     }
@@ -195,6 +205,7 @@ impl Services {
         Facts {
             hall: hall::Facts { foreign: self.foreign, ..hall },
             exchange: self.exchange.as_ref().map(Exchange::facts).unwrap_or_default(),
+            office: office::Facts::default(),
         }
     }
 

@@ -3,10 +3,11 @@
 //!
 //! Invariant: `rows` holds what the first node to apply an index made of it, without gaps behind `base`.
 
-use crate::services::{Facts, Services};
+use crate::{office, services::{Facts, Services}};
 use okno_checks::{
     breaches::Breaches,
     invariants::{Invariant, Verdict},
+    office::Ledger,
 };
 use okno_storage::{
     commit::{Commit, MessageKey, Outcome, SystemOp, TimerChange, TimerKey},
@@ -43,6 +44,8 @@ pub struct Watch {
     pub figures: Figures,
     /// The judges of the run's hall and channels, if it has any.
     pub services: Option<Services>,
+    /// The judge of the run's office, if it has one.
+    pub office: Option<Ledger>,
     /// Commits of files with their indexes, until the world has looked at them.
     pub of_files: Vec<(u64, Commit)>,
     /// Name → the highest seen and the bound.
@@ -281,6 +284,10 @@ impl Watch {
             services.committed(entry.index, &commit, self.time_ms);
             self.judge_services();
         }
+        if let Some(Err(error)) = self.office.as_mut().map(|ledger| office::judge::committed(ledger, &commit)) {
+            self.breach(Invariant::SameState, format!("entry {} cannot be read: {error}", entry.index));
+        }
+        self.judge_office();
         if commit.entity.kind() == okno_domain::entity::Kind::File.name() {
             self.of_files.push((entry.index, commit));
         }
@@ -292,6 +299,18 @@ impl Watch {
         for (id, detail) in found {
             self.breach(id, detail);
         }
+    }
+
+    /// The same of the office's.
+    pub fn judge_office(&mut self) {
+        for (id, detail) in self.office.as_mut().map(Ledger::take_breaches).unwrap_or_default() {
+            self.breach(id, detail);
+        }
+    }
+
+    pub fn facts(&self) -> Facts {
+        let office = self.office.as_ref().map(Ledger::facts).unwrap_or_default();
+        Facts { office, ..self.services.as_ref().map(Services::facts).unwrap_or_default() }
     }
 
     fn timer(&mut self, index: u64, change: &TimerChange) {
@@ -380,7 +399,7 @@ impl Watch {
     /// One verdict for each invariant that is judged here.
     pub fn verdicts(&self) -> Vec<Verdict> {
         let f = &self.figures;
-        let Facts { hall, exchange } = self.services.as_ref().map(Services::facts).unwrap_or_default();
+        let Facts { hall, exchange, office } = self.facts();
         let sound = |id: Invariant| match id {
             Invariant::OneLeader => Some(format!("{} terms had a leader", f.terms)),
             Invariant::SameState => Some(format!("{} entries applied, the same everywhere", self.rows.len())),
@@ -438,6 +457,18 @@ impl Watch {
                 "{} files committed, {} removed; {} copies fetched, {} dropped, {} lost unsynced",
                 f.files_stored, f.files_removed, f.files_fetched, f.files_dropped, f.files_unsynced
             )),
+            Invariant::OfficeKept | Invariant::OfficeOrder => Some(format!(
+                "{} done by the cluster, {} alone, {} on both sides; {} tasks",
+                office.linked, office.alone, office.crossed, office.tasks
+            )),
+            Invariant::ReceiptTrue | Invariant::CaseNumberOnce => {
+                Some(format!("{} receipts, {} given alone", office.receipts, office.receipts_alone))
+            }
+            Invariant::OfficeGoesOn => {
+                Some(format!("{} waited, {} ms at most", office.waits, office.wait_max_ms))
+            }
+            Invariant::OfficeReturns => Some(format!("{} reunions", office.reunions)),
+            Invariant::OfficeFenced => Some(format!("{} papers of machines given up", office.admitted)),
             _ => None,
         };
         Invariant::ALL

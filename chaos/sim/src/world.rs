@@ -11,6 +11,7 @@ use crate::{
     members::{SPARES, Tending},
     net::{Arrival, End as At, Packet},
     node::{Live, Machine, StartError},
+    office::{self, Offices},
     port::{Action, AttemptId, Clients, CommandRequest, Event, SAID},
     queue::{Entry, To, What},
     services::Services,
@@ -43,6 +44,7 @@ pub struct World {
     pub faults: Faults,
     pub tending: Tending,
     pub files: Files,
+    pub office: Option<Box<Offices>>,
     pub seed: u64,
     /// Events handed to cores.
     pub steps: u64,
@@ -64,6 +66,10 @@ impl World {
         if let Some(clients) = config.clients {
             workload.clients = clients.clamp(1, fixtures::CLIENTS_MAX);
         }
+        let with_office = office::is_in(config);
+        if with_office {
+            workload.clients = 0;
+        }
         // Asked for even if it is not used: all runs of a process find it made.
         let image = image::image(tune.nodes);
         let mut machines = if tune.from_nothing { image::empty(tune.nodes) } else { image.machines() };
@@ -74,7 +80,7 @@ impl World {
         let places = machines.len();
         let nodes: Vec<u64> = (1..=places as u64).collect();
         let officers = Population::new(config.seed, &nodes, workload);
-        let clients = Crowd::draw(config.seed, &nodes, officers);
+        let clients = if with_office { Crowd::only(officers) } else { Crowd::draw(config.seed, &nodes, officers) };
         let faults = Faults::plan(config, tune.nodes, clients.count());
         let w = Core::new(config.seed, places, clients.count(), tune, config.trace);
         let hall = clients.hall.as_ref().map(|hall| hall.office);
@@ -85,6 +91,9 @@ impl World {
         }
         world.w.watch.services = services;
         world.begin_clients();
+        if with_office {
+            world.begin_office();
+        }
         world
     }
 
@@ -111,6 +120,7 @@ impl World {
             faults,
             tending,
             files: Files::new(seed),
+            office: None,
             seed,
             steps: 0,
             clocks: Vec::new(),
@@ -180,6 +190,7 @@ impl World {
         }
         self.look_at_members();
         self.look_at_files();
+        self.look_at_office();
     }
 
     fn mix(&mut self, tag: u64, at: usize) {
@@ -217,7 +228,7 @@ impl World {
                     return false;
                 }
             }
-            What::Client { .. } | What::Start { .. } | What::Fault(_) => {}
+            What::Client { .. } | What::Start { .. } | What::Fault(_) | What::Office(_) => {}
             _ => return false,
         }
         if entry.at != entry.due {
@@ -232,6 +243,10 @@ impl World {
             }
             What::Start { node } => {
                 self.start(node);
+                false
+            }
+            What::Office(happening) => {
+                self.in_office(*happening);
                 false
             }
             What::Fault(at) => {

@@ -64,7 +64,8 @@ pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     all
 }
 
-fn load() -> Load {
+/// The catalogue that every run begins with.
+pub fn load() -> Load {
     let file = SourceFile::new("catalogue.toml", include_str!("catalogue.toml"));
     files::read(&[file], &Catalogue::empty(catalogue::ENTITY_ID)).expect("the fixture is a good catalogue")
 }

@@ -448,7 +448,7 @@ impl Clients for Population {
 }
 
 /// Stands for the hash over method and body: as different as the requests are.
-fn hash_of(request: Uuid) -> [u8; 32] {
+pub(crate) fn hash_of(request: Uuid) -> [u8; 32] {
     let mut hash = [0; 32];
     hash[..16].copy_from_slice(request.as_bytes());
     hash

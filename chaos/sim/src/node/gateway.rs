@@ -5,6 +5,7 @@
 use super::{Live, Map, Phase, keepers::Kept, shards::Handle};
 use crate::{
     core::Core,
+    office::Told,
     port::{self, CommandRequest, Query, ReadFailed},
     queue::What,
 };
@@ -40,6 +41,8 @@ pub enum From {
     World,
     /// A keeper of this node.
     Keeper(Kept),
+    /// The run's office or somebody beside it, by this tag.
+    Office(u64),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +87,7 @@ impl Gateway {
     pub fn attempts(&self) -> Vec<(usize, port::AttemptId)> {
         let calls = self.calls.values().filter_map(|call| match call.from {
             From::Client { client, attempt } => Some((client, attempt)),
-            From::World | From::Keeper(_) => None,
+            From::World | From::Keeper(_) | From::Office(_) => None,
         });
         calls.chain(self.reads.values().map(|read| (read.client, read.attempt))).collect()
     }
@@ -304,6 +307,7 @@ impl Live {
             }
             From::World => self.gateway.world_done.push(result),
             From::Keeper(kept) => self.keeper_told(kept, &result),
+            From::Office(tag) => w.told.push((tag, Told::Command(result))),
         }
     }
 
@@ -399,7 +403,9 @@ impl Live {
     }
 
     pub(super) fn read_answered(&mut self, w: &mut Core, id: u64, result: Result<u64, ReadError>) {
-        let Some(read) = self.gateway.reads.remove(&id) else { return };
+        let Some(read) = self.gateway.reads.remove(&id) else {
+            return w.told.push((id, Told::Read(result.is_ok())));
+        };
         let seen = match result {
             Err(error) => Err(failed(error)),
             Ok(_) => match read.query.run(&self.reader.view()) {

@@ -11,12 +11,14 @@
 //! | [`gateway`] | gateway, reads, forwarded calls |
 //! | [`streams`] | streams of connectors |
 //! | [`keepers`] | keepers of deliveries and of workstations |
+//! | [`offices`] | the service of offices' lines |
 
 mod apply;
 mod copies;
 mod gateway;
 mod keepers;
 mod machine;
+mod offices;
 mod raft;
 mod shards;
 mod streams;
@@ -56,6 +58,7 @@ use okno_runtime::{
     cell::{CellEnv, CommitCounter},
     courier::{self, Courier},
     depth::Depths,
+    office::Owners,
     timers::{self, Scanner},
     world::Worlds,
 };
@@ -174,6 +177,7 @@ pub struct Live {
     told_term: Option<Option<u64>>,
     gateway: Gateway,
     keepers: Keepers,
+    owners: Owners,
     streams: streams::Streams,
     home: Arc<MemoryHome>,
     copies: Copies,
@@ -286,6 +290,7 @@ impl Live {
             told_term: None,
             gateway: Gateway::default(),
             keepers: Keepers::default(),
+            owners: Owners::default(),
             streams: streams::Streams::default(),
             home: Arc::new(home),
             copies: Copies::new(machine.disk.armed == Some(Kind::CutCopy)),
@@ -487,7 +492,7 @@ impl Live {
             What::Cut(how) => self.exit(w, how, "the end came during an append".into(), true),
             What::Halt => self.exit(w, End::Killed, "stopped".into(), true),
             What::Unreachable(node) => self.unreachable(w, node),
-            What::Arrive(_) | What::Client { .. } | What::Start { .. } | What::Fault(_) => return false,
+            What::Arrive(_) | What::Client { .. } | What::Start { .. } | What::Fault(_) | What::Office(_) => return false,
         }
         true
     }

@@ -1,0 +1,88 @@
+//! The ledger rejects each known fault for the invariant that it breaks, and nothing else.
+
+use super::*;
+
+const CASE: &str = "case/1";
+
+fn receipt() -> Receipt {
+    Receipt { number: Some("17".into()), accepted_ms: 5, deadline: "2026-03-05".into() }
+}
+
+/// Generation 1 has done a document, an acceptance and a ticket alone.
+fn alone() -> Ledger {
+    let mut ledger = Ledger::default();
+    let asked = [(1, Leaves::Paper, CASE, "d1"), (2, Leaves::Paper, CASE, "accept"), (3, Leaves::Ticket, "q", "A1")];
+    for (id, leaves, entity, mark) in asked {
+        ledger.asked(id, leaves, entity.into(), mark.into());
+        ledger.decides(id, 1);
+        ledger.done(id, Some(1), None);
+    }
+    ledger.receipt(2, receipt());
+    ledger
+}
+
+/// What breaks if the marks arrive in this order, and the cluster holds what `change` makes of them.
+fn judged(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut Held)) -> Vec<Invariant> {
+    let mut ledger = alone();
+    marks.iter().for_each(|mark| ledger.arrived(CASE.into(), (*mark).into()));
+    ledger.arrived("q".into(), "A1".into());
+    let marks = marks.iter().map(|mark| (*mark).to_owned()).collect();
+    let case = HeldCase { marks, number: receipt().number, receipt: Some(receipt()) };
+    let tickets = vec![HeldTicket { mark: "A1".into(), window: None }];
+    let mut held = Held { cases: [(CASE.into(), case)].into(), tickets, ..Held::default() };
+    change(&mut ledger, &mut held);
+    ledger.finish(&held);
+    ledger.take_breaches().into_iter().map(|(id, _)| id).collect()
+}
+
+#[test]
+fn papers_are_there_once_and_in_order_or_in_a_task() {
+    assert_eq!(judged(&["d1", "accept"], |_, _| {}), []);
+    assert_eq!(judged(&["accept"], |_, _| {}), [Invariant::OfficeKept]);
+    assert_eq!(judged(&["accept"], |ledger, _| ledger.task(Some(1), false)), []);
+    assert_eq!(judged(&["accept"], |ledger, _| ledger.task(Some(1), true)), [Invariant::OfficeKept]);
+    assert_eq!(judged(&["d1", "d1", "accept"], |_, _| {}), [Invariant::OfficeKept]);
+    assert_eq!(judged(&["accept", "d1"], |_, _| {}), [Invariant::OfficeOrder]);
+}
+
+#[test]
+fn what_visitors_hold_stays_true_and_their_own() {
+    let whole = ["d1", "accept"];
+    let later = |_: &mut Ledger, held: &mut Held| {
+        held.cases.values_mut().for_each(|case| case.receipt = Some(Receipt { accepted_ms: 6, ..receipt() }));
+    };
+    assert_eq!(judged(&whole, later), [Invariant::ReceiptTrue]);
+    let twin = |_: &mut Ledger, held: &mut Held| {
+        held.cases.insert("case/2".into(), HeldCase { number: receipt().number, ..HeldCase::default() });
+    };
+    assert_eq!(judged(&whole, twin), [Invariant::CaseNumberOnce]);
+    let again = |ledger: &mut Ledger, _: &mut Held| {
+        ledger.asked(4, Leaves::Ticket, "q".into(), String::new());
+        ledger.done(4, None, Some("A1".into()));
+    };
+    assert_eq!(judged(&whole, again), [Invariant::NumbersUnique]);
+    let ghost = |_: &mut Ledger, held: &mut Held| held.tickets.push(HeldTicket { mark: "A2".into(), window: None });
+    assert_eq!(judged(&whole, ghost), [Invariant::OfficeKept]);
+}
+
+#[test]
+fn a_machine_that_was_given_up_is_heard_only_when_admitted() {
+    for (admitted, broken) in [(false, vec![Invariant::OfficeFenced]), (true, vec![])] {
+        let late = |ledger: &mut Ledger, held: &mut Held| {
+            ledger.given_up(1, false);
+            ledger.asked(4, Leaves::Paper, CASE.into(), "d2".into());
+            ledger.decides(4, 1);
+            ledger.done(4, Some(1), None);
+            ledger.given_up(1, admitted);
+            ledger.arrived(CASE.into(), "d2".into());
+            held.cases.values_mut().for_each(|case| case.marks.push("d2".into()));
+        };
+        assert_eq!(judged(&["d1", "accept"], late), broken);
+    }
+}
+
+#[test]
+fn nobody_waits_for_longer_than_three_seconds() {
+    assert_eq!(judged(&["d1", "accept"], |ledger, _| ledger.waited(3_000, true)), []);
+    assert_eq!(judged(&["d1", "accept"], |ledger, _| ledger.waited(3_001, false)), [Invariant::OfficeGoesOn]);
+}

@@ -1,0 +1,52 @@
+//! What a node does for offices' machines and for those who call beside them: commands through its gateway, a ReadIndex, and
+//! production's [`Source`] over its store. The world is told the outcomes by their tags ([`crate::office`]).
+
+use super::{Live, Phase, gateway::From};
+use crate::{core::Core, port::CommandRequest};
+use okno_cluster::core::event::{Event, ReadId, ReadRequest};
+use okno_domain::entity::Origin;
+use okno_runtime::{office::Source, query::Snapshot};
+use okno_storage::error::StorageError;
+use std::sync::atomic::Ordering;
+
+impl Live {
+    pub fn serves(&self) -> bool {
+        self.phase == Phase::Serving
+    }
+
+    pub fn command_tagged(&mut self, w: &mut Core, tag: u64, request: CommandRequest) {
+        let CommandRequest { principal, workstation, request_id, attempt_number, hash, target, command, timeout_ms } =
+            request;
+        let (origin, deadline_ms) = (Origin { principal, workstation }, self.now_ms(w) + timeout_ms);
+        self.call(w, From::Office(tag), origin, (request_id, hash), &target, command, attempt_number, deadline_ms);
+    }
+
+    /// Asks for a ReadIndex; the tag is one of [`Core::next_id`].
+    pub fn read_tagged(&mut self, w: &mut Core, tag: u64) -> bool {
+        if self.reads_open >= w.tune.reads_max {
+            return false;
+        }
+        self.reads_open += 1;
+        let deadline_ms = self.now_ms(w) + super::READ_TIMEOUT_MS;
+        self.push(w, Event::Read(ReadRequest { id: ReadId::Call(tag), deadline_ms }));
+        true
+    }
+
+    /// The node as it is now, for an office.
+    pub fn source<T>(
+        &self,
+        w: &Core,
+        office: &str,
+        read: impl FnOnce(&Source<'_>) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let (snapshot, world) = (Snapshot::of(self.reader.view())?, self.worlds.current()?);
+        read(&Source {
+            snapshot: &snapshot,
+            directory: &world.directory,
+            owners: &self.owners,
+            office,
+            origin: self.generation.load(Ordering::Relaxed),
+            now_ms: self.wall_ms(w),
+        })
+    }
+}

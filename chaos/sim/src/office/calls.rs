@@ -1,0 +1,173 @@
+//! A call from its first attempt to its answer, as the office's program routes it: passed on while the line is up, its answer held
+//! until the copy has it, made again in the office when that goes alone. Its caller tries under one request id until it knows.
+
+use super::{
+    Happening, Offices, judge,
+    line::{COMMAND_WITHIN_MS, Down, Up},
+};
+use crate::{port::CommandRequest, world::World};
+use okno_checks::office::Leaves;
+use okno_domain::time::DAY_MS;
+use okno_runtime::{
+    call::{Call, CallResult},
+    office::Route,
+};
+use rand::Rng;
+use std::time::Instant;
+
+/// Between two attempts, microseconds.
+const PAUSE_US: u64 = 100_000;
+/// Nobody goes on with a request of the day before yesterday.
+const PATIENCE_MS: i64 = DAY_MS;
+
+#[derive(Debug)]
+enum Stage {
+    /// The next attempt is due then.
+    Due(u64),
+    /// Under this tag; nobody waits for longer than until then.
+    Sent(u64, u64),
+    /// The cluster has done it at this index.
+    Held(u64, CallResult),
+}
+
+#[derive(Debug)]
+pub struct Pending {
+    pub request: CommandRequest,
+    pub leaves: Leaves,
+    made_ms: i64,
+    /// Since when its caller has waited for nothing but the line.
+    waits_us: u64,
+    stage: Stage,
+}
+
+impl Pending {
+    pub fn new(request: CommandRequest, leaves: Leaves, world: &World) -> Self {
+        let request = CommandRequest { attempt_number: 0, ..request };
+        Self { request, leaves, made_ms: world.w.true_ms(), waits_us: world.w.now, stage: Stage::Due(0) }
+    }
+}
+
+impl Offices {
+    /// The connections to a machine are gone.
+    pub(super) fn break_calls(&mut self, at: usize) {
+        let there = self.people.all.iter_mut().filter(|person| person.machine == Some(at));
+        there.filter_map(|person| person.call.as_mut()).for_each(|call| call.stage = Stage::Due(0));
+    }
+
+    /// Brings somebody's call on as far as it goes now.
+    pub(super) fn carry_on(&mut self, world: &mut World, who: usize) {
+        let Some(made_ms) = self.people.all[who].call.as_ref().map(|call| call.made_ms) else { return };
+        if world.w.true_ms() - made_ms > PATIENCE_MS {
+            return self.end(world, who, None, None);
+        }
+        let moved = self.find_machine(world, who);
+        let (now, person) = (world.w.now, &mut self.people.all[who]);
+        let (Some(call), machine) = (&mut person.call, person.machine.map(|at| &self.machines[at])) else { return };
+        if moved {
+            (call.stage, call.waits_us) = (Stage::Due(0), now);
+        }
+        let route = machine.map_or(Some(Route::Cluster), |machine| machine.route(&world.w));
+        let could = machine.filter(|machine| {
+            machine.line.is_cut(now)
+                && matches!(route, Some(Route::Cluster | Route::Wait | Route::Here))
+                && machine.status(&world.w).is_some_and(|status| status.ready)
+        });
+        match could {
+            Some(machine) => {
+                let since = call.waits_us.max(machine.line.cut_since_us).max(machine.line.heard_us);
+                let answered = route == Some(Route::Here) && now > since;
+                world.w.watch.office.iter_mut().for_each(|ledger| ledger.waited((now - since) / 1_000, answered));
+            }
+            None => call.waits_us = now,
+        }
+        match (route, &call.stage) {
+            (_, Stage::Due(due)) if now < *due => {}
+            (Some(Route::Here), _) => self.decide(world, who),
+            (Some(Route::Cluster), Stage::Due(_)) => self.pass_on(world, who),
+            (Some(Route::Cluster), Stage::Sent(_, until)) if now >= *until => {
+                person.node += 1;
+                self.pass_on(world, who);
+            }
+            (Some(Route::Cluster), Stage::Held(index, result)) => {
+                let office = machine.and_then(|machine| machine.program.as_ref());
+                if office.is_none_or(|office| office.has_copied(*index)) {
+                    let result = result.clone();
+                    self.end(world, who, Some(result), None);
+                }
+            }
+            (Some(Route::Cluster | Route::Wait), _) => {}
+            (None | Some(Route::Fenced | Route::TooLong), _) => call.stage = Stage::Due(0),
+        }
+    }
+
+    fn pass_on(&mut self, world: &mut World, who: usize) {
+        let person = &mut self.people.all[who];
+        let Some(call) = &mut person.call else { return };
+        let tag = world.w.next_id();
+        call.request.attempt_number += 1;
+        call.stage = Stage::Sent(tag, world.w.now + (COMMAND_WITHIN_MS + 500) * 1_000);
+        world.w.watch.office.iter_mut().for_each(|ledger| ledger.passed(call.request.request_id.as_u128()));
+        let machine = person.machine.map(|at| &self.machines[at]);
+        let up = Up::Call(machine.map(|machine| machine.pass.clone()), Box::new(call.request.clone()));
+        let (at, node) = (person.machine, machine.map_or(person.node, |machine| machine.node));
+        world.note(|| format!("p{who} passes {} on", call.request.request_id));
+        self.send_up(world, at, node, tag, up);
+    }
+
+    fn decide(&mut self, world: &mut World, who: usize) {
+        let person = &mut self.people.all[who];
+        let (Some(call), Some(at)) = (&mut person.call, person.machine) else { return };
+        call.request.attempt_number += 1;
+        call.stage = Stage::Due(world.w.now + PAUSE_US);
+        let CommandRequest { principal, workstation, request_id, attempt_number, hash, target, command, .. } =
+            call.request.clone();
+        let generation = self.machines[at].pass.generation;
+        world.w.watch.office.iter_mut().for_each(|ledger| ledger.decides(request_id.as_u128(), generation));
+        #[allow(clippy::disallowed_methods, reason = "a call has a deadline, and an office does not look at it")]
+        let (deadline, trace) = (Instant::now(), String::new());
+        let call =
+            Call { principal, workstation, request_id, attempt: attempt_number, hash, target, command, deadline, trace };
+        match self.run(world, at, |office, now| office.call(call, now)) {
+            // The browser may have lost its connection, and asks again.
+            Some(CallResult::Done { .. }) if !self.healed && self.rng.gen_bool(0.05) => {
+                let after_us = self.rng.gen_range(PAUSE_US..1_500_000);
+                if let Some(call) = &mut self.people.all[who].call {
+                    (call.stage, call.waits_us) = (Stage::Due(world.w.now + after_us), world.w.now);
+                }
+            }
+            Some(result @ (CallResult::Done { .. } | CallResult::Refused(_))) => {
+                self.end(world, who, Some(result), Some(generation));
+            }
+            _ => {}
+        }
+    }
+
+    /// What came down is perhaps for somebody's attempt.
+    pub(super) fn call_answered(&mut self, world: &mut World, tag: u64, down: Down) {
+        let waits = |call: &Pending| matches!(call.stage, Stage::Sent(own, _) if own == tag);
+        let Some(who) = self.people.all.iter().position(|person| person.call.as_ref().is_some_and(waits)) else {
+            return;
+        };
+        let person = &mut self.people.all[who];
+        let Some(call) = &mut person.call else { return };
+        match down {
+            Down::Result(result @ CallResult::Done { index, .. }) => call.stage = Stage::Held(index, result),
+            Down::Result(result @ CallResult::Refused(_)) => self.end(world, who, Some(result), None),
+            _ => (call.stage, person.node) = (Stage::Due(world.w.now + PAUSE_US), person.node + 1),
+        }
+    }
+
+    /// `result` is `None` from who has given up. `alone`: the generation that has answered.
+    fn end(&mut self, world: &mut World, who: usize, result: Option<CallResult>, alone: Option<u64>) {
+        let Some(call) = self.people.all[who].call.take() else { return };
+        let (request, machine) = (&call.request, self.people.all[who].machine.map(|at| &self.machines[at]));
+        world.w.trace.mix(request.request_id.as_u64_pair().1 ^ alone.unwrap_or(0));
+        world.note(|| format!("p{who} learns of {} from {alone:?}: {result:?}", request.request_id));
+        if let Some(result) = &result {
+            judge::answered(&mut world.w, &call, result, alone, machine);
+        }
+        self.learn(world, who, request, result.as_ref());
+        let pause_us = self.people.all[who].pause_us;
+        world.office_later(self.rng.gen_range(pause_us / 8..=2 * pause_us), Happening::Person(who));
+    }
+}

@@ -1,0 +1,177 @@
+//! What goes wrong in an office and on its line. Each kind is counted when it strikes, which may be later than it was planned.
+
+use super::{Happening, Offices, machine::Machine, people, region};
+use crate::{config::Kind, world::World};
+use okno_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+use rand::Rng;
+use rand_chacha::ChaCha8Rng;
+
+const MS: u64 = 1_000;
+/// Machines of one run, beyond which none is given up or copied.
+const MACHINES_MAX: usize = 3;
+
+/// A line is cut in these directions for so many microseconds.
+#[derive(Debug, Clone, Copy)]
+pub struct Cut {
+    kind: Kind,
+    up: bool,
+    down: bool,
+    span_us: u64,
+}
+
+/// What strikes within a reunion.
+#[derive(Debug, Clone, Copy)]
+pub enum Ambush {
+    /// After so many messages.
+    Cut(u32, Cut),
+    /// At this write.
+    Stop(i64),
+}
+
+/// How a fault goes on.
+#[derive(Debug, Clone, Copy)]
+pub enum Later {
+    /// The line of this machine is cut so many times more.
+    Flap { machine: usize, left: u32 },
+    /// So much time goes by.
+    Leap(i64),
+    /// The clock of this machine is set right.
+    Clock(usize),
+}
+
+impl World {
+    /// Causes a fault of an office, and returns what it was if it has struck now.
+    pub fn office_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
+        self.with_office(|world, office| office.cause(world, kind, r))?
+    }
+
+    /// The faults end: people begin nothing new, and a stolen machine is found.
+    pub fn heal_office(&mut self) {
+        let Some(office) = &mut self.office else { return };
+        (office.healed, office.people.admit_us) = (true, 0);
+        for machine in &mut office.machines {
+            (machine.offset_ms, machine.ambush) = (0, None);
+            machine.line.mend();
+            machine.light_fuse(-1);
+            if machine.stolen {
+                machine.switch_off();
+            }
+        }
+    }
+}
+
+impl Offices {
+    fn cause(&mut self, world: &mut World, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
+        let (at, now) = (self.current()?, world.w.now);
+        let (room, machine) = (self.machines.len() < MACHINES_MAX, &mut self.machines[at]);
+        let both = Cut { kind, up: true, down: true, span_us: r.gen_range(1_000 * MS..7_000 * MS) };
+        match kind {
+            Kind::LineCut | Kind::LineOneWay => {
+                let up = r.gen_bool(0.5);
+                let cut = if kind == Kind::LineCut { both } else { Cut { up, down: !up, ..both } };
+                if machine.line.is_cut(now) {
+                    machine.ambush = Some(Ambush::Cut(r.gen_range(0..8), cut));
+                } else {
+                    machine.line.cut_after = Some((r.gen_range(0..6), cut));
+                }
+            }
+            Kind::LineFlaps => self.go_on(world, Later::Flap { machine: at, left: r.gen_range(2..6) }),
+            Kind::LostAnswer => machine.line.lossy_us = now + r.gen_range(300 * MS..4_000 * MS),
+            Kind::LateAsk => machine.line.late_us = now + r.gen_range(300 * MS..3_000 * MS),
+            Kind::OfficeCrash => {
+                machine.program.as_ref()?;
+                self.crash(world, at);
+                return Some(format!("m{at}"));
+            }
+            Kind::OfficeTorn if r.gen_bool(0.4) => machine.ambush = Some(Ambush::Stop(r.gen_range(1..24))),
+            Kind::OfficeTorn => machine.light_fuse(r.gen_range(1..12)),
+            Kind::OfficeClock => {
+                let most_ms = [10_000, HOUR_MS, 2 * DAY_MS][r.gen_range(0..3)];
+                machine.offset_ms = r.gen_range(-most_ms..=most_ms);
+                world.office_later(r.gen_range(500 * MS..8_000 * MS), Happening::Fault(Later::Clock(at)));
+                return Some(format!("m{at} by {} ms", machine.offset_ms));
+            }
+            Kind::DaysAlone => {
+                // Timers of the hall; a working day; beyond request memory; beyond what an office may.
+                let leap_ms = [2 * MINUTE_MS, 5 * HOUR_MS, 9 * DAY_MS, 9 * DAY_MS, 11 * DAY_MS][r.gen_range(0..5)];
+                let after_us = r.gen_range(2_600 * MS..4_000 * MS);
+                let cut = Cut { span_us: after_us + r.gen_range(300 * MS..2_500 * MS), up: r.gen_bool(0.6), ..both };
+                machine.line.cut_after = Some((r.gen_range(0..4), cut));
+                world.office_later(after_us, Happening::Fault(Later::Leap(leap_ms)));
+            }
+            Kind::ServiceChanges => {
+                let (active, days) = (r.gen_bool(0.5), r.gen_range(1..20));
+                self.people.script.push_back(region::service(active, days));
+                return Some(format!("active: {active}, {days} days"));
+            }
+            Kind::MachineGivenUp if room && machine.program.is_some() => {
+                // Mostly because nothing is heard of it.
+                if r.gen_bool(0.7) {
+                    self.cut(world, at, Cut { span_us: both.span_us + 2_000 * MS, ..both });
+                }
+                self.people.script.push_back(people::invitation(r));
+                return Some(format!("m{at}"));
+            }
+            Kind::DiskCopied if room && machine.is_confirmed() => {
+                let copy: Machine = machine.copy(now + r.gen_range(0..5_000 * MS), r);
+                self.machines.push(copy);
+                return Some(format!("of m{at}"));
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn cut(&mut self, world: &mut World, at: usize, cut: Cut) {
+        let (line, now) = (&mut self.machines[at].line, world.w.now);
+        if !line.is_cut(now) {
+            line.cut_since_us = now;
+        }
+        for (until, _) in [(&mut line.up_cut_us, cut.up), (&mut line.down_cut_us, cut.down)].into_iter().filter(|way| way.1) {
+            *until = (now + cut.span_us).max(*until);
+        }
+        world.note(|| format!("FAULT m{at} {cut:?}"));
+    }
+
+    /// A message has crossed a machine's line.
+    pub(super) fn count_message(&mut self, world: &mut World, at: usize) {
+        let line = &mut self.machines[at].line;
+        match line.cut_after.take() {
+            Some((0, cut)) => {
+                world.w.count(cut.kind);
+                self.cut(world, at, cut);
+            }
+            waits => line.cut_after = waits.map(|(left, cut)| (left - 1, cut)),
+        }
+    }
+
+    /// Calls wait for a reunion.
+    pub(super) fn spring(&mut self, at: usize) {
+        let machine = &mut self.machines[at];
+        match machine.ambush.take() {
+            Some(Ambush::Cut(messages, cut)) => machine.line.cut_after = Some((messages, cut)),
+            Some(Ambush::Stop(writes)) => machine.light_fuse(writes),
+            None => {}
+        }
+    }
+
+    pub(super) fn go_on(&mut self, world: &mut World, later: Later) {
+        match later {
+            _ if self.healed => {}
+            Later::Flap { machine, left } => {
+                let span_us = self.rng.gen_range(300 * MS..2_800 * MS);
+                world.w.count(Kind::LineFlaps);
+                self.cut(world, machine, Cut { kind: Kind::LineFlaps, up: true, down: true, span_us });
+                if left > 1 {
+                    let again = Happening::Fault(Later::Flap { machine, left: left - 1 });
+                    world.office_later(span_us + self.rng.gen_range(50 * MS..1_800 * MS), again);
+                }
+            }
+            Later::Leap(ms) => {
+                world.note(|| format!("FAULT {ms} ms go by"));
+                world.pass(ms);
+            }
+            Later::Clock(machine) => self.machines[machine].offset_ms = 0,
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Where a run's office works: itself, a neighbour without a machine, their people, and a service that changes. An
+//! administrator sets them up while the run goes on.
+
+use crate::clients::fixtures::{self, OFFSET_MINUTES};
+use okno_domain::{
+    account::{self, Holder, account_id},
+    catalogue::{self, Load, Service},
+    directory::{self, BookingSettings, Office, Person, QueueSettings, Role, Window},
+    entity::{EntityRef, Kind, Principal},
+    exchange::Content,
+    registry::AnyCommand,
+};
+use std::sync::Arc;
+
+pub const OFFICE: &str = "dalnyaya";
+pub const NEIGHBOUR: &str = "blizhnyaya";
+/// Clerks of the office; each has the window of its number.
+pub const CLERKS: usize = 3;
+/// A service that stays as it is, and one that ends, comes back and changes its term.
+pub const SERVICES: [&str; 2] = [fixtures::SERVICES[0], "changing"];
+
+pub fn principal(kind: &str, id: &str) -> Principal {
+    Principal { kind: kind.into(), id: id.into() }
+}
+
+/// The last one works in the neighbour.
+pub fn clerk(number: usize) -> Principal {
+    principal("operator", &format!("clerk-{number}"))
+}
+
+pub fn window(clerk: usize) -> String {
+    (clerk + 1).to_string()
+}
+
+pub fn kiosk() -> Principal {
+    principal("kiosk", "kiosk-dalnyaya")
+}
+
+pub fn entity(kind: Kind, id: &str) -> EntityRef {
+    EntityRef { kind, id: id.to_owned() }
+}
+
+pub fn account(clerk: usize) -> EntityRef {
+    entity(Kind::Account, &account_id(Holder::Operator, &self::clerk(clerk).id))
+}
+
+/// Loads the service that changes.
+pub fn service(active: bool, days: u16) -> (EntityRef, AnyCommand) {
+    let like = fixtures::load().services.into_iter().find(|service| service.code == SERVICES[0]);
+    let services = like.into_iter().map(|like| {
+        let mut service = Service { code: SERVICES[1].into(), active, ..Service::clone(&like) };
+        service.execution.days = days;
+        Arc::new(service)
+    });
+    let load = Load { services: services.collect(), ..Load::default() };
+    (entity(Kind::Catalogue, catalogue::ENTITY_ID), AnyCommand::Catalogue(catalogue::Command::Load(load)))
+}
+
+/// In order; any of them may be given twice.
+pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
+    use directory::Command::{PutOffice, PutPerson, PutQueueSettings, PutWindow};
+    let office = |code: &str, kiosks| {
+        let (code, name) = (code.into(), format!("МФЦ {code}"));
+        PutOffice(Office { code, name, utc_offset_minutes: OFFSET_MINUTES, kiosks, ..Office::default() })
+    };
+    let mut entries = vec![office(OFFICE, vec![kiosk().id]), office(NEIGHBOUR, Vec::new())];
+    entries.extend((0..CLERKS).map(|clerk| {
+        let (number, workstation) = (window(clerk), format!("ws-{OFFICE}-{clerk}"));
+        PutWindow(Window { office: OFFICE.into(), number, ticket_groups: Vec::new(), workstation })
+    }));
+    entries.extend((0..=CLERKS).map(|number| {
+        let offices = vec![if number < CLERKS { OFFICE } else { NEIGHBOUR }.to_owned()];
+        PutPerson(Person { id: clerk(number).id, name: "Вымыслова".into(), role: Role::Officer, offices })
+    }));
+    entries.push(PutQueueSettings(Box::new(QueueSettings {
+        office: OFFICE.into(),
+        booking: BookingSettings { step_minutes: 1, ..BookingSettings::default() },
+        kiosk_pause_seconds: 0,
+        ..QueueSettings::default()
+    })));
+    let directory = |entry| (entity(Kind::Directory, directory::ENTITY_ID), AnyCommand::Directory(entry));
+    let password = || AnyCommand::Account(account::Command::Put { record: Content(b"made up".to_vec()) });
+    entries.into_iter().map(directory).chain([service(true, 2), (account(0), password())]).collect()
+}
