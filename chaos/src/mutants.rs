@@ -78,6 +78,7 @@ mod planted {
                 config.kinds = [Kind::Pause, Kind::ClientCut, Kind::ClockSkew].into();
                 config.steps *= 2;
             }
+            _ if mutant >= Mutant::AnswerBeforeCopy => config.office = Some(true),
             _ => {}
         }
         config

@@ -59,6 +59,24 @@ pub enum Mutant {
     SkipFileFsync,
     /// A file is committed once one voter has it (the runtime's files).
     CommitBeforeQuorum,
+    /// An answer of the cluster leaves an office whatever its copy has (the runtime's office).
+    AnswerBeforeCopy,
+    /// Changes come to an office without the requests that made them (the runtime's office).
+    FrameWithoutRequests,
+    /// An office answers alone without a sync (the runtime's office).
+    SkipOfficeFsync,
+    /// An office that starts gives the case numbers of its blocks from their beginning (the runtime's office).
+    ForgetNumberPlace,
+    /// An entry counts though the cluster has carried its request out (the runtime's cell).
+    IgnoreRepeated,
+    /// An entry is decided again at the cluster's time (the runtime's cell).
+    RetellAtClusterTime,
+    /// Entries that were told before are passed on again (the domain's outpost).
+    IgnoreCursor,
+    /// An office is reunited before its entries have reached their entities (the domain's outpost).
+    ReuniteUnsettled,
+    /// A machine that was given up is heard as if it were admitted (the domain's outpost).
+    HeedGivenUp,
 }
 
 impl Mutant {
@@ -87,6 +105,15 @@ impl Mutant {
         Self::HeedFormerClock,
         Self::SkipFileFsync,
         Self::CommitBeforeQuorum,
+        Self::AnswerBeforeCopy,
+        Self::FrameWithoutRequests,
+        Self::SkipOfficeFsync,
+        Self::ForgetNumberPlace,
+        Self::IgnoreRepeated,
+        Self::RetellAtClusterTime,
+        Self::IgnoreCursor,
+        Self::ReuniteUnsettled,
+        Self::HeedGivenUp,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -115,6 +142,15 @@ impl Mutant {
             Self::HeedFormerClock => "heed-former-clock",
             Self::SkipFileFsync => "skip-file-fsync",
             Self::CommitBeforeQuorum => "commit-before-quorum",
+            Self::AnswerBeforeCopy => "answer-before-copy",
+            Self::FrameWithoutRequests => "frame-without-requests",
+            Self::SkipOfficeFsync => "skip-office-fsync",
+            Self::ForgetNumberPlace => "forget-number-place",
+            Self::IgnoreRepeated => "ignore-repeated",
+            Self::RetellAtClusterTime => "retell-at-cluster-time",
+            Self::IgnoreCursor => "ignore-cursor",
+            Self::ReuniteUnsettled => "reunite-unsettled",
+            Self::HeedGivenUp => "heed-given-up",
         }
     }
 }

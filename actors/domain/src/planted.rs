@@ -14,6 +14,12 @@ pub enum Fault {
     CallUnbounded,
     /// A lapse counts whichever leader's clock it is (`channel::work`).
     HeedFormerClock,
+    /// Entries that were told before are passed on again (`outpost::telling`).
+    IgnoreCursor,
+    /// The hall comes back whether or not entities have answered (`outpost::telling`).
+    ReuniteUnsettled,
+    /// A machine that was given up counts as admitted (`outpost::machines`).
+    HeedGivenUp,
 }
 
 #[cfg(feature = "mutants")]

@@ -54,6 +54,8 @@ struct Request {
     /// The first of them was given up by then.
     fenced: bool,
     answer: Option<Answer>,
+    /// The time that the office showed for it.
+    shown_ms: Option<i64>,
 }
 
 impl Request {
@@ -78,7 +80,8 @@ pub struct Receipt {
 /// A case as the cluster holds it.
 #[derive(Debug, Clone, Default)]
 pub struct HeldCase {
-    pub marks: Vec<String>,
+    /// Each with the time at which it was made.
+    pub marks: Vec<(String, i64)>,
     pub number: Option<String>,
     pub receipt: Option<Receipt>,
 }
@@ -106,6 +109,14 @@ pub struct Held {
     pub tickets: Vec<HeldTicket>,
     pub bookings: Vec<HeldBooking>,
     pub drafts: BTreeMap<String, String>,
+}
+
+impl Held {
+    /// When a case got a request's mark, as often as it has it.
+    fn times_of<'a>(&'a self, request: &'a Request) -> impl Iterator<Item = i64> + 'a {
+        let marks = self.cases.get(&request.entity).into_iter().flat_map(|case| &case.marks);
+        marks.filter(|(mark, _)| *mark == request.mark).map(|(_, at_ms)| *at_ms)
+    }
 }
 
 /// What was judged: it shows whether runs reach what they are there for.
@@ -167,7 +178,7 @@ pub struct Ledger {
 impl Ledger {
     pub fn asked(&mut self, id: RequestId, leaves: Leaves, entity: String, mark: String) {
         let decided = BTreeSet::new();
-        let request = Request { leaves, entity, mark, passed: false, decided, fenced: false, answer: None };
+        let request = Request { leaves, entity, mark, passed: false, decided, fenced: false, answer: None, shown_ms: None };
         self.requests.insert(id, request);
     }
 
@@ -202,9 +213,10 @@ impl Ledger {
     }
 
     /// The marks that the machine has of a case at the moment when it answers a request to it.
-    pub fn shown(&mut self, id: RequestId, marks: &[String]) {
-        let Some(request) = self.requests.get(&id) else { return };
-        let times = marks.iter().filter(|mark| **mark == request.mark).count();
+    pub fn shown(&mut self, id: RequestId, marks: &[(String, i64)]) {
+        let Some(request) = self.requests.get_mut(&id) else { return };
+        request.shown_ms = marks.iter().find(|(mark, _)| *mark == request.mark).map(|(_, at_ms)| *at_ms);
+        let times = marks.iter().filter(|(mark, _)| *mark == request.mark).count();
         if times != 1 {
             let text = format!("the office answers {request:?}, and has it {times} times");
             self.breaches.add(Invariant::OfficeKept, text);
@@ -286,6 +298,12 @@ impl Ledger {
         done.filter(|(id, request)| !self.is_void(request) && self.tasks.get(id) != Some(&false))
     }
 
+    /// Two sides may have done it: under its id, or, as a case may be accepted on both, under another.
+    fn is_twice(&self, request: &Request) -> bool {
+        let same = |other: &&Request| other.entity == request.entity && other.mark == request.mark;
+        request.crossed() || self.requests.values().filter(same).count() > 1
+    }
+
     /// Nobody knows whether it took effect.
     fn is_in_doubt(request: &Request) -> bool {
         request.answer.is_none() || (request.answer == Some(Answer::Refused) && request.crossed())
@@ -305,10 +323,7 @@ impl Ledger {
     }
 
     fn kept(&self, held: &Held, found: &mut Breaches) {
-        let times = |request: &Request| {
-            let marks = held.cases.get(&request.entity).into_iter().flat_map(|case| &case.marks);
-            marks.filter(|mark| **mark == request.mark).count()
-        };
+        let times = |request: &Request| held.times_of(request).count();
         for (_, request) in self.in_force() {
             let there = match request.leaves {
                 Leaves::Paper => times(request) > 0,
@@ -328,7 +343,7 @@ impl Ledger {
             if times > 1 {
                 found.add(Invariant::OfficeKept, format!("{times} times in force: {request:?}"));
             }
-            if times > 0 && request.answer == Some(Answer::Refused) && !request.crossed() {
+            if times > 0 && request.answer == Some(Answer::Refused) && !self.is_twice(request) {
                 found.add(Invariant::NothingUnasked, format!("refused and in force: {request:?}"));
             }
         }
@@ -340,7 +355,7 @@ impl Ledger {
         for (_, request) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Paper) {
             let Some(Answer::Done(Some(generation))) = request.answer else { continue };
             // The cluster may have had it before all that the machine told.
-            let Some(place) = self.arrived.get(&request.key()).filter(|_| !request.crossed()) else { continue };
+            let Some(place) = self.arrived.get(&request.key()).filter(|_| !self.is_twice(request)) else { continue };
             if let Some((before, mark)) = last.insert((&request.entity, generation), (*place, &request.mark))
                 && before > *place
             {
@@ -366,12 +381,21 @@ impl Ledger {
             let Some(request) = self.requests.get(id) else { continue };
             let there = held.cases.get(&request.entity).and_then(|case| case.receipt.as_ref());
             let same = there.is_some_and(|there| {
-                (there.accepted_ms, &there.deadline) == (receipt.accepted_ms, &receipt.deadline)
+                // Of two acceptances the cluster keeps the time of its own.
+                (there.accepted_ms == receipt.accepted_ms || self.is_twice(request))
+                    && there.deadline == receipt.deadline
                     && (receipt.number.is_none() || there.number == receipt.number)
             });
             if !same {
                 let text = format!("{request:?} gave {receipt:?}, and the cluster has {there:?}");
                 found.add(Invariant::ReceiptTrue, text);
+            }
+        }
+        // It may be earlier: the office's clock may have been ahead.
+        for (_, request) in self.in_force() {
+            let late = |at_ms: &i64| request.shown_ms.is_some_and(|shown_ms| *at_ms > shown_ms);
+            if let Some(at_ms) = held.times_of(request).find(late).filter(|_| !self.is_twice(request)) {
+                found.add(Invariant::ReceiptTrue, format!("the cluster dates {request:?} at {at_ms}"));
             }
         }
     }

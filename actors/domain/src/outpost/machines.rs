@@ -4,6 +4,7 @@ use super::{Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
 use crate::{
     entity::Refusal,
     exchange::{BodyRef, Content, sha256},
+    planted::{self, Fault},
     refusal::{
         FIELD_INVALID, OFFICE_INVITATION_WRONG, OFFICE_MACHINE_FENCED, OFFICE_MACHINE_UNKNOWN,
         OFFICE_UNKNOWN, refuse,
@@ -25,6 +26,7 @@ impl Outpost {
         let proven = |machine: &&Machine| machine.proof == sha256(&pass.machine);
         let Some(machine) = self.machine(pass.generation).filter(proven) else { return Verdict::Fenced };
         match machine.stage {
+            Stage::GivenUp if planted::is(Fault::HeedGivenUp) => Verdict::Admitted,
             Stage::Invited | Stage::GivenUp => Verdict::Fenced,
             // Whichever copy of the disk it is: somebody has looked at it and wants its journal.
             Stage::Admitted => Verdict::Admitted,

@@ -5,6 +5,7 @@ use crate::{
     access, directory,
     entity::{EntityRef, Kind, Refusal, Send, TimerChange},
     message::Message,
+    planted::{self, Fault},
     refusal::{
         FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_MACHINE_FENCED, OFFICE_TASK_UNKNOWN, OFFICE_TELLING_WAITS,
         TIMER_UNKNOWN, refuse,
@@ -52,6 +53,9 @@ impl Work<'_> {
         }
         if let Some(first) = telling.entries.first().filter(|_| machine.anew) {
             (machine.told, machine.anew) = (first.sequence.saturating_sub(1), false);
+        }
+        if let Some(first) = telling.entries.first().filter(|_| planted::is(Fault::IgnoreCursor)) {
+            machine.told = machine.told.min(first.sequence.saturating_sub(1));
         }
         let new: Vec<_> = telling.entries.iter().filter(|entry| entry.sequence > machine.told).collect();
         if let Some(first) = new.first() {
@@ -138,7 +142,7 @@ impl Work<'_> {
     }
 
     fn settle(&mut self) {
-        if self.root.keeping == Keeping::Settling && self.root.unsettled == 0 {
+        if self.root.keeping == Keeping::Settling && (self.root.unsettled == 0 || planted::is(Fault::ReuniteUnsettled)) {
             self.bring_back();
         }
     }

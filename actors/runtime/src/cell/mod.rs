@@ -295,11 +295,14 @@ impl<E: Registered> Cell<E> {
 fn carry_over_planted() {
     use okno_domain::planted::{Fault, choose};
     use okno_storage::planted::{self, Mutant};
-    const OF_THE_DOMAIN: [(Mutant, Fault); 4] = [
+    const OF_THE_DOMAIN: [(Mutant, Fault); 7] = [
         (Mutant::AcceptOldToken, Fault::AcceptOldToken),
         (Mutant::LoseDeferredTimer, Fault::LoseDeferredTimer),
         (Mutant::CallUnbounded, Fault::CallUnbounded),
         (Mutant::HeedFormerClock, Fault::HeedFormerClock),
+        (Mutant::IgnoreCursor, Fault::IgnoreCursor),
+        (Mutant::ReuniteUnsettled, Fault::ReuniteUnsettled),
+        (Mutant::HeedGivenUp, Fault::HeedGivenUp),
     ];
     choose(OF_THE_DOMAIN.iter().find(|(mutant, _)| planted::is(*mutant)).map(|(_, fault)| *fault));
 }

@@ -19,6 +19,7 @@ use okno_domain::{
 use okno_storage::{
     commit::{Message, PRINCIPAL_BYTES_MAX, RequestKey, RequestRef, TIMER_NAME_BYTES_MAX},
     error::StorageError,
+    planted::{self, Mutant},
 };
 use std::sync::Arc;
 
@@ -52,7 +53,7 @@ impl<E: Registered> Cell<E> {
             };
             let context = Context {
                 this: &self.this,
-                now_ms: entry.at_ms,
+                now_ms: if planted::is(Mutant::RetellAtClusterTime) { now_ms } else { entry.at_ms },
                 origin: &entry.origin,
                 request_id: entry
                     .request
@@ -63,7 +64,8 @@ impl<E: Registered> Cell<E> {
                 level: env.worlds.level(),
                 fence: Fence { generation: (env.generation)(), term: self.term },
             };
-            let told = Told { office: &source.id, entry, repeated: known.repeated, now_ms };
+            let repeated = known.repeated && !planted::is(Mutant::IgnoreRepeated);
+            let told = Told { office: &source.id, entry, repeated, now_ms };
             match self.state.retell(&told, &context) {
                 Ok(retelling) => match self.take_over((message, source), entry, retelling, known, env) {
                     CellOutput::Refused { refusal, spoiled: false, .. } => refusal,

@@ -36,6 +36,7 @@ use okno_storage::{
     commit::{Commit, CommitId, EntityKey, Message, MessageKey, Outcome, SystemOp, TimerChange},
     engine::{Batch, Cf, Sync},
     error::StorageError,
+    planted::{self, Mutant},
     keys,
     log::{EntryKind, LogEntry},
 };
@@ -396,7 +397,7 @@ impl Office {
 
     /// Syncs what was applied, and then tells those who watch.
     fn publish(&mut self) -> Result<(), StorageError> {
-        if !self.unpublished.is_empty() {
+        if !self.unpublished.is_empty() && !planted::is(Mutant::SkipOfficeFsync) {
             self.save(Batch::default(), Sync::Yes)?;
         }
         for slice in self.unpublished.drain(..) {

@@ -16,6 +16,7 @@ use okno_domain::{
 use okno_storage::{
     engine::{Batch, Cf, Sync},
     error::StorageError,
+    planted::{self, Mutant},
 };
 use std::sync::Arc;
 
@@ -113,6 +114,7 @@ impl Office {
     /// May an answer leave that the cluster gave at this index? Nobody is shown what the office would not know if the line broke
     /// now. If the route is [`Route::Here`] before that, the call is to be made again, here.
     pub fn has_copied(&self, index: u64) -> bool {
+        let index = if planted::is(Mutant::AnswerBeforeCopy) { 0 } else { index };
         self.saved.phase == Phase::Linked && self.saved.copied.is_none_or(|copied| copied >= index)
     }
 

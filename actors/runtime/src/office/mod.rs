@@ -40,6 +40,7 @@ use okno_storage::{
     commit::Message,
     engine::{Batch, Cf, Engine, Sync},
     error::StorageError,
+    planted::{self, Mutant},
     state::{AppliedSlice, Genesis, StateReader, StateStore},
 };
 use std::{
@@ -99,6 +100,9 @@ impl Office {
         if saved.origin == 0 {
             // Nothing was kept of what was fetched.
             saved.place = None;
+        }
+        if planted::is(Mutant::ForgetNumberPlace) {
+            saved.number = (0, 0);
         }
         let recorder = Arc::new(Recorder { inner: Arc::clone(&engine), beside: Default::default() });
         let state =

@@ -28,6 +28,7 @@ use okno_domain::{
 use okno_storage::{
     commit::{EntityKey, Record, RequestKey},
     error::StorageError,
+    planted::{self, Mutant},
     state::{JournalEntry, StateView},
 };
 use parking_lot::Mutex;
@@ -276,7 +277,7 @@ impl Source<'_> {
             // Otherwise a later row brings it.
             making.add(self.whole(kind, entity)?);
         }
-        if let Some(id) = row.request.filter(|_| super::DECIDED.contains(&kind)) {
+        if let Some(id) = row.request.filter(|_| super::DECIDED.contains(&kind) && !planted::is(Mutant::FrameWithoutRequests)) {
             let key = RequestKey { id, principal: row.principal.clone() };
             if let Some(known) = self.view().request(&key)? {
                 making.bytes += 64 + known.reply.body.len();

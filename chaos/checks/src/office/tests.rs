@@ -26,7 +26,7 @@ fn judged(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut Held)) -> Vec<In
     let mut ledger = alone();
     marks.iter().for_each(|mark| ledger.arrived(CASE.into(), (*mark).into()));
     ledger.arrived("q".into(), "A1".into());
-    let marks = marks.iter().map(|mark| (*mark).to_owned()).collect();
+    let marks = marks.iter().map(|mark| ((*mark).to_owned(), 5)).collect();
     let case = HeldCase { marks, number: receipt().number, receipt: Some(receipt()) };
     let tickets = vec![HeldTicket { mark: "A1".into(), window: None }];
     let mut held = Held { cases: [(CASE.into(), case)].into(), tickets, ..Held::default() };
@@ -52,6 +52,7 @@ fn what_visitors_hold_stays_true_and_their_own() {
         held.cases.values_mut().for_each(|case| case.receipt = Some(Receipt { accepted_ms: 6, ..receipt() }));
     };
     assert_eq!(judged(&whole, later), [Invariant::ReceiptTrue]);
+    assert_eq!(judged(&whole, |ledger, _| ledger.shown(1, &[("d1".into(), 4)])), [Invariant::ReceiptTrue]);
     let twin = |_: &mut Ledger, held: &mut Held| {
         held.cases.insert("case/2".into(), HeldCase { number: receipt().number, ..HeldCase::default() });
     };
@@ -75,7 +76,7 @@ fn a_machine_that_was_given_up_is_heard_only_when_admitted() {
             ledger.done(4, Some(1), None);
             ledger.given_up(1, admitted);
             ledger.arrived(CASE.into(), "d2".into());
-            held.cases.values_mut().for_each(|case| case.marks.push("d2".into()));
+            held.cases.values_mut().for_each(|case| case.marks.push(("d2".into(), 5)));
         };
         assert_eq!(judged(&["d1", "accept"], late), broken);
     }

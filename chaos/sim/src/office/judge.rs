@@ -48,7 +48,7 @@ pub fn ticket_mark(ticket: &TicketRef) -> String {
 
 pub fn step_mark(step: &Step) -> String {
     match step {
-        Step::Accept => ACCEPTED.to_owned(),
+        Step::Accept | Step::AcceptFor(_) => ACCEPTED.to_owned(),
         Step::SendToAuthority { register_number: mark }
         | Step::ReceiveResult { reference: mark, .. }
         | Step::MakeReady { note: mark }
@@ -63,15 +63,15 @@ pub const fn accepts(request: &CommandRequest) -> bool {
 }
 
 fn held_case(case: &Case) -> HeldCase {
-    let (root, documents) = (case.head(), case.documents().map(|document| document.reference.clone()));
-    let marks = documents.chain(case.steps().map(|record| step_mark(&record.step)));
+    let (root, documents) = (case.head(), case.documents().map(|document| (document.reference.clone(), document.added_ms)));
+    let marks = documents.chain(case.steps().map(|record| (step_mark(&record.step), record.stamp.at_ms)));
     let number = root.number.map(|number| number.to_string());
     let receipt = root.due.as_ref().map(|due| Receipt {
         number: number.clone(),
         accepted_ms: due.accepted_ms,
         deadline: due.deadlines.ready.date.to_string(),
     });
-    HeldCase { marks: marks.chain([OPENED.to_owned()]).collect(), number, receipt }
+    HeldCase { marks: marks.chain(root.opened.iter().map(|stamp| (OPENED.to_owned(), stamp.at_ms))).collect(), number, receipt }
 }
 
 /// A caller has its answer, at this machine if it works in the office.
