@@ -54,6 +54,8 @@ struct Request {
     /// The first of them was given up by then.
     fenced: bool,
     answer: Option<Answer>,
+    /// Requests that had been done when it was asked, and when it was done itself.
+    span: (usize, usize),
     /// The time that the office showed for it.
     shown_ms: Option<i64>,
 }
@@ -177,8 +179,8 @@ pub struct Ledger {
 
 impl Ledger {
     pub fn asked(&mut self, id: RequestId, leaves: Leaves, entity: String, mark: String) {
-        let decided = BTreeSet::new();
-        let request = Request { leaves, entity, mark, passed: false, decided, fenced: false, answer: None, shown_ms: None };
+        let (decided, span) = (BTreeSet::new(), (self.done.len(), usize::MAX));
+        let request = Request { leaves, entity, mark, passed: false, decided, fenced: false, answer: None, span, shown_ms: None };
         self.requests.insert(id, request);
     }
 
@@ -205,6 +207,7 @@ impl Ledger {
         if let Some(mark) = mark {
             request.mark = mark;
         }
+        request.span.1 = self.done.len();
         self.done.push(id);
         self.facts.linked += u64::from(alone.is_none());
         self.facts.alone += u64::from(alone.is_some());
@@ -217,7 +220,8 @@ impl Ledger {
         let Some(request) = self.requests.get_mut(&id) else { return };
         request.shown_ms = marks.iter().find(|(mark, _)| *mark == request.mark).map(|(_, at_ms)| *at_ms);
         let times = marks.iter().filter(|(mark, _)| *mark == request.mark).count();
-        if times != 1 {
+        // A caller who asks again is answered as before, though the reunion may have made a task of it.
+        if times != 1 && self.tasks.get(&id) != Some(&false) {
             let text = format!("the office answers {request:?}, and has it {times} times");
             self.breaches.add(Invariant::OfficeKept, text);
         }
@@ -349,19 +353,20 @@ impl Ledger {
         }
     }
 
-    /// What one machine did to a case alone comes to the cluster in that order.
+    /// What was asked of a machine alone after it had answered something else of the case comes to the cluster after that.
     fn in_order(&self, found: &mut Breaches) {
-        let mut last: BTreeMap<(&str, u64), (usize, &str)> = BTreeMap::new();
+        let mut before: BTreeMap<(&str, u64), Vec<(usize, &Request)>> = BTreeMap::new();
         for (_, request) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Paper) {
             let Some(Answer::Done(Some(generation))) = request.answer else { continue };
             // The cluster may have had it before all that the machine told.
             let Some(place) = self.arrived.get(&request.key()).filter(|_| !self.is_twice(request)) else { continue };
-            if let Some((before, mark)) = last.insert((&request.entity, generation), (*place, &request.mark))
-                && before > *place
-            {
-                let text = format!("{}: {} has overtaken {mark}", request.entity, request.mark);
+            let before = before.entry((&request.entity, generation)).or_default();
+            let overtaken = |(at, other): &&(usize, &Request)| at > place && other.span.1 < request.span.0;
+            if let Some((_, other)) = before.iter().find(overtaken) {
+                let text = format!("{}: {} has overtaken {}", request.entity, request.mark, other.mark);
                 found.add(Invariant::OfficeOrder, text);
             }
+            before.push((*place, request));
         }
     }
 

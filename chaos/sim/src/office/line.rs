@@ -11,21 +11,25 @@ use bytes::Bytes;
 use okno_checks::invariants::Invariant;
 use okno_domain::{
     entity::{EntityRef, Kind as EntityKind, Principal},
-    outpost::{self, Keeping, Pass, Verdict},
+    outpost::{self, Pass, Verdict},
     registry::AnyCommand,
 };
 use okno_runtime::{
     call::CallResult,
-    office::{Ask, Asked, Frame, LEASE_MS, PULL_WAIT_MS},
+    office::{Ask, Asked, Frame, Heard, Ledger, PULL_WAIT_MS},
 };
 use okno_storage::error::StorageError;
 use rand::Rng;
 use rand_chacha::ChaCha8Rng;
+use std::collections::BTreeMap;
 
 /// How long a node works on a command, milliseconds.
 pub const COMMAND_WITHIN_MS: u64 = 2_500;
 /// After so long a node has given up whatever it was asked, microseconds.
 const JOB_US: u64 = 6_000_000;
+/// As in production: how long a ReadIndex lets a node answer, and how often the leader looks at the lease.
+const CONFIRMED_US: u64 = 1_000_000;
+const LOOK_EVERY_US: u64 = 500_000;
 /// The way within the cluster's own network.
 const NEAR_US: u64 = 400;
 /// A byte at 256 kbit/s.
@@ -108,13 +112,14 @@ pub struct Job {
     current: bool,
 }
 
-/// What the leader knows of the lease.
+/// What nodes keep in memory of the line.
 #[derive(Debug, Default)]
 pub struct Lease {
-    /// The leader and its term.
-    leader: Option<(usize, u64)>,
-    /// When a node last heard the machine in charge, or the leader began or said that it has lapsed.
-    since_us: u64,
+    /// The leader's. Nodes' reports come to it at once.
+    ledger: Ledger,
+    looked_us: u64,
+    /// By process: when it asked for the last ReadIndex that succeeded.
+    confirmed_us: BTreeMap<u32, u64>,
 }
 
 impl Offices {
@@ -242,6 +247,7 @@ impl Offices {
                 }
                 Told::Read(true) => {
                     job.current = true;
+                    self.lease.confirmed_us.insert(job.boot, job.since_us);
                     Stage::Applying(0)
                 }
                 Told::Command(_) | Told::Read(false) => {
@@ -289,10 +295,14 @@ impl Offices {
                 return self.send_down(world, job.from, Down::Failed);
             }
         };
-        if said.standing.verdict == Verdict::InCharge {
-            self.lease.since_us = world.w.now;
-        } else if !job.current {
+        let in_charge = said.standing.verdict == Verdict::InCharge;
+        let confirmed = self.lease.confirmed_us.get(&job.boot).is_some_and(|at| job.since_us < at + CONFIRMED_US);
+        if !(job.current || (in_charge && confirmed)) {
             return self.read_index(world, tag, job);
+        }
+        if in_charge {
+            let heard = Heard { office: OFFICE.to_owned(), generation: said.standing.generation, ago_ms: 0 };
+            self.lease.ledger.hear(&heard, world.w.now / 1_000);
         }
         let until = job.since_us + PULL_WAIT_MS * 1_000;
         let waits = matches!(ask, Ask::Pull { wait: true, .. }) && world.w.now < until;
@@ -309,23 +319,18 @@ impl Offices {
             return;
         };
         let Some(live) = world.machines[node].live.as_mut() else { return };
-        let (now, leader) = (world.w.now, Some((node, live.role.term)));
-        if self.lease.leader != leader {
-            self.lease = Lease { leader, since_us: now };
-        }
-        if now < self.lease.since_us + LEASE_MS * 1_000 {
+        let now = world.w.now;
+        if now < self.lease.looked_us + LOOK_EVERY_US {
             return;
         }
-        self.lease.since_us = now;
+        self.lease.looked_us = now;
         let Ok(outpost) = live.source(&world.w, OFFICE, |source| source.outpost()) else { return };
-        let Some(machine) = outpost.in_charge().filter(|_| outpost.head().keeping == Keeping::Cluster) else { return };
         let wall_ms = live.wall_ms(&world.w);
-        let since_ms = wall_ms.saturating_sub_unsigned(LEASE_MS);
-        let lapse = outpost::Command::Lapse { generation: machine.generation, reunions: outpost.head().reunions, since_ms };
-        let request = self.to_outpost(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
-        let tag = world.w.next_id();
-        live.command_tagged(&mut world.w, tag, request);
-        world.note(|| "the lease lapses".to_owned());
+        for (_, lapse) in self.lease.ledger.look(live.role.term, [&outpost], now / 1_000, wall_ms) {
+            let request = self.to_outpost(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
+            let tag = world.w.next_id();
+            live.command_tagged(&mut world.w, tag, request);
+        }
     }
 }
 
