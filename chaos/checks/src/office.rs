@@ -180,7 +180,17 @@ pub struct Ledger {
 impl Ledger {
     pub fn asked(&mut self, id: RequestId, leaves: Leaves, entity: String, mark: String) {
         let (decided, span) = (BTreeSet::new(), (self.done.len(), usize::MAX));
-        let request = Request { leaves, entity, mark, passed: false, decided, fenced: false, answer: None, span, shown_ms: None };
+        let request = Request {
+            leaves,
+            entity,
+            mark,
+            passed: false,
+            decided,
+            fenced: false,
+            answer: None,
+            span,
+            shown_ms: None,
+        };
         self.requests.insert(id, request);
     }
 
@@ -359,7 +369,9 @@ impl Ledger {
         for (_, request) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Paper) {
             let Some(Answer::Done(Some(generation))) = request.answer else { continue };
             // The cluster may have had it before all that the machine told.
-            let Some(place) = self.arrived.get(&request.key()).filter(|_| !self.is_twice(request)) else { continue };
+            let Some(place) = self.arrived.get(&request.key()).filter(|_| !self.is_twice(request)) else {
+                continue;
+            };
             let before = before.entry((&request.entity, generation)).or_default();
             let overtaken = |(at, other): &&(usize, &Request)| at > place && other.span.1 < request.span.0;
             if let Some((_, other)) = before.iter().find(overtaken) {
@@ -384,12 +396,21 @@ impl Ledger {
         }
         for (id, receipt) in self.receipts.iter().filter(|(id, _)| self.tasks.get(id) != Some(&false)) {
             let Some(request) = self.requests.get(id) else { continue };
+            if !request.decided.is_empty() && receipt.number.is_none() {
+                found.add(Invariant::ReceiptTrue, format!("{request:?} gave a receipt without a number"));
+            }
+            // A machine that was given up has opened it too, and numbered it. Which number stays depends on what was printed.
+            let numbered_twice = self.requests.values().any(|other| {
+                other.entity == request.entity
+                    && other.crossed()
+                    && !other.decided.is_disjoint(&self.given_up)
+            });
             let there = held.cases.get(&request.entity).and_then(|case| case.receipt.as_ref());
             let same = there.is_some_and(|there| {
                 // Of two acceptances the cluster keeps the time of its own.
                 (there.accepted_ms == receipt.accepted_ms || self.is_twice(request))
                     && there.deadline == receipt.deadline
-                    && (receipt.number.is_none() || there.number == receipt.number)
+                    && (receipt.number.is_none() || numbered_twice || there.number == receipt.number)
             });
             if !same {
                 let text = format!("{request:?} gave {receipt:?}, and the cluster has {there:?}");
@@ -416,7 +437,8 @@ impl Ledger {
         let unknown = |request: &&Request| {
             request.leaves == Leaves::Ticket && (Self::is_in_doubt(request) || self.is_void(request))
         };
-        let nobodys: Vec<_> = held.tickets.iter().filter(|held| !given.contains(held.mark.as_str())).collect();
+        let nobodys: Vec<_> =
+            held.tickets.iter().filter(|held| !given.contains(held.mark.as_str())).collect();
         if nobodys.len() > self.requests.values().filter(unknown).count() {
             found.add(Invariant::OfficeKept, format!("nobody holds {nobodys:?}"));
         }
@@ -437,7 +459,8 @@ impl Ledger {
         };
         let mut slots = BTreeMap::new();
         for booking in held.bookings.iter().filter(|booking| !named(&booking.mark)) {
-            if let Some(other) = slots.insert(&booking.slot, &booking.mark).filter(|other| **other != booking.mark)
+            if let Some(other) =
+                slots.insert(&booking.slot, &booking.mark).filter(|other| **other != booking.mark)
             {
                 found.add(Invariant::SlotOnce, format!("{other} and {booking:?}, and no task"));
             }
@@ -453,7 +476,10 @@ impl Ledger {
                 own(request) && request.mark == *text && (Self::is_in_doubt(request) || self.is_void(request))
             };
             if last.is_some_and(|(_, last)| last.mark != *text) && !self.requests.values().any(open) {
-                found.add(Invariant::OfficeOrder, format!("{draft} holds {text}, and was given {last:?} last"));
+                found.add(
+                    Invariant::OfficeOrder,
+                    format!("{draft} holds {text}, and was given {last:?} last"),
+                );
             }
         }
     }

@@ -153,10 +153,16 @@ impl BatchReport {
         let mut lacks = Vec::new();
         let office = &self.facts.office;
         if office.runs >= OFFICES_FROM_RUNS {
-            let missing = self.kinds.iter().filter(|kind| kind.is_of_office() && !self.injected.contains_key(kind));
-            let seen = [("receipts given alone", office.receipts_alone), ("requests on both sides", office.crossed), ("tasks", office.tasks)];
+            let missing =
+                self.kinds.iter().filter(|kind| kind.is_of_office() && !self.injected.contains_key(kind));
+            let seen = [
+                ("receipts given alone", office.receipts_alone),
+                ("requests on both sides", office.crossed),
+                ("tasks", office.tasks),
+            ];
             let unseen = seen.iter().filter(|(_, n)| *n == 0 && self.kinds.len() == Kind::ALL.len());
-            let never: Vec<&str> = missing.map(|kind| kind.id()).chain(unseen.map(|(what, _)| *what)).collect();
+            let never: Vec<&str> =
+                missing.map(|kind| kind.id()).chain(unseen.map(|(what, _)| *what)).collect();
             if !never.is_empty() {
                 lacks.push(format!("never in an office: {}", never.join(", ")));
             }

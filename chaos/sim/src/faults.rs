@@ -118,7 +118,8 @@ impl Faults {
             let mut step = 0;
             loop {
                 // The cluster has as many faults as in another run.
-                let stretch = if kind.is_of_office() { 1 + u64::from(*kind != Kind::LineCut) } else { slower * longer };
+                let stretch =
+                    if kind.is_of_office() { 1 + u64::from(*kind != Kind::LineCut) } else { slower * longer };
                 step += rng.gen_range(GAP.0..=GAP.1) * stretch;
                 let seed = rng.r#gen();
                 if step >= config.steps * longer {

@@ -112,8 +112,7 @@ fn play(config: &Config) -> RunReport {
     // Who is away comes back first: what it is to meet then needs clients that go on.
     let longest = LONGEST * config.steps;
     let steps = config.steps * if world.office.is_some() { office::LONGER } else { 1 };
-    let goes_on =
-        |world: &World| world.steps < steps || world.steps < longest && world.is_somebody_away();
+    let goes_on = |world: &World| world.steps < steps || world.steps < longest && world.is_somebody_away();
     while goes_on(&world) && !world.w.watch.broken() {
         world.cause_faults();
         world.step();

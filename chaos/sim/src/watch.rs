@@ -3,7 +3,10 @@
 //!
 //! Invariant: `rows` holds what the first node to apply an index made of it, without gaps behind `base`.
 
-use crate::{office, services::{Facts, Services}};
+use crate::{
+    office,
+    services::{Facts, Services},
+};
 use okno_checks::{
     breaches::Breaches,
     invariants::{Invariant, Verdict},
@@ -284,7 +287,8 @@ impl Watch {
             services.committed(entry.index, &commit, self.time_ms);
             self.judge_services();
         }
-        if let Some(Err(error)) = self.office.as_mut().map(|ledger| office::judge::committed(ledger, &commit)) {
+        if let Some(Err(error)) = self.office.as_mut().map(|ledger| office::judge::committed(ledger, &commit))
+        {
             self.breach(Invariant::SameState, format!("entry {} cannot be read: {error}", entry.index));
         }
         self.judge_office();

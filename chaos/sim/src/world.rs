@@ -80,7 +80,8 @@ impl World {
         let places = machines.len();
         let nodes: Vec<u64> = (1..=places as u64).collect();
         let officers = Population::new(config.seed, &nodes, workload);
-        let clients = if with_office { Crowd::only(officers) } else { Crowd::draw(config.seed, &nodes, officers) };
+        let clients =
+            if with_office { Crowd::only(officers) } else { Crowd::draw(config.seed, &nodes, officers) };
         let faults = Faults::plan(config, tune.nodes, clients.count());
         let w = Core::new(config.seed, places, clients.count(), tune, config.trace);
         let hall = clients.hall.as_ref().map(|hall| hall.office);

@@ -64,6 +64,7 @@ impl Work<'_> {
             secret: None,
             knows: 0,
             told: 0,
+            told_before: 0,
             told_ms: self.context.now_ms,
             anew: false,
         });
@@ -139,14 +140,16 @@ impl Work<'_> {
         if verdict == Verdict::Admitted {
             return Ok(());
         }
-        if written.is_some_and(|written| written < machine.told) {
+        // Not what this start has told since: an ask that was given up may come after the tellings that followed it.
+        let told_before = if verdict == Verdict::Unattached { machine.told } else { machine.told_before };
+        if written.is_some_and(|written| written < told_before) {
             // An old image of the disk: it would give sequences and case numbers a second time.
             self.fence();
             return Ok(());
         }
         // Joining asks for the secret, too: only a program that has opened its disk runs there.
         let knows = if written.is_some() { knows } else { machine.knows };
-        self.put(Machine { starts: pass.starts, start: pass.start, knows, ..machine.clone() });
+        self.put(Machine { starts: pass.starts, start: pass.start, knows, told_before, ..machine.clone() });
         // After a restore the cluster gives its blocks again in another series: those of before stay good.
         self.want_numbers();
         Ok(())

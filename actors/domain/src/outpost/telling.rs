@@ -52,7 +52,12 @@ impl Work<'_> {
             return Err(refuse(FIELD_INVALID).with("entries", format!("at most {ENTRIES_MAX}, without gaps")));
         }
         if let Some(first) = telling.entries.first().filter(|_| machine.anew) {
-            (machine.told, machine.anew) = (first.sequence.saturating_sub(1), false);
+            // It may never have heard that its last telling arrived.
+            let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
+            if !telling.entries.iter().any(taken) {
+                machine.told = first.sequence.saturating_sub(1);
+            }
+            machine.anew = false;
         }
         if let Some(first) = telling.entries.first().filter(|_| planted::is(Fault::IgnoreCursor)) {
             machine.told = machine.told.min(first.sequence.saturating_sub(1));
@@ -142,7 +147,9 @@ impl Work<'_> {
     }
 
     fn settle(&mut self) {
-        if self.root.keeping == Keeping::Settling && (self.root.unsettled == 0 || planted::is(Fault::ReuniteUnsettled)) {
+        if self.root.keeping == Keeping::Settling
+            && (self.root.unsettled == 0 || planted::is(Fault::ReuniteUnsettled))
+        {
             self.bring_back();
         }
     }

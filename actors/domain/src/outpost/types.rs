@@ -139,6 +139,8 @@ pub struct Machine {
     pub knows: u32,
     /// Sequence of the last entry that was taken.
     pub told: u64,
+    /// The same when this start was first heard of: its disk must have had so many.
+    pub told_before: u64,
     /// No later entry can be older.
     pub told_ms: i64,
     /// It was admitted and has not told since: its journal may be that of another copy of its disk.

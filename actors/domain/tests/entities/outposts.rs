@@ -191,6 +191,9 @@ fn one_machine_is_the_offices() {
         assert_eq!(bench.give("office", &attach(copy, None)), Err("OFFICE_MACHINE_FENCED".into()));
     }
     bench.tell(Telling { pass: pass(1, 2, 20), ..bench.telling(1..=2) }).unwrap();
+    bench.give("office", &attach(pass(1, 2, 20), Some(0))).unwrap();
+    assert_eq!(bench.outpost.judge(&pass(1, 2, 20)), Verdict::InCharge, "an ask that comes late");
+    bench.give("office", &attach(pass(1, 3, 30), None)).unwrap();
     bench.give("office", &attach(pass(1, 3, 30), Some(1))).unwrap();
     assert_eq!(
         bench.outpost.machine(1).map(|machine| machine.stage),

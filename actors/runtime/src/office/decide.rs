@@ -36,9 +36,9 @@ use okno_storage::{
     commit::{Commit, CommitId, EntityKey, Message, MessageKey, Outcome, SystemOp, TimerChange},
     engine::{Batch, Cf, Sync},
     error::StorageError,
-    planted::{self, Mutant},
     keys,
     log::{EntryKind, LogEntry},
+    planted::{self, Mutant},
 };
 use std::sync::Arc;
 

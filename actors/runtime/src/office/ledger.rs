@@ -94,6 +94,7 @@ mod tests {
             secret: None,
             knows,
             told: 0,
+            told_before: 0,
             told_ms: 0,
             anew: false,
         };

@@ -202,11 +202,21 @@ impl Office {
     }
 
     /// Takes in the answer to the last ask.
-    pub fn heard(&mut self, Said { standing, frame, .. }: Said, now: Now) -> Result<(), StorageError> {
+    pub fn heard(
+        &mut self,
+        Said { mut standing, mut frame, .. }: Said,
+        now: Now,
+    ) -> Result<(), StorageError> {
         let newer = |known: &Standing| (known.origin, known.index) > (standing.origin, standing.index);
         if self.line.standing.as_ref().is_some_and(newer) {
             // Of a node that lags.
             return Ok(());
+        }
+        if standing.verdict == Verdict::InCharge
+            && standing.told.is_some_and(|told| told > self.saved.written)
+        {
+            // An old image that goes on under the same start: what it wrote next would count as told.
+            (standing.verdict, frame) = (Verdict::Fenced, None);
         }
         let before = self.saved.clone();
         self.hears(now);

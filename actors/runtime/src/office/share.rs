@@ -277,7 +277,10 @@ impl Source<'_> {
             // Otherwise a later row brings it.
             making.add(self.whole(kind, entity)?);
         }
-        if let Some(id) = row.request.filter(|_| super::DECIDED.contains(&kind) && !planted::is(Mutant::FrameWithoutRequests)) {
+        if let Some(id) = row
+            .request
+            .filter(|_| super::DECIDED.contains(&kind) && !planted::is(Mutant::FrameWithoutRequests))
+        {
             let key = RequestKey { id, principal: row.principal.clone() };
             if let Some(known) = self.view().request(&key)? {
                 making.bytes += 64 + known.reply.body.len();

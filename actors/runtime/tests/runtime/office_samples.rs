@@ -124,6 +124,7 @@ pub fn records() -> Vec<Record> {
             knows: OFFICES,
             told: 6,
             told_ms: START_MS + 7,
+            told_before: 2,
             anew: true,
         })
     });

@@ -11,7 +11,8 @@ fn receipt() -> Receipt {
 /// Generation 1 has done a document, an acceptance and a ticket alone.
 fn alone() -> Ledger {
     let mut ledger = Ledger::default();
-    let asked = [(1, Leaves::Paper, CASE, "d1"), (2, Leaves::Paper, CASE, "accept"), (3, Leaves::Ticket, "q", "A1")];
+    let asked =
+        [(1, Leaves::Paper, CASE, "d1"), (2, Leaves::Paper, CASE, "accept"), (3, Leaves::Ticket, "q", "A1")];
     for (id, leaves, entity, mark) in asked {
         ledger.asked(id, leaves, entity.into(), mark.into());
         ledger.decides(id, 1);
@@ -62,7 +63,8 @@ fn what_visitors_hold_stays_true_and_their_own() {
         ledger.done(4, None, Some("A1".into()));
     };
     assert_eq!(judged(&whole, again), [Invariant::NumbersUnique]);
-    let ghost = |_: &mut Ledger, held: &mut Held| held.tickets.push(HeldTicket { mark: "A2".into(), window: None });
+    let ghost =
+        |_: &mut Ledger, held: &mut Held| held.tickets.push(HeldTicket { mark: "A2".into(), window: None });
     assert_eq!(judged(&whole, ghost), [Invariant::OfficeKept]);
 }
 

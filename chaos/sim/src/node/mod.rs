@@ -492,7 +492,9 @@ impl Live {
             What::Cut(how) => self.exit(w, how, "the end came during an append".into(), true),
             What::Halt => self.exit(w, End::Killed, "stopped".into(), true),
             What::Unreachable(node) => self.unreachable(w, node),
-            What::Arrive(_) | What::Client { .. } | What::Start { .. } | What::Fault(_) | What::Office(_) => return false,
+            What::Arrive(_) | What::Client { .. } | What::Start { .. } | What::Fault(_) | What::Office(_) => {
+                return false;
+            }
         }
         true
     }

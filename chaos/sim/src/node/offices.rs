@@ -15,10 +15,27 @@ impl Live {
     }
 
     pub fn command_tagged(&mut self, w: &mut Core, tag: u64, request: CommandRequest) {
-        let CommandRequest { principal, workstation, request_id, attempt_number, hash, target, command, timeout_ms } =
-            request;
+        let CommandRequest {
+            principal,
+            workstation,
+            request_id,
+            attempt_number,
+            hash,
+            target,
+            command,
+            timeout_ms,
+        } = request;
         let (origin, deadline_ms) = (Origin { principal, workstation }, self.now_ms(w) + timeout_ms);
-        self.call(w, From::Office(tag), origin, (request_id, hash), &target, command, attempt_number, deadline_ms);
+        self.call(
+            w,
+            From::Office(tag),
+            origin,
+            (request_id, hash),
+            &target,
+            command,
+            attempt_number,
+            deadline_ms,
+        );
     }
 
     /// Asks for a ReadIndex; the tag is one of [`Core::next_id`].

@@ -62,7 +62,9 @@ impl Offices {
         }
         let moved = self.find_machine(world, who);
         let (now, person) = (world.w.now, &mut self.people.all[who]);
-        let (Some(call), machine) = (&mut person.call, person.machine.map(|at| &self.machines[at])) else { return };
+        let (Some(call), machine) = (&mut person.call, person.machine.map(|at| &self.machines[at])) else {
+            return;
+        };
         if moved {
             (call.stage, call.waits_us) = (Stage::Due(0), now);
         }
@@ -76,7 +78,12 @@ impl Offices {
             Some(machine) => {
                 let since = call.waits_us.max(machine.line.cut_since_us).max(machine.line.heard_us);
                 let answered = route == Some(Route::Here) && now > since;
-                world.w.watch.office.iter_mut().for_each(|ledger| ledger.waited((now - since) / 1_000, answered));
+                world
+                    .w
+                    .watch
+                    .office
+                    .iter_mut()
+                    .for_each(|ledger| ledger.waited((now - since) / 1_000, answered));
             }
             None => call.waits_us = now,
         }
@@ -119,14 +126,27 @@ impl Offices {
         let (Some(call), Some(at)) = (&mut person.call, person.machine) else { return };
         call.request.attempt_number += 1;
         call.stage = Stage::Due(world.w.now + PAUSE_US);
-        let CommandRequest { principal, workstation, request_id, attempt_number, hash, target, command, .. } =
-            call.request.clone();
+        let CommandRequest {
+            principal, workstation, request_id, attempt_number, hash, target, command, ..
+        } = call.request.clone();
         let generation = self.machines[at].pass.generation;
         world.w.watch.office.iter_mut().for_each(|ledger| ledger.decides(request_id.as_u128(), generation));
-        #[allow(clippy::disallowed_methods, reason = "a call has a deadline, and an office does not look at it")]
+        #[allow(
+            clippy::disallowed_methods,
+            reason = "a call has a deadline, and an office does not look at it"
+        )]
         let (deadline, trace) = (Instant::now(), String::new());
-        let call =
-            Call { principal, workstation, request_id, attempt: attempt_number, hash, target, command, deadline, trace };
+        let call = Call {
+            principal,
+            workstation,
+            request_id,
+            attempt: attempt_number,
+            hash,
+            target,
+            command,
+            deadline,
+            trace,
+        };
         match self.run(world, at, |office, now| office.call(call, now)) {
             // The browser may have lost its connection, and asks again.
             Some(CallResult::Done { .. }) if !self.healed && self.rng.gen_bool(0.05) => {
@@ -145,7 +165,8 @@ impl Offices {
     /// What came down is perhaps for somebody's attempt.
     pub(super) fn call_answered(&mut self, world: &mut World, tag: u64, down: Down) {
         let waits = |call: &Pending| matches!(call.stage, Stage::Sent(own, _) if own == tag);
-        let Some(who) = self.people.all.iter().position(|person| person.call.as_ref().is_some_and(waits)) else {
+        let Some(who) = self.people.all.iter().position(|person| person.call.as_ref().is_some_and(waits))
+        else {
             return;
         };
         let person = &mut self.people.all[who];

@@ -93,9 +93,15 @@ impl Offices {
             }
             Kind::DaysAlone => {
                 // Timers of the hall; a working day; beyond request memory; beyond what an office may.
-                let leap_ms = [2 * MINUTE_MS, 5 * HOUR_MS, 9 * DAY_MS, 9 * DAY_MS, 11 * DAY_MS][r.gen_range(0..5)];
-                let after_us = r.gen_range(2_600 * MS..4_000 * MS);
-                let cut = Cut { span_us: after_us + r.gen_range(300 * MS..2_500 * MS), up: r.gen_bool(0.6), ..both };
+                let leap_ms =
+                    [2 * MINUTE_MS, 5 * HOUR_MS, 9 * DAY_MS, 9 * DAY_MS, 11 * DAY_MS][r.gen_range(0..5)];
+                // Before or after the cluster counts the office as alone.
+                let after_us = r.gen_range(2_600 * MS..8_000 * MS);
+                let cut = Cut {
+                    span_us: after_us + r.gen_range(300 * MS..2_500 * MS),
+                    up: r.gen_bool(0.6),
+                    ..both
+                };
                 machine.line.cut_after = Some((r.gen_range(0..4), cut));
                 world.office_later(after_us, Happening::Fault(Later::Leap(leap_ms)));
             }
@@ -109,12 +115,14 @@ impl Offices {
                 if r.gen_bool(0.7) {
                     self.cut(world, at, Cut { span_us: both.span_us + 2_000 * MS, ..both });
                 }
+                self.may_fence = true;
                 self.people.script.push_back(people::invitation(r));
                 return Some(format!("m{at}"));
             }
             Kind::DiskCopied if room && machine.is_confirmed() => {
                 let copy: Machine = machine.copy(now + r.gen_range(0..5_000 * MS), r);
                 self.machines.push(copy);
+                self.may_fence = true;
                 return Some(format!("of m{at}"));
             }
             _ => {}
@@ -127,7 +135,9 @@ impl Offices {
         if !line.is_cut(now) {
             line.cut_since_us = now;
         }
-        for (until, _) in [(&mut line.up_cut_us, cut.up), (&mut line.down_cut_us, cut.down)].into_iter().filter(|way| way.1) {
+        for (until, _) in
+            [(&mut line.up_cut_us, cut.up), (&mut line.down_cut_us, cut.down)].into_iter().filter(|way| way.1)
+        {
             *until = (now + cut.span_us).max(*until);
         }
         world.note(|| format!("FAULT m{at} {cut:?}"));

@@ -63,7 +63,8 @@ pub const fn accepts(request: &CommandRequest) -> bool {
 }
 
 fn held_case(case: &Case) -> HeldCase {
-    let (root, documents) = (case.head(), case.documents().map(|document| (document.reference.clone(), document.added_ms)));
+    let (root, documents) =
+        (case.head(), case.documents().map(|document| (document.reference.clone(), document.added_ms)));
     let marks = documents.chain(case.steps().map(|record| (step_mark(&record.step), record.stamp.at_ms)));
     let number = root.number.map(|number| number.to_string());
     let receipt = root.due.as_ref().map(|due| Receipt {
@@ -71,11 +72,21 @@ fn held_case(case: &Case) -> HeldCase {
         accepted_ms: due.accepted_ms,
         deadline: due.deadlines.ready.date.to_string(),
     });
-    HeldCase { marks: marks.chain(root.opened.iter().map(|stamp| (OPENED.to_owned(), stamp.at_ms))).collect(), number, receipt }
+    HeldCase {
+        marks: marks.chain(root.opened.iter().map(|stamp| (OPENED.to_owned(), stamp.at_ms))).collect(),
+        number,
+        receipt,
+    }
 }
 
 /// A caller has its answer, at this machine if it works in the office.
-pub fn answered(w: &mut Core, call: &Pending, result: &CallResult, alone: Option<u64>, machine: Option<&Machine>) {
+pub fn answered(
+    w: &mut Core,
+    call: &Pending,
+    result: &CallResult,
+    alone: Option<u64>,
+    machine: Option<&Machine>,
+) {
     let shows = machine.filter(|machine| machine.status(w).is_some_and(|status| status.ready));
     let Some(ledger) = &mut w.watch.office else { return };
     let id = call.request.request_id.as_u128();
@@ -85,7 +96,9 @@ pub fn answered(w: &mut Core, call: &Pending, result: &CallResult, alone: Option
         _ => None,
     };
     ledger.done(id, alone, ticket.map(|ticket| ticket_mark(&ticket.ticket)));
-    let Some(office) = shows.and_then(|machine| machine.program.as_ref()).filter(|_| call.leaves == Leaves::Paper) else {
+    let Some(office) =
+        shows.and_then(|machine| machine.program.as_ref()).filter(|_| call.leaves == Leaves::Paper)
+    else {
         return;
     };
     let case = office.query().case(&call.request.target.id).ok().flatten();
@@ -111,8 +124,11 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
             _ => None,
         })),
         Kind::Queue => marks.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
-            queue::Event::Moved(moved) if moved.what == Move::Taken => Some(ticket_mark(&moved.ticket.ticket)),
-            queue::Event::Moved(moved) if moved.what == Move::Finished => {
+            queue::Event::Moved(moved) if moved.what == Move::Taken => {
+                Some(ticket_mark(&moved.ticket.ticket))
+            }
+            // A visit that is told when the cluster has closed its day is not taken any more.
+            queue::Event::Moved(moved) if matches!(moved.what, Move::Finished | Move::DayOver) => {
                 Some(ended_mark(&ticket_mark(&moved.ticket.ticket)))
             }
             queue::Event::BookingChanged(booking) => Some(booking.reference.clone()),
@@ -139,7 +155,9 @@ fn of_outpost(ledger: &mut Ledger, event: &outpost::Event) {
             let request = task.finding.entry.request.as_ref();
             ledger.task(request.map(|request| request.id.as_u128()), task.finding.doubt.stands);
         }
-        outpost::Event::MachineChanged(machine) if matches!(machine.stage, Stage::GivenUp | Stage::Admitted) => {
+        outpost::Event::MachineChanged(machine)
+            if matches!(machine.stage, Stage::GivenUp | Stage::Admitted) =>
+        {
             ledger.given_up(machine.generation, machine.stage == Stage::Admitted);
         }
         outpost::Event::Stands(root) => ledger.reunions(root.reunions),
@@ -161,7 +179,9 @@ impl World {
             let route = if at == current { Route::Cluster } else { Route::Fenced };
             let status = machine.status(&self.w);
             let rests = status.as_ref().is_some_and(|status| status.route == route && status.untold == 0);
-            let copied = |program: &Office| status.as_ref().is_some_and(|status| status.ready) && program.has_copied(self.w.watch.last());
+            let copied = |program: &Office| {
+                status.as_ref().is_some_and(|status| status.ready) && program.has_copied(self.w.watch.last())
+            };
             let level = at != current || machine.program.as_ref().is_some_and(copied);
             if !(rests && level) && (at == current || machine.start_us != u64::MAX) {
                 return Some(format!("the office's machine {at} is {status:?}"));
@@ -176,13 +196,18 @@ impl World {
     pub fn compare_office(&mut self) {
         let Some(node) = self.ready_leader() else { return };
         self.with_office(|world, office| {
-            let Some(reader) = world.machines[node].live.as_ref().map(|live| live.reader.clone()) else { return };
-            let copy = office.current().and_then(|at| office.machines[at].program.as_ref()).map(Office::reader);
+            let Some(reader) = world.machines[node].live.as_ref().map(|live| live.reader.clone()) else {
+                return;
+            };
+            let copy =
+                office.current().and_then(|at| office.machines[at].program.as_ref()).map(Office::reader);
             let judged = Snapshot::of(reader.view()).and_then(|seen| {
                 let held = office.held(&seen)?;
                 world.w.watch.office.iter_mut().for_each(|ledger| ledger.finish(&held));
                 if world.w.trace.on() {
-                    for task in seen.entity::<Outpost>(OFFICE)?.iter().flat_map(|outpost| outpost.value.tasks()) {
+                    for task in
+                        seen.entity::<Outpost>(OFFICE)?.iter().flat_map(|outpost| outpost.value.tasks())
+                    {
                         world.note(|| format!("{task:?}"));
                     }
                 }
@@ -214,10 +239,12 @@ impl Offices {
             }
         }
         let Some(queue) = seen.entity::<Queue>(OFFICE)? else { return Ok(held) };
-        held.tickets.extend(queue.value.all_tickets().filter(|ticket| !ticket.state.is_final()).map(|ticket| {
-            let window = ticket.state.occupies().map(|window| format!("{} {window}", ticket.ticket.day));
-            HeldTicket { mark: ticket_mark(&ticket.ticket), window }
-        }));
+        held.tickets.extend(queue.value.all_tickets().filter(|ticket| !ticket.state.is_final()).map(
+            |ticket| {
+                let window = ticket.state.occupies().map(|window| format!("{} {window}", ticket.ticket.day));
+                HeldTicket { mark: ticket_mark(&ticket.ticket), window }
+            },
+        ));
         let expected = queue.value.bookings().filter(|booking| booking.state == BookingState::Booked);
         held.bookings.extend(expected.map(|booking| HeldBooking {
             mark: booking.reference.clone(),
@@ -231,13 +258,17 @@ impl Offices {
 fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, StorageError> {
     let content = |view: &StateView, key: &EntityKey| {
         let stored = view.entity(key)?;
-        let parts = |parts: Vec<(bytes::Bytes, Record)>| parts.into_iter().filter(|(name, _)| name.as_ref() != TIMERS_PART);
+        let parts = |parts: Vec<(bytes::Bytes, Record)>| {
+            parts.into_iter().filter(|(name, _)| name.as_ref() != TIMERS_PART)
+        };
         Ok::<_, StorageError>(stored.map(|stored| (stored.root, parts(stored.parts).collect::<Vec<_>>())))
     };
     let mut cases = BTreeSet::new();
     for kind in [Kind::Catalogue, Kind::Directory, Kind::Queue, Kind::Account, Kind::Draft, Kind::Case] {
         let keys = [cluster, copy].map(|view| view.entities(kind.name(), None, usize::MAX));
-        for key in keys.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect::<BTreeSet<_>>() {
+        for key in
+            keys.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect::<BTreeSet<_>>()
+        {
             let (there, here) = (content(cluster, &key)?, content(copy, &key)?);
             let (own, needed) = share(&region::entity(kind, key.id()), there.as_ref().map(|(root, _)| root));
             if here.is_some() && kind == Kind::Case {
@@ -245,8 +276,13 @@ fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, S
             }
             let same = if here.is_some() { own && here == there } else { !needed };
             if !same {
-                let names = |of: Option<(Record, Vec<(bytes::Bytes, Record)>)>| of.map(|(_, parts)| parts.len());
-                return Ok(Some(format!("{key} differs; parts in the cluster: {:?}, in the copy: {:?}", names(there), names(here))));
+                let names =
+                    |of: Option<(Record, Vec<(bytes::Bytes, Record)>)>| of.map(|(_, parts)| parts.len());
+                return Ok(Some(format!(
+                    "{key} differs; parts in the cluster: {:?}, in the copy: {:?}",
+                    names(there),
+                    names(here)
+                )));
             }
         }
     }
@@ -264,10 +300,12 @@ fn share(this: &EntityRef, root: Option<&Record>) -> (bool, bool) {
             let root = codec::decode::<draft::Root>(What::Root(Kind::Draft), root);
             (true, root.is_ok_and(|root| root.text.is_some()))
         }
-        Kind::Case => codec::decode::<case::Root>(What::Root(Kind::Case), root).map_or((false, true), |root| {
-            let closed = matches!(root.life.state(), State::Issued | State::Withdrawn);
-            (root.office == OFFICE, root.office == OFFICE && !closed)
-        }),
+        Kind::Case => {
+            codec::decode::<case::Root>(What::Root(Kind::Case), root).map_or((false, true), |root| {
+                let closed = matches!(root.life.state(), State::Issued | State::Withdrawn);
+                (root.office == OFFICE, root.office == OFFICE && !closed)
+            })
+        }
         _ => (true, true),
     }
 }

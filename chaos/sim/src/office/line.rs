@@ -124,7 +124,14 @@ pub struct Lease {
 
 impl Offices {
     /// `node` is taken round the members, as addresses are.
-    pub(super) fn send_up(&mut self, world: &mut World, machine: Option<usize>, node: usize, tag: u64, up: Up) {
+    pub(super) fn send_up(
+        &mut self,
+        world: &mut World,
+        machine: Option<usize>,
+        node: usize,
+        tag: u64,
+        up: Up,
+    ) {
         let members: Vec<usize> = (0..world.machines.len()).filter(|node| world.is_member(*node)).collect();
         let Some(&node) = members.get(node % members.len().max(1)) else { return };
         let mut after_us = NEAR_US;
@@ -147,7 +154,8 @@ impl Offices {
             if world.w.now < line.lossy_us && self.rng.gen_bool(0.4) {
                 return world.w.count(Kind::LostAnswer);
             }
-            after_us = line.way_us(if let Down::Said(bytes) = &down { bytes.len() } else { 300 }, &mut self.rng);
+            after_us =
+                line.way_us(if let Down::Said(bytes) = &down { bytes.len() } else { 300 }, &mut self.rng);
         }
         world.office_later(after_us, Happening::Down { machine, tag, down });
     }
@@ -181,7 +189,8 @@ impl Offices {
             return;
         };
         let (boot, since_us) = (live.boot, world.w.now);
-        let mut job = Job { from, node, boot, since_us, ask: None, stage: Stage::Applying(0), current: false };
+        let mut job =
+            Job { from, node, boot, since_us, ask: None, stage: Stage::Applying(0), current: false };
         let request = match up {
             Up::Call(pass, request) => {
                 let in_charge = |pass: &Pass| {
@@ -196,7 +205,9 @@ impl Offices {
             Up::Ask(bytes) => {
                 let asked = match Asked::decode(&bytes) {
                     Ok(asked) => asked,
-                    Err(error) => return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an ask: {error}")),
+                    Err(error) => {
+                        return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an ask: {error}"));
+                    }
                 };
                 let (command, wall_ms) = (asked.command(), live.wall_ms(&world.w));
                 world.note(|| format!("n{} is asked by m{:?}: {}", node + 1, from.0, shortly(&asked.ask)));
@@ -212,8 +223,18 @@ impl Offices {
         self.jobs.insert(tag, job);
     }
 
-    fn to_outpost(&mut self, principal: Principal, command: outpost::Command, wall_ms: i64) -> CommandRequest {
-        self.request(principal, region::entity(EntityKind::Outpost, OFFICE), AnyCommand::Outpost(command), wall_ms)
+    fn to_outpost(
+        &mut self,
+        principal: Principal,
+        command: outpost::Command,
+        wall_ms: i64,
+    ) -> CommandRequest {
+        self.request(
+            principal,
+            region::entity(EntityKind::Outpost, OFFICE),
+            AnyCommand::Outpost(command),
+            wall_ms,
+        )
     }
 
     /// A new request, made by a clock that says `wall_ms`.
@@ -227,7 +248,16 @@ impl Offices {
         let millis = u64::try_from(wall_ms).unwrap_or(0);
         let request_id = uuid::Builder::from_unix_timestamp_millis(millis, &self.rng.r#gen()).into_uuid();
         let (workstation, hash, timeout_ms) = (String::new(), hash_of(request_id), COMMAND_WITHIN_MS);
-        CommandRequest { principal, workstation, request_id, attempt_number: 1, hash, target, command, timeout_ms }
+        CommandRequest {
+            principal,
+            workstation,
+            request_id,
+            attempt_number: 1,
+            hash,
+            target,
+            command,
+            timeout_ms,
+        }
     }
 
     /// Nodes go on with their jobs.
@@ -261,7 +291,8 @@ impl Offices {
         self.jobs.retain(|_, job| world.w.boots[job.node] == Some(job.boot) && now < job.since_us + JOB_US);
         let is_due = |job: &Job| {
             let host = &world.machines[job.node];
-            let Some(live) = host.live.as_ref().filter(|live| live.serves() && host.paused_until <= now) else {
+            let Some(live) = host.live.as_ref().filter(|live| live.serves() && host.paused_until <= now)
+            else {
                 return false;
             };
             match job.stage {
@@ -296,7 +327,8 @@ impl Offices {
             }
         };
         let in_charge = said.standing.verdict == Verdict::InCharge;
-        let confirmed = self.lease.confirmed_us.get(&job.boot).is_some_and(|at| job.since_us < at + CONFIRMED_US);
+        let confirmed =
+            self.lease.confirmed_us.get(&job.boot).is_some_and(|at| job.since_us < at + CONFIRMED_US);
         if !(job.current || (in_charge && confirmed)) {
             return self.read_index(world, tag, job);
         }
@@ -315,7 +347,9 @@ impl Offices {
 
     /// The leader says of a machine that was silent for a lease that its office is alone.
     pub(super) fn keep_lease(&mut self, world: &mut World) {
-        let Some(node) = world.ready_leader().filter(|node| world.machines[*node].paused_until <= world.w.now) else {
+        let Some(node) =
+            world.ready_leader().filter(|node| world.machines[*node].paused_until <= world.w.now)
+        else {
             return;
         };
         let Some(live) = world.machines[node].live.as_mut() else { return };

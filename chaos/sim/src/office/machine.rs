@@ -114,7 +114,8 @@ pub struct Machine {
 
 impl Machine {
     pub fn invited(code: [u8; 32], rng: &mut ChaCha8Rng) -> Self {
-        let pass = Pass { generation: 0, machine: rng.r#gen(), starts: 1, start: Uuid::from_u128(rng.r#gen()) };
+        let pass =
+            Pass { generation: 0, machine: rng.r#gen(), starts: 1, start: Uuid::from_u128(rng.r#gen()) };
         Self {
             disk: Disk::new(MemoryEngine::new()),
             pass,
@@ -135,7 +136,15 @@ impl Machine {
     /// Another machine with an image of this one's disk as it is now.
     pub fn copy(&self, start_us: u64, rng: &mut ChaCha8Rng) -> Self {
         let (disk, pass, confirmed) = (self.disk.found(rng), self.pass.clone(), self.confirmed);
-        Self { disk, pass, confirmed, invitation: None, start_us, stolen: true, ..Self::invited([0; 32], rng) }
+        Self {
+            disk,
+            pass,
+            confirmed,
+            invitation: None,
+            start_us,
+            stolen: true,
+            ..Self::invited([0; 32], rng)
+        }
     }
 
     pub const fn is_confirmed(&self) -> bool {
@@ -183,7 +192,10 @@ impl Offices {
         if self.machines[at].disk.fuse.load(Relaxed) == 0 {
             world.w.count(Kind::OfficeTorn);
         } else {
-            world.w.watch.breach(Invariant::StopsWhenWrong, format!("an office's sound machine ends: {error}"));
+            world
+                .w
+                .watch
+                .breach(Invariant::StopsWhenWrong, format!("an office's sound machine ends: {error}"));
         }
         self.crash(world, at);
     }
@@ -231,7 +243,9 @@ impl Offices {
     fn ask(&mut self, world: &mut World, at: usize) {
         let Machine { invitation, pass, .. } = &self.machines[at];
         let bytes = match *invitation {
-            Some(code) => Ask::Claim { code, pass: pass.clone(), secret: Content(vec![7; 32]) }.encode(level::OFFICES),
+            Some(code) => {
+                Ask::Claim { code, pass: pass.clone(), secret: Content(vec![7; 32]) }.encode(level::OFFICES)
+            }
             None => self.run(world, at, Office::ask),
         };
         let Some(bytes) = bytes else { return };
@@ -256,7 +270,9 @@ impl Offices {
         };
         let said = match Said::decode(bytes) {
             Ok(said) => said,
-            Err(error) => return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an answer: {error}")),
+            Err(error) => {
+                return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an answer: {error}"));
+            }
         };
         let in_charge = said.standing.verdict == Verdict::InCharge;
         machine.line.heard_us = world.w.now;
@@ -273,7 +289,10 @@ impl Offices {
         world.note(|| {
             let frame = said.frame.as_ref().map(|frame| (frame.place.index, frame.level, frame.is_news()));
             let s = &said.standing;
-            format!("m{at} hears {:?} {:?} told {:?} at {}, frame {frame:?}", s.verdict, s.keeping, s.told, s.index)
+            format!(
+                "m{at} hears {:?} {:?} told {:?} at {}, frame {frame:?}",
+                s.verdict, s.keeping, s.told, s.index
+            )
         });
         self.run(world, at, |office, now| office.heard(said, now));
         let machine = &mut self.machines[at];
@@ -282,6 +301,12 @@ impl Offices {
             world.note(|| format!("m{at} is {status:?}"));
         }
         if machine.route(&world.w) == Some(Route::Fenced) {
+            if !self.may_fence {
+                world
+                    .w
+                    .watch
+                    .breach(Invariant::OfficeReturns, "the office's only machine is fenced".to_owned());
+            }
             machine.ask_us = world.w.now + FENCED_PAUSE_US;
         } else {
             self.ask(world, at);

@@ -44,7 +44,8 @@ const OWN: u64 = DRAW + 1;
 
 /// Has this run an office?
 pub fn is_in(config: &Config) -> bool {
-    let drawn = || config.kinds.iter().any(|kind| kind.is_of_office()) && stream(config.seed, DRAW).gen_bool(SHARE);
+    let drawn =
+        || config.kinds.iter().any(|kind| kind.is_of_office()) && stream(config.seed, DRAW).gen_bool(SHARE);
     config.office.unwrap_or_else(drawn)
 }
 
@@ -62,8 +63,17 @@ pub enum Happening {
     /// Somebody looks what to do next.
     Person(usize),
     /// It comes to a node, from a machine or from somebody in the cluster's own network.
-    Up { machine: Option<usize>, node: usize, tag: u64, up: line::Up },
-    Down { machine: Option<usize>, tag: u64, down: line::Down },
+    Up {
+        machine: Option<usize>,
+        node: usize,
+        tag: u64,
+        up: line::Up,
+    },
+    Down {
+        machine: Option<usize>,
+        tag: u64,
+        down: line::Down,
+    },
     Fault(faults::Later),
 }
 
@@ -84,6 +94,8 @@ pub struct Offices {
     /// What nodes work on, by its tag there.
     jobs: BTreeMap<u64, line::Job>,
     lease: line::Lease,
+    /// A fault has given the cluster cause to fence a machine.
+    may_fence: bool,
     /// The faults have ended.
     healed: bool,
 }
@@ -106,7 +118,8 @@ impl World {
         self.office_later(TICK_US, Happening::Tick);
         self.w.watch.office = Some(Default::default());
         let (machines, jobs, lease) = Default::default();
-        self.office = Some(Box::new(Offices { rng, machines, people, jobs, lease, healed: false }));
+        self.office =
+            Some(Box::new(Offices { rng, machines, people, jobs, lease, may_fence: false, healed: false }));
     }
 
     fn office_later(&mut self, after_us: u64, happening: Happening) {

@@ -82,7 +82,13 @@ impl People {
             (Role::Administrator, 10_000),
         ];
         let roles = (0..CLERKS).map(|clerk| (Role::Clerk(clerk), desk_us)).chain(others);
-        let person = |(role, pause_us)| Person { role, machine: None, node: rng.gen_range(0..3), pause_us, call: None };
+        let person = |(role, pause_us)| Person {
+            role,
+            machine: None,
+            node: rng.gen_range(0..3),
+            pause_us,
+            call: None,
+        };
         Self {
             all: roles.map(person).collect(),
             script: region::commands().into(),
@@ -142,7 +148,8 @@ impl Offices {
         }
         let stays = |at: usize| self.machines[at].route(&world.w) != Some(Route::Fenced);
         let ready = |at: usize| self.machines[at].status(&world.w).is_some_and(|status| status.ready);
-        let moves = current.is_some_and(ready) && !(person.role == Role::Clerk(0) && person.machine.is_some_and(stays));
+        let moves = current.is_some_and(ready)
+            && !(person.role == Role::Clerk(0) && person.machine.is_some_and(stays));
         if moves {
             person.machine = current;
         }
@@ -159,11 +166,14 @@ impl Offices {
         let reader = match (role, machine) {
             (_, Some(at)) => self.machines[at].program.as_ref().map(|office| office.reader()),
             (Role::Clerk(_) | Role::Kiosk, None) => None,
-            _ => world.ready_leader().and_then(|node| Some(world.machines[node].live.as_ref()?.reader.clone())),
+            _ => {
+                world.ready_leader().and_then(|node| Some(world.machines[node].live.as_ref()?.reader.clone()))
+            }
         };
         let begun = role == Role::Administrator || !self.machines.is_empty();
         let seen = reader.filter(|_| begun).and_then(|reader| Snapshot::of(reader.view()).ok());
-        let Some((principal, Wish(target, command, leaves, mark))) = seen.and_then(|seen| self.wish(world, role, &seen))
+        let Some((principal, Wish(target, command, leaves, mark))) =
+            seen.and_then(|seen| self.wish(world, role, &seen))
         else {
             return world.office_later(pause_us.clamp(100_000, 300_000), Happening::Person(who));
         };
@@ -172,7 +182,12 @@ impl Offices {
             request.target.id = case_id(&request.principal, request.request_id);
             self.people.cases.push(request.target.id.clone());
         }
-        world.note(|| format!("p{who} asks {} of {} ({mark}): {:?}", request.request_id, request.target, request.command));
+        world.note(|| {
+            format!(
+                "p{who} asks {} of {} ({mark}): {:?}",
+                request.request_id, request.target, request.command
+            )
+        });
         if let Some(ledger) = &mut world.w.watch.office {
             ledger.asked(request.request_id.as_u128(), leaves, request.target.to_string(), mark);
         }
@@ -184,7 +199,9 @@ impl Offices {
         let some_case = self.people.working.make_contiguous().choose(&mut self.rng).cloned();
         let (portal, applicant) = (region::principal("portal", "portal"), [fixtures::applicant()]);
         Some(match role {
-            Role::Clerk(0) if draw < 5 => (region::principal("web", &format!("office.{OFFICE}")), sign_in(seen, mark)?),
+            Role::Clerk(0) if draw < 5 => {
+                (region::principal("web", &format!("office.{OFFICE}")), sign_in(seen, mark)?)
+            }
             Role::Clerk(clerk) => {
                 let wish = match draw {
                     0..12 => {
@@ -202,10 +219,14 @@ impl Offices {
                 0..15 => (region::kiosk(), self.booking(world, mark)),
                 15..35 => {
                     let (booking, _) = self.people.bookings.pop()?;
-                    (region::kiosk(), in_hall(queue::Command::CheckIn { booking }, Leaves::Ticket, String::new()))
+                    (
+                        region::kiosk(),
+                        in_hall(queue::Command::CheckIn { booking }, Leaves::Ticket, String::new()),
+                    )
                 }
                 _ => {
-                    let (purpose, service, category) = (Purpose::Apply, SERVICES[0].to_owned(), String::new());
+                    let (purpose, service, category) =
+                        (Purpose::Apply, SERVICES[0].to_owned(), String::new());
                     let take = queue::Command::TakeTicket { purpose, service, category };
                     (region::kiosk(), in_hall(take, Leaves::Ticket, String::new()))
                 }
@@ -227,9 +248,14 @@ impl Offices {
             Role::Authority => {
                 let waits = |id: &&String| state_of(seen, id) == Some(State::AtAuthority);
                 let result = Step::ReceiveResult { reference: mark, note: String::new() };
-                (region::principal("connector", "bureau"), step(self.people.working.iter().find(waits)?, result))
+                (
+                    region::principal("connector", "bureau"),
+                    step(self.people.working.iter().find(waits)?, result),
+                )
             }
-            Role::Neighbour => (region::clerk(CLERKS), opening(Opening::new(NEIGHBOUR, SERVICES[0], applicant))),
+            Role::Neighbour => {
+                (region::clerk(CLERKS), opening(Opening::new(NEIGHBOUR, SERVICES[0], applicant)))
+            }
             Role::Administrator => {
                 if self.people.script.is_empty() {
                     let next = self.tend(world, seen);
@@ -253,7 +279,11 @@ impl Offices {
         let plain = |command| in_hall(command, Leaves::Nothing, String::new());
         let Some(visitor) = queue.at_window(&window) else {
             let opens = self.rng.gen_bool(0.1);
-            return Some(plain(if opens { queue::Command::OpenWindow { window } } else { queue::Command::CallNext { window } }));
+            return Some(plain(if opens {
+                queue::Command::OpenWindow { window }
+            } else {
+                queue::Command::CallNext { window }
+            }));
         };
         let ticket = visitor.ticket.clone();
         Some(match visitor.state {
@@ -263,7 +293,11 @@ impl Offices {
             TicketState::Called { .. } => plain(queue::Command::Begin { ticket, window }),
             _ => {
                 let mark = ended_mark(&judge::ticket_mark(&ticket));
-                in_hall(queue::Command::Finish { ticket, window, outcome: VisitOutcome::Served }, Leaves::Visit, mark)
+                in_hall(
+                    queue::Command::Finish { ticket, window, outcome: VisitOutcome::Served },
+                    Leaves::Visit,
+                    mark,
+                )
             }
         })
     }
@@ -273,13 +307,17 @@ impl Offices {
         let Some(id) = id else {
             let mut new = Opening::new(OFFICE, SERVICES.choose(&mut self.rng)?, [fixtures::applicant()]);
             let queue = seen.entity::<Queue>(OFFICE).ok()?;
-            new.ticket = queue.and_then(|queue| Some(queue.value.at_window(&region::window(clerk))?.ticket.clone()));
+            new.ticket =
+                queue.and_then(|queue| Some(queue.value.at_window(&region::window(clerk))?.ticket.clone()));
             return Some(opening(new));
         };
         let state = state_of(seen, &id)?;
         // One clerk accepts a case: two requests for it could not be told apart.
         let accepting = |person: &Person| {
-            person.call.as_ref().is_some_and(|call| call.request.target.id == id && judge::accepts(&call.request))
+            person
+                .call
+                .as_ref()
+                .is_some_and(|call| call.request.target.id == id && judge::accepts(&call.request))
         };
         Some(match state {
             _ if state.takes_documents() && self.rng.gen_bool(0.4) => document(&id, mark),
@@ -299,27 +337,39 @@ impl Offices {
 
     /// What the office's machines need of the administrator.
     pub(super) fn tend(&mut self, world: &World, seen: &Snapshot) -> Option<(EntityRef, AnyCommand)> {
-        let useless = |machine: &Machine| machine.start_us == u64::MAX || machine.route(&world.w) == Some(Route::Fenced);
+        let useless = |machine: &Machine| {
+            machine.start_us == u64::MAX || machine.route(&world.w) == Some(Route::Fenced)
+        };
         let current = self.current().map(|at| &self.machines[at]);
         if current.is_none_or(useless) {
             return Some(invitation(&mut self.rng));
         }
         let outpost = seen.entity::<Outpost>(OFFICE).ok()??.value;
         let waits = |machine: &&Machine| {
-            let given_up = outpost.machine(machine.pass.generation).is_some_and(|own| own.stage == Stage::GivenUp);
+            let given_up =
+                outpost.machine(machine.pass.generation).is_some_and(|own| own.stage == Stage::GivenUp);
             given_up && !machine.stolen && machine.status(&world.w).is_some_and(|status| status.untold > 0)
         };
         let replaced = current.is_some_and(|machine| machine.pass.generation == outpost.head().generation);
-        let old = self.machines.iter().find(waits).filter(|_| replaced && world.w.now >= self.people.admit_us)?;
+        let old =
+            self.machines.iter().find(waits).filter(|_| replaced && world.w.now >= self.people.admit_us)?;
         Some(to_outpost(outpost::Command::Admit { generation: old.pass.generation }))
     }
 
     /// A call has ended; `None`: its caller has given up.
-    pub(super) fn learn(&mut self, world: &World, who: usize, request: &CommandRequest, result: Option<&CallResult>) {
+    pub(super) fn learn(
+        &mut self,
+        world: &World,
+        who: usize,
+        request: &CommandRequest,
+        result: Option<&CallResult>,
+    ) {
         let administrator = self.people.all[who].role == Role::Administrator;
         let reply = match (result, &request.command) {
             (Some(CallResult::Done { reply, .. }), _) => reply,
-            (_, AnyCommand::Outpost(outpost::Command::Admit { .. })) => return drop(self.people.script.pop_front()),
+            (_, AnyCommand::Outpost(outpost::Command::Admit { .. })) => {
+                return drop(self.people.script.pop_front());
+            }
             _ => return,
         };
         if administrator {
@@ -337,7 +387,10 @@ impl Offices {
                 self.people.working.push_front(request.target.id.clone());
                 self.people.working.truncate(CASES);
             }
-            (AnyCommand::Queue(queue::Command::Book { .. }), AnyReply::Queue(queue::Reply::Booking(booked))) => {
+            (
+                AnyCommand::Queue(queue::Command::Book { .. }),
+                AnyReply::Queue(queue::Reply::Booking(booked)),
+            ) => {
                 self.people.bookings.push((booked.booking.clone(), request.principal.clone()));
             }
             _ => {}
@@ -354,5 +407,10 @@ fn sign_in(seen: &Snapshot, mark: String) -> Option<Wish> {
     let record = seen.entity::<Account>(&target.id).ok()??.value.head().record.as_ref()?.number;
     let (session, address) = (mark.clone(), "192.0.2.1".to_owned());
     let sign_in = SignIn { record, session, address, idle_ms: DAY_MS, code_period: None, recovery: None };
-    Some(Wish(target, AnyCommand::Account(account::Command::SignIn(Box::new(sign_in))), Leaves::Session, mark))
+    Some(Wish(
+        target,
+        AnyCommand::Account(account::Command::SignIn(Box::new(sign_in))),
+        Leaves::Session,
+        mark,
+    ))
 }
