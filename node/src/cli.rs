@@ -8,7 +8,9 @@ use crate::{
     verify,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand};
+pub use okno_ops::paper::write as write_paper;
 use okno_proto::address::Address;
+pub use okno_scans::{SUBCOMMAND as SCAN_WORKER, serve as scan_worker};
 use okno_storage::identity::{IdentityRecord, Member};
 use std::{
     path::{Path, PathBuf},
@@ -47,7 +49,7 @@ enum Command {
     #[command(hide = true)]
     Paper { into: PathBuf },
     /// Look into one file for the node that has started this process.
-    #[command(hide = true, name = okno_scans::SUBCOMMAND)]
+    #[command(hide = true, name = SCAN_WORKER)]
     ScanWorker,
 }
 
@@ -123,10 +125,8 @@ pub fn run() -> ExitCode {
         Command::Certificates(arguments) => certificates::run(&arguments)
             .map_err(|error| Refusal { code: REFUSED, text: format!("{error:#}") }),
         Command::Dev(arguments) => return dev::run(&arguments),
-        Command::ScanWorker => return okno_scans::serve(),
-        Command::Paper { into } => {
-            okno_ops::paper::write(Cli::command(), &into).map_err(|error| Refusal::of(&error))
-        }
+        Command::ScanWorker => return scan_worker(),
+        Command::Paper { into } => write_paper(Cli::command(), &into).map_err(|error| Refusal::of(&error)),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,

@@ -396,7 +396,7 @@ impl FrontState {
 }
 
 /// The caller's `grpc-timeout`, cut to ours; the default when there is none or it is malformed.
-fn deadline_of(headers: &HeaderMap, default: Duration) -> Duration {
+pub fn deadline_of(headers: &HeaderMap, default: Duration) -> Duration {
     let parsed = headers.get("grpc-timeout").and_then(|value| value.to_str().ok()).and_then(|text| {
         let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
         if digits.is_empty() || digits.len() > 8 {

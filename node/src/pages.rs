@@ -103,7 +103,8 @@ pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: Cance
     }
 }
 
-fn of_web(web: &WebSection) -> okno_web::Settings {
+/// What a server of pages is told of the section.
+pub fn of_web(web: &WebSection) -> okno_web::Settings {
     let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
     okno_web::Settings {
         addresses: web.addresses.clone(),

@@ -4,7 +4,8 @@
 //! then only has to pass the checks between keys. (The `config` crate merges first and forgets lines.)
 
 use super::Settings;
-use okno_settings::{Value as _, Wrong, read_text};
+use okno_settings::{Wrong, read_text};
+use serde::{Serialize, de::DeserializeOwned};
 use std::{
     fmt,
     path::{Path, PathBuf},
@@ -116,15 +117,26 @@ impl Override {
 
 /// Loads the file at `path` (if any) under `overrides`, which are given in ascending precedence.
 pub fn load(path: Option<&Path>, overrides: &[Override]) -> Result<Settings, SettingsError> {
+    load_as(path, overrides)
+}
+
+/// The same for the settings of another program.
+pub fn load_as<S>(path: Option<&Path>, overrides: &[Override]) -> Result<S, SettingsError>
+where
+    S: okno_settings::Value + Default + Serialize + DeserializeOwned,
+{
     let text = match path {
         Some(path) => read_text(path, FILE_BYTES_MAX)
             .map_err(|source| SettingsError::Read { path: path.to_owned(), source })?,
         None => String::new(),
     };
-    load_text(path.unwrap_or(Path::new("settings")), &text, overrides)
+    of_text(path.unwrap_or(Path::new("settings")), &text, overrides)
 }
 
-fn load_text(path: &Path, text: &str, overrides: &[Override]) -> Result<Settings, SettingsError> {
+fn of_text<S>(path: &Path, text: &str, overrides: &[Override]) -> Result<S, SettingsError>
+where
+    S: okno_settings::Value + Default + Serialize + DeserializeOwned,
+{
     let file_error = |error: &toml::de::Error| {
         let line = error.span().map(|span| line_of(text, span.start));
         let key = error.span().and_then(|span| key_at(text, span.start)).unwrap_or_else(|| "(file)".into());
@@ -134,20 +146,20 @@ fn load_text(path: &Path, text: &str, overrides: &[Override]) -> Result<Settings
             detail: error.message().trim().replace('\n', ", "),
         }
     };
-    toml::from_str::<Settings>(text).map_err(|error| file_error(&error))?;
+    toml::from_str::<S>(text).map_err(|error| file_error(&error))?;
     // What a table leaves out has the default of its place: that of `disk.warn` is another one than that of `disk.stop`.
-    let mut merged = Table::try_from(Settings::default()).expect("settings are values that TOML can hold");
+    let mut merged = Table::try_from(S::default()).expect("settings are values that TOML can hold");
     merge(&mut merged, toml::from_str(text).map_err(|error| file_error(&error))?);
     for one in overrides {
         let table = one.table();
-        Settings::deserialize_table(table.clone()).map_err(|error| SettingsError::Invalid {
+        of_table::<S>(table.clone()).map_err(|error| SettingsError::Invalid {
             place: one.place.clone(),
             key: one.key.clone(),
             detail: error.message().trim().replace('\n', ", "),
         })?;
         merge(&mut merged, table);
     }
-    let settings = Settings::deserialize_table(merged).map_err(|error| SettingsError::Invalid {
+    let settings = of_table::<S>(merged).map_err(|error| SettingsError::Invalid {
         place: Source::Default,
         key: "(merged)".into(),
         detail: error.message().to_owned(),
@@ -160,10 +172,8 @@ fn load_text(path: &Path, text: &str, overrides: &[Override]) -> Result<Settings
     Ok(settings)
 }
 
-impl Settings {
-    fn deserialize_table(table: Table) -> Result<Self, toml::de::Error> {
-        Value::Table(table).try_into()
-    }
+fn of_table<S: DeserializeOwned>(table: Table) -> Result<S, toml::de::Error> {
+    Value::Table(table).try_into()
 }
 
 fn merge(into: &mut Table, from: Table) {
@@ -263,6 +273,10 @@ key = "pk.pem"
         let error =
             load_text(Path::new("okno.toml"), text, overrides).expect_err("must be refused").to_string();
         assert!(error.contains(expected), "{error:?} does not say {expected:?}");
+    }
+
+    fn load_text(path: &Path, text: &str, overrides: &[Override]) -> Result<Settings, SettingsError> {
+        of_text(path, text, overrides)
     }
 
     fn flag(text: &str) -> Override {

@@ -27,7 +27,7 @@ pub use crate::{
 };
 pub use doubts::doubts;
 pub use esia::EsiaSection;
-pub use load::{ENV_PREFIX, Override, SettingsError, Source, load};
+pub use load::{ENV_PREFIX, Override, SettingsError, Source, load, load_as};
 pub use web::WebSection;
 
 use okno_cluster::RaftSection;

@@ -84,29 +84,44 @@ pub async fn serve(
     socket: TcpListener,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
-    let tls = settings.tls.clone().map(TlsFiles::server).transpose().map_err(io::Error::other)?;
+    let tls = settings.tls.clone();
     let policy = policy(settings.others());
     let app = Arc::new(App { settings, client, halls: Halls::default(), policy });
     let (stopping, stopped) = tokio::sync::watch::channel(false);
     let live = live::Stop(stopped);
-    let router = router(app, live).into_make_service_with_connect_info::<Remote>();
+    let router = router(app, live);
     let stop = async move {
         stop.await;
         // Open connections of pages would keep the server for ever.
         let _ = stopping.send(true);
     };
-    match tls {
-        None => {
-            axum::serve(Plain(socket, Arc::new(Semaphore::new(CONNECTIONS_MAX))), router)
-                .with_graceful_shutdown(stop)
-                .await
+    listen(tls, router, socket, stop)?.await
+}
+
+/// Serves any routes as pages are served: with their certificate and their bounds for connections. An error before the future:
+/// the certificate cannot be used.
+pub fn listen(
+    tls: Option<TlsFiles>,
+    router: Router,
+    socket: TcpListener,
+    stop: impl Future<Output = ()> + Send + 'static,
+) -> io::Result<impl Future<Output = io::Result<()>> + Send> {
+    let tls = tls.map(TlsFiles::server).transpose().map_err(io::Error::other)?;
+    let router = router.into_make_service_with_connect_info::<Remote>();
+    Ok(async move {
+        match tls {
+            None => {
+                axum::serve(Plain(socket, Arc::new(Semaphore::new(CONNECTIONS_MAX))), router)
+                    .with_graceful_shutdown(stop)
+                    .await
+            }
+            Some(config) => {
+                axum::serve(Secure::start(socket, TlsAcceptor::from(config)), router)
+                    .with_graceful_shutdown(stop)
+                    .await
+            }
         }
-        Some(config) => {
-            axum::serve(Secure::start(socket, TlsAcceptor::from(config)), router)
-                .with_graceful_shutdown(stop)
-                .await
-        }
-    }
+    })
 }
 
 fn router(app: Arc<App>, live: live::Stop) -> Router {

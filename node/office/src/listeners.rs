@@ -1,0 +1,65 @@
+//! The ways to the switch: the own pages' connection, which lies in this process's memory, and the listener for other servers of pages.
+
+use crate::switch::Switch;
+use hyper_util::rt::TokioIo;
+use okno_node::tls::{self, ListenerBounds, Side};
+use std::{io, sync::Arc, time::Duration};
+use tokio::{io::duplex, net::TcpListener, sync::mpsc};
+use tokio_stream::wrappers::ReceiverStream;
+use tokio_util::sync::CancellationToken;
+use tonic::transport::{Endpoint, Server};
+
+/// Bytes that either side may be ahead: in the pipe, of a stream, and of all streams.
+const PIPE_BYTES: usize = 64 * 1024;
+const STREAM_BYTES: u32 = 256 * 1024;
+const WINDOW_BYTES: u32 = 16 * 1024 * 1024;
+/// A page rather says that the cluster does not answer than let somebody wait longer.
+const CALL_WITHIN: Duration = Duration::from_secs(12);
+const BOUNDS: ListenerBounds =
+    ListenerBounds { connections_max: 128, handshakes_max: 16, handshake_timeout: Duration::from_secs(5) };
+const STREAMS_MAX: u32 = 256;
+const PING: Duration = Duration::from_secs(20);
+
+/// The client of the own pages. Its services end with `stop`.
+pub fn for_pages(switch: Switch, stop: CancellationToken) -> okno_client::Client {
+    let (opened, incoming) = mpsc::channel(4);
+    let server = Server::builder()
+        .initial_stream_window_size(STREAM_BYTES)
+        .initial_connection_window_size(WINDOW_BYTES)
+        .serve_with_incoming_shutdown(switch, ReceiverStream::new(incoming), stop.cancelled_owned());
+    tokio::spawn(async move {
+        if let Err(error) = server.await {
+            tracing::error!(%error, "the services for pages ended");
+        }
+    });
+    let connector = tower::service_fn(move |_: http::Uri| {
+        let opened = opened.clone();
+        async move {
+            let (near, far) = duplex(PIPE_BYTES);
+            opened.send(Ok::<_, io::Error>(far)).await.map_err(io::Error::other)?;
+            Ok::<_, io::Error>(TokioIo::new(near))
+        }
+    });
+    let channel = Endpoint::from_static("http://in-process")
+        .initial_stream_window_size(STREAM_BYTES)
+        .initial_connection_window_size(WINDOW_BYTES)
+        .connect_with_connector_lazy(connector);
+    let mut settings = okno_client::Settings::new(Vec::new(), okno_client::TlsFiles::default());
+    settings.deadline = CALL_WITHIN;
+    okno_client::Client::over(channel, settings)
+}
+
+/// Serves the clients' listener until `stop`; calls under way end first.
+pub async fn for_clients(switch: Switch, socket: TcpListener, side: Arc<Side>, stop: CancellationToken) {
+    tokio::spawn(tls::watch(vec![side.clone()], Arc::default(), stop.clone()));
+    let incoming = tls::accept(socket, side, BOUNDS, Arc::default(), stop.clone());
+    let served = Server::builder()
+        .max_concurrent_streams(STREAMS_MAX)
+        .initial_stream_window_size(STREAM_BYTES)
+        .http2_keepalive_interval(Some(PING))
+        .http2_keepalive_timeout(Some(PING))
+        .serve_with_incoming_shutdown(switch, incoming, stop.cancelled_owned());
+    if let Err(error) = served.await {
+        tracing::error!(%error, "the clients' listener ended");
+    }
+}

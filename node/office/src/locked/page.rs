@@ -1,0 +1,130 @@
+//! What browsers see while the disk is locked: why, and a form for the recovery code.
+//!
+//! Every address shows the notice, which loads itself again until the real page is there: nobody stands at a board. The form has
+//! an address of its own, so that no reload takes away what was typed.
+
+use super::{Door, Shut};
+use crate::{
+    ops::TYPED_BYTES_MAX,
+    report::{Report, State as OfficeState},
+};
+use axum::{
+    Form, Router,
+    extract::{DefaultBodyLimit, State},
+    http::{StatusCode, header},
+    response::{IntoResponse, Redirect, Response},
+    routing::get,
+};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use serde::Deserialize;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+const FORM: &str = "/unlock";
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
+const STYLE: &str = "body{font:20px/1.5 system-ui,sans-serif;margin:0;background:#f4f5f7;color:#1b1f24}\
+    main{max-width:40rem;margin:10vh auto;padding:1rem 2rem;background:#fff;border-radius:.5rem}\
+    input,button{font:inherit;padding:.5rem .75rem;margin:.25rem 0}input{width:100%;box-sizing:border-box;font-family:monospace}\
+    [role=alert]{color:#a3120a;font-weight:600}small{display:block;margin:1.5rem 0 1rem;color:#4a5360}";
+
+struct Locked {
+    door: Door,
+    report: watch::Receiver<Report>,
+}
+
+#[derive(Deserialize)]
+struct Typed {
+    code: String,
+}
+
+pub fn router(door: Door, report: watch::Receiver<Report>) -> Router {
+    Router::new()
+        .route(FORM, get(async || form(StatusCode::OK, None)).post(unlock))
+        .fallback(notice)
+        .layer(DefaultBodyLimit::max(TYPED_BYTES_MAX))
+        .with_state(Arc::new(Locked { door, report }))
+}
+
+async fn notice(State(locked): State<Arc<Locked>>) -> Response {
+    let state = locked.report.borrow().state;
+    let body = html! {
+        @match state {
+            OfficeState::Fenced => {
+                h1 { "Эта машина больше не обслуживает офис" }
+                p { (russian(Shut::Fenced)) }
+                small lang="en" { (Shut::Fenced.english()) }
+            }
+            OfficeState::TooLong => {
+                h1 { "Офис слишком долго работал без связи" }
+                p { (russian(Shut::TooLong)) }
+                small lang="en" { (Shut::TooLong.english()) }
+            }
+            _ => {
+                h1 { "Машина офиса заперта" }
+                p { "Она была перезапущена и ещё не получила ключ от центра. Всё принятое сохранено. Как только появится связь, работа продолжится сама." }
+                p { "Чтобы работать без связи, позовите руководителя офиса: у него хранится код восстановления." }
+                p { a href=(FORM) { "Ввести код восстановления" } }
+                small lang="en" { "The office's machine has restarted and has no key yet. It opens when the line is back, or with its recovery code." }
+            }
+        }
+    };
+    ([(header::REFRESH, "3")], page(StatusCode::SERVICE_UNAVAILABLE, &body)).into_response()
+}
+
+async fn unlock(State(locked): State<Arc<Locked>>, Form(typed): Form<Typed>) -> Response {
+    match locked.door.knock(typed.code).await {
+        Ok(()) => Redirect::to("/").into_response(),
+        Err(Shut::TooOften) => form(StatusCode::TOO_MANY_REQUESTS, Some(Shut::TooOften)),
+        Err(shut) => form(StatusCode::FORBIDDEN, Some(shut)),
+    }
+}
+
+fn form(status: StatusCode, shut: Option<Shut>) -> Response {
+    let body = html! {
+        h1 { "Код восстановления" }
+        @if let Some(shut) = shut { p role="alert" { (russian(shut)) } }
+        form method="post" action=(FORM) {
+            label for="code" { "Шесть групп по пять знаков, как на бумаге" }
+            input #code name="code" required autofocus autocomplete="off" spellcheck="false" maxlength="100";
+            button { "Отпереть" }
+        }
+        p { a href="/" { "Назад" } }
+    };
+    page(status, &body)
+}
+
+const fn russian(shut: Shut) -> &'static str {
+    match shut {
+        Shut::Mistyped => "В коде опечатка. Сверьте его с бумагой и введите ещё раз.",
+        Shut::Wrong => "Код набран верно, но он не от этой машины или был заменён.",
+        Shut::TooOften => "Слишком много попыток. Подождите минуту.",
+        Shut::Fenced => {
+            "Центр отключил её, или её место заняла другая. Работайте на страницах центра и сообщите администратору."
+        }
+        Shut::TooLong => {
+            "Связи не было десять дней. Всё принятое сохранено; работа продолжится, когда вернётся связь."
+        }
+    }
+}
+
+fn page(status: StatusCode, body: &Markup) -> Response {
+    let page = html! {
+        (DOCTYPE)
+        html lang="ru" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { "Машина офиса заперта — Окно" }
+                style { (PreEscaped(STYLE)) }
+            }
+            body { main { (body) } }
+        }
+    };
+    let headers = [
+        (header::CONTENT_TYPE, "text/html; charset=utf-8"),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::CACHE_CONTROL, "no-store"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ];
+    (status, headers, page.into_string()).into_response()
+}

@@ -1,0 +1,124 @@
+//! `/status`, `/metrics` and `/health` on a port of their own, plain HTTP; and `/unlock`, for `okno-office unlock`.
+
+use crate::{
+    locked::Door,
+    nodes::Traffic,
+    report::{Report, State as OfficeState},
+};
+use axum::{
+    Router,
+    extract::{ConnectInfo, DefaultBodyLimit, State},
+    http::{HeaderMap, StatusCode, header},
+    response::IntoResponse,
+    routing::{get, post},
+};
+use prometheus::{Registry, TextEncoder};
+use std::{
+    fmt::Write as _,
+    io::{self, Read, Write},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+use tokio::sync::watch;
+
+/// Of a request's body, in bytes: a code, however it was typed.
+pub const TYPED_BYTES_MAX: usize = 1024;
+/// Opening a store that a power cut has left may take long.
+const ANSWER_WITHIN: Duration = Duration::from_secs(300);
+
+/// What the port shows.
+pub struct Ops {
+    pub listens: IpAddr,
+    pub report: watch::Receiver<Report>,
+    pub registry: Registry,
+    pub bytes: Arc<Traffic>,
+    pub door: Door,
+}
+
+pub fn router(ops: Ops) -> Router {
+    Router::new()
+        .route("/status", get(status))
+        .route("/metrics", get(metrics))
+        .route("/health", get(health))
+        .route("/unlock", post(unlock))
+        .layer(DefaultBodyLimit::max(TYPED_BYTES_MAX))
+        .with_state(Arc::new(ops))
+}
+
+async fn status(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
+    let text = serde_json::to_string_pretty(&*ops.report.borrow()).unwrap_or_default();
+    ([(header::CONTENT_TYPE, "application/json")], text + "\n")
+}
+
+async fn health(State(ops): State<Arc<Ops>>) -> (StatusCode, String) {
+    match ops.report.borrow().health() {
+        Ok(text) => (StatusCode::OK, format!("{text}\n")),
+        Err(text) => (StatusCode::SERVICE_UNAVAILABLE, format!("{text}\n")),
+    }
+}
+
+async fn metrics(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
+    let report = ops.report.borrow().clone();
+    let mut text = TextEncoder::new().encode_to_string(&ops.registry.gather()).unwrap_or_default();
+    text.push_str(
+        "# HELP okno_office_state Whether the machine is in this state\n# TYPE okno_office_state gauge\n",
+    );
+    for (state, name) in OfficeState::ALL {
+        let _ = writeln!(text, "okno_office_state{{state=\"{name}\"}} {}", u8::from(state == report.state));
+    }
+    let since = report.alone_since_ms.map_or(0, |ms| ms.unsigned_abs() / 1_000);
+    let figures = [
+        ("ready", "Whether the office could work alone", report.ready.into()),
+        ("line_up", "Whether the cluster answers", report.line_up.into()),
+        ("alone_since_seconds", "Since when it is alone, in Unix time; 0: it is not", since),
+        ("untold_entries", "Entries of its journal that the cluster does not have", report.untold),
+        ("unsent_files", "Files that the cluster does not have", report.files),
+        ("case_numbers", "Case numbers at hand", report.numbers),
+        ("open_tasks", "Tasks that wait for a person", report.tasks),
+        ("sent_bytes_total", "Bytes sent to the cluster, without TLS and TCP", ops.bytes.sent.load(Relaxed)),
+        ("received_bytes_total", "Bytes received from it, likewise", ops.bytes.received.load(Relaxed)),
+    ];
+    for (name, help, value) in figures {
+        let (kind, name) =
+            (if name.ends_with("_total") { "counter" } else { "gauge" }, format!("okno_office_{name}"));
+        let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}");
+    }
+    ([(header::CONTENT_TYPE, prometheus::TEXT_FORMAT)], text)
+}
+
+async fn unlock(
+    State(ops): State<Arc<Ops>>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    typed: String,
+) -> (StatusCode, String) {
+    let peer = peer.ip().to_canonical();
+    // A browser on this machine says where its page is from; the command does not.
+    if !(peer.is_loopback() || peer == ops.listens) || headers.contains_key(header::ORIGIN) {
+        return (
+            StatusCode::FORBIDDEN,
+            "a recovery code is taken from `okno-office unlock` on this machine\n".into(),
+        );
+    }
+    match ops.door.knock(typed).await {
+        Ok(()) => (StatusCode::OK, "the disk is open\n".into()),
+        Err(shut) => (StatusCode::FORBIDDEN, format!("{}\n", shut.english())),
+    }
+}
+
+/// Asks the program that listens there: whether it said yes, and its text. With a body, the request is a POST.
+pub fn ask(mut listen: SocketAddr, path: &str, body: Option<&str>) -> io::Result<(bool, String)> {
+    if listen.ip().is_unspecified() {
+        listen.set_ip(if listen.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+    }
+    let mut stream = TcpStream::connect_timeout(&listen, Duration::from_secs(5))?;
+    stream.set_read_timeout(Some(ANSWER_WITHIN))?;
+    let (method, body) = body.map_or(("GET", ""), |body| ("POST", body));
+    let request = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+    stream.write_all(request.as_bytes())?;
+    let mut answer = String::new();
+    stream.take(64 * 1024).read_to_string(&mut answer)?;
+    let (head, text) = answer.split_once("\r\n\r\n").ok_or_else(|| io::Error::other("that is no HTTP"))?;
+    Ok((head.split(' ').nth(1) == Some("200"), text.to_owned()))
+}

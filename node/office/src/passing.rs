@@ -1,0 +1,117 @@
+//! A call's way to the node that is heard, under the machine's pass.
+
+use crate::{
+    call::{Answer, Call, framed, unframed},
+    nodes::{Broken, Lane, Nodes},
+};
+use http::{HeaderValue, Response};
+use http_body_util::Full;
+use okno_client::Call as _;
+use okno_proto::{metadata, v1};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+use tokio::{sync::Mutex, time::Instant};
+use tonic::body::Body;
+
+pub const FILE_CONTENT: &str = "/okno.v1.FileService/GetFileContent";
+/// Bytes of an upload that are on the line at a time. The slice is halved or doubled so that it takes about [`SLICE_TAKES`]:
+/// no ask or command stands behind it for longer.
+const SLICE_MIN: usize = 8 * 1024;
+const SLICE_MAX: usize = 256 * 1024;
+const SLICE_TAKES: Duration = Duration::from_millis(400);
+
+/// What a node has given.
+pub enum Passed {
+    Whole(Answer),
+    Stream(Response<Body>),
+}
+
+/// See the module.
+pub struct Passing {
+    pub nodes: Arc<Nodes>,
+    pass: HeaderValue,
+    /// Size of the next slice. Who holds it sends one.
+    slice: Mutex<usize>,
+}
+
+impl Passing {
+    pub fn new(nodes: Arc<Nodes>, pass: HeaderValue) -> Self {
+        Self { nodes, pass, slice: Mutex::new(SLICE_MIN) }
+    }
+
+    /// One attempt; it waits until a node is heard. `sent` says whether a node may have the request, also to whoever drops this.
+    pub async fn pass(&self, call: &Call, sent: &AtomicBool) -> Option<Passed> {
+        if call.path == v1::UploadPieceRequest::PATH
+            && let Some(piece) = unframed(&call.message)
+        {
+            return self.upload(call, piece, sent).await.map(Passed::Whole);
+        }
+        let bulky = [FILE_CONTENT, v1::GetPictureRequest::PATH].contains(&call.path.as_str());
+        let response = self.send(call, if bulky { Lane::Files } else { Lane::Calls }, None, sent).await?;
+        match call.effect {
+            Some(_) => Answer::read(response).await.map(Passed::Whole),
+            None => Some(Passed::Stream(response)),
+        }
+    }
+
+    async fn send(
+        &self,
+        call: &Call,
+        lane: Lane,
+        body: Option<Body>,
+        sent: &AtomicBool,
+    ) -> Option<Response<Body>> {
+        let node = self.nodes.answering().await;
+        let answered = async {
+            let sender =
+                node.open(lane).await.map_err(|error| Broken { sent: false, why: error.to_string() })?;
+            let mut headers = call.headers();
+            headers.insert(metadata::PASS, self.pass.clone());
+            sent.store(true, Relaxed);
+            node.send(sender, &call.path, headers, body.unwrap_or_else(|| call.body())).await
+        };
+        match answered.await {
+            Ok(response) => Some(response.map(Body::new)),
+            Err(broken) => {
+                tracing::debug!(method = call.path, node = node.address(), why = broken.why, "a call broke");
+                sent.store(broken.sent, Relaxed);
+                None
+            }
+        }
+    }
+
+    /// Sends a piece in slices, one at a time over all uploads. What the node has already is left out.
+    async fn upload(&self, call: &Call, piece: v1::UploadPieceRequest, sent: &AtomicBool) -> Option<Answer> {
+        let mut from = 0;
+        loop {
+            let mut size = self.slice.lock().await;
+            self.nodes.room().await;
+            let to = piece.data.len().min(from + *size);
+            let slice = v1::UploadPieceRequest {
+                upload: piece.upload.clone(),
+                offset: piece.offset.saturating_add(from as u64),
+                data: piece.data.slice(from..to),
+            };
+            let began = Instant::now();
+            let body = Body::new(Full::new(framed(&slice)));
+            let answer = Answer::read(self.send(call, Lane::Files, Some(body), sent).await?).await?;
+            if began.elapsed() > SLICE_TAKES {
+                *size = (*size / 2).max(SLICE_MIN);
+            } else if began.elapsed() < SLICE_TAKES / 2 && to - from == *size {
+                *size = (*size * 2).min(SLICE_MAX);
+            }
+            let received = unframed::<v1::UploadPieceResponse>(&answer.message).map(|taken| taken.received);
+            let next =
+                received.and_then(|received| usize::try_from(received.checked_sub(piece.offset)?).ok());
+            match next {
+                Some(next) if (to..piece.data.len()).contains(&next) => from = next,
+                _ => return Some(answer),
+            }
+        }
+    }
+}

@@ -1,0 +1,345 @@
+//! Where a call goes: to the cluster, or to the office's own services, as the office's route says.
+//!
+//! A caller does not see the line break. A call that is under way or held when the office goes alone is made again here, and
+//! one that finds the office's services closed goes to the cluster. Only streams end, as "not applied": their callers open them
+//! again.
+
+use crate::{
+    call::{Answer, Call, language_of, not_now, problem_of},
+    nodes::Nodes,
+    passing::{FILE_CONTENT, Passed, Passing},
+    report::{Report, State},
+};
+use futures::{FutureExt, future::BoxFuture};
+use http::{HeaderMap, Request, Response};
+use http_body::Frame;
+use http_body_util::{BodyExt, StreamBody};
+use okno_client::Call as _;
+use okno_domain::{
+    entity::RefusalClass,
+    refusal::{LINE_NEEDED, OFFICE_MACHINE_FENCED},
+};
+use okno_node::{
+    failure::{Failure, Language},
+    identity::Kind,
+    office::{Passage, Services, Shared, not_here},
+    tls::ConnectionInfo,
+};
+use okno_proto::{metadata, v1};
+use okno_runtime::office::Route;
+use prometheus::IntCounterVec;
+use std::{
+    convert::Infallible,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    task::{Context, Poll},
+    time::Duration,
+};
+use tokio::{
+    sync::{Semaphore, watch},
+    time::timeout_at,
+};
+use tonic::{Code, Status, body::Body};
+use tower::ServiceExt;
+
+/// Calls under way at a time, each with a request of up to 1 MiB. An open stream is none.
+const CALLS_MAX: usize = 256;
+/// Before a call is made again whose way has failed.
+const AGAIN_AFTER: Duration = Duration::from_millis(50);
+/// Reads of catalogue and directory, which pages make for every view and which are most of their bytes (R-R9). The copy has all of
+/// both and is a round trip behind at most; what was changed through this office is in it already.
+const FROM_THE_COPY: [&str; 5] = [
+    v1::ListServicesRequest::PATH,
+    v1::GetServiceRequest::PATH,
+    v1::ListOfficesRequest::PATH,
+    v1::GetOfficeRequest::PATH,
+    v1::ListWindowsRequest::PATH,
+];
+
+/// The service that pages and the clients' listener call.
+#[derive(Clone)]
+pub struct Switch(Arc<Ways>);
+
+struct Ways {
+    shared: Arc<Shared>,
+    services: Services,
+    passing: Passing,
+    report: watch::Receiver<Report>,
+    room: Semaphore,
+    /// By the way that they went.
+    calls: IntCounterVec,
+}
+
+/// How an attempt at the cluster ended.
+enum Outcome {
+    Answered(Response<Body>),
+    /// The cluster has done it, and the office went alone before the copy had that.
+    Uncopied(Answer),
+    Failed,
+}
+
+impl Switch {
+    pub fn new(
+        shared: Arc<Shared>,
+        services: Services,
+        passing: Passing,
+        report: watch::Receiver<Report>,
+        calls: IntCounterVec,
+    ) -> Self {
+        Self(Arc::new(Ways { shared, services, passing, report, room: Semaphore::new(CALLS_MAX), calls }))
+    }
+}
+
+impl tower::Service<Request<Body>> for Switch {
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let ways = self.0.clone();
+        async move { Ok(ways.answer(request).await) }.boxed()
+    }
+}
+
+impl Ways {
+    async fn answer(&self, request: Request<Body>) -> Response<Body> {
+        let language = language_of(request.headers());
+        if let Some(failure) = stranger(&request) {
+            return failure.status(language).into_http();
+        }
+        let Ok(_place) = self.room.try_acquire() else {
+            return Failure::exhausted("OVERLOADED", "too many calls in the office")
+                .status(language)
+                .into_http();
+        };
+        let mut call = match Call::read(request).await {
+            Ok(call) => call,
+            Err(answer) => return *answer,
+        };
+        if let Some(answer) = self.of_the_copy(&call).await {
+            return self.counted("copy", answer);
+        }
+        let mut uncopied = None;
+        loop {
+            let Ok(route) =
+                timeout_at(call.deadline, until(&self.shared, |route| route != Route::Wait)).await
+            else {
+                return call.fail(&not_now("the office is joining the cluster again"));
+            };
+            match route {
+                Route::Cluster => match self.through(&mut call).await {
+                    Outcome::Answered(answer) => return self.counted("cluster", honest(&call, answer)),
+                    Outcome::Uncopied(answer) => {
+                        uncopied = Some(answer);
+                        continue;
+                    }
+                    Outcome::Failed => {}
+                },
+                Route::Here => {
+                    let answer = self.here(&call).await;
+                    if !not_here(&answer) {
+                        return self.counted("here", settled(&call, answer, uncopied));
+                    }
+                }
+                Route::Fenced => return call.fail(&fenced()),
+                Route::TooLong => return call.fail(&too_long()),
+                Route::Wait => continue,
+            }
+            if call.is_spent() || call.deadline <= tokio::time::Instant::now() + AGAIN_AFTER {
+                return call.fail(&not_now("the cluster does not answer"));
+            }
+            // Not for longer than the route stays.
+            let _ = tokio::time::timeout(AGAIN_AFTER, until(&self.shared, |now| now != route)).await;
+        }
+    }
+
+    fn counted(&self, way: &str, answer: Response<Body>) -> Response<Body> {
+        self.calls.with_label_values(&[way]).inc();
+        answer
+    }
+
+    async fn here(&self, call: &Call) -> Response<Body> {
+        match self.services.clone().oneshot(call.request()).await {
+            Ok(answer) => answer,
+            Err(never) => match never {},
+        }
+    }
+
+    /// What need not cross the line although it is up. Whatever is no result here, the cluster is asked for.
+    async fn of_the_copy(&self, call: &Call) -> Option<Response<Body>> {
+        let fresh = |report: &Report| report.state == State::Linked && report.ready && report.line_up;
+        if !FROM_THE_COPY.contains(&call.path.as_str()) || !fresh(&self.report.borrow()) {
+            return None;
+        }
+        Some(self.here(call).await).filter(|answer| problem_of(answer.headers()).is_none())
+    }
+
+    async fn through(&self, call: &mut Call) -> Outcome {
+        let headers = call.headers();
+        match timeout_at(call.deadline, self.services.passage(&call.path, &headers, &call.message)).await {
+            Ok(Passage::Cluster) => {}
+            Ok(Passage::Answered(answer)) => return Outcome::Answered(answer),
+            Ok(Passage::Here) => {
+                let answer = self.here(call).await;
+                return if not_here(&answer) { Outcome::Failed } else { Outcome::Answered(answer) };
+            }
+            Err(_) => return Outcome::Answered(call.fail(&not_now("its files are on their way"))),
+        }
+        let sent = AtomicBool::new(false);
+        let passed = tokio::select! {
+            biased;
+            passed = timeout_at(call.deadline, self.passing.pass(call, &sent)) => passed.ok().flatten(),
+            _ = until(&self.shared, is_apart) => None,
+        };
+        let answer = match passed {
+            Some(Passed::Whole(answer)) => answer,
+            Some(Passed::Stream(stream)) if stream.headers().contains_key(Status::GRPC_STATUS) => {
+                return Outcome::Answered(stream.map(|_| Body::empty()));
+            }
+            Some(Passed::Stream(stream)) => {
+                let yields = (call.path == FILE_CONTENT).then(|| self.passing.nodes.clone());
+                let (shared, language) = (self.shared.clone(), call.language);
+                return Outcome::Answered(stream.map(|body| while_linked(body, shared, yields, language)));
+            }
+            None => {
+                if sent.load(Relaxed) {
+                    call.doubt();
+                }
+                return Outcome::Failed;
+            }
+        };
+        if call.path == v1::FinishUploadRequest::PATH {
+            self.services.uploaded(&answer.message).await;
+        }
+        let applied =
+            answer.head.headers.get(metadata::APPLIED).and_then(|index| index.to_str().ok()?.parse().ok());
+        let Some(index) = applied else { return Outcome::Answered(answer.into_response()) };
+        match timeout_at(call.deadline, self.copied(index)).await {
+            Ok(true) => Outcome::Answered(answer.into_response()),
+            Ok(false) => {
+                call.doubt();
+                Outcome::Uncopied(answer)
+            }
+            Err(_) => {
+                call.doubt();
+                Outcome::Answered(call.fail(&Failure::DeadlineExceeded))
+            }
+        }
+    }
+
+    /// Waits until the copy has what the cluster did at this index; false: the office has gone alone before.
+    async fn copied(&self, index: u64) -> bool {
+        let mut changes = self.shared.changes();
+        loop {
+            changes.mark_unchanged();
+            let (copied, route) =
+                self.shared.look(move |office, now| Ok((office.has_copied(index), office.route(now)))).await;
+            if copied || is_apart(route) || changes.changed().await.is_err() {
+                return copied;
+            }
+        }
+    }
+}
+
+/// The first route that is wanted.
+async fn until(shared: &Shared, wanted: impl Fn(Route) -> bool) -> Route {
+    let found = shared.changes().wait_for(|route| wanted(*route)).await.map(|route| *route);
+    // The sender lives as long as `shared`.
+    found.unwrap_or(Route::Wait)
+}
+
+/// Calls do not go to the cluster, and that is no matter of a moment.
+const fn is_apart(route: Route) -> bool {
+    !matches!(route, Route::Cluster | Route::Wait)
+}
+
+/// A stream of the cluster, which ends when its connection does or the office goes alone. With `yields`, it is read only while the
+/// exchange has room: the node then stops at the stream's window.
+fn while_linked(body: Body, shared: Arc<Shared>, yields: Option<Arc<Nodes>>, language: Language) -> Body {
+    let frames = futures::stream::unfold(Some(body), move |body| {
+        let (shared, yields) = (shared.clone(), yields.clone());
+        async move {
+            let mut body = body?;
+            let next = async {
+                if let Some(nodes) = yields {
+                    nodes.room().await;
+                }
+                body.frame().await
+            };
+            let frame = tokio::select! {
+                biased;
+                _ = until(&shared, is_apart) => None,
+                frame = next => frame.and_then(Result::ok),
+            };
+            let frame = frame.unwrap_or_else(|| {
+                let mut trailers = HeaderMap::new();
+                // The texts are ours: they make valid headers.
+                let _ =
+                    not_now("the way to the cluster has changed").status(language).add_header(&mut trailers);
+                Frame::trailers(trailers)
+            });
+            let goes_on = frame.is_data().then_some(body);
+            Some((Ok::<_, Status>(frame), goes_on))
+        }
+    });
+    Body::new(StreamBody::new(frames))
+}
+
+/// After an attempt that may have taken effect, "not applied" and a denial at the door say nothing of the call.
+fn honest(call: &Call, answer: Response<Body>) -> Response<Body> {
+    let unjudged = [Code::Unavailable, Code::ResourceExhausted, Code::Unauthenticated];
+    let problem = call.is_doubtful().then(|| problem_of(answer.headers())).flatten();
+    match problem.filter(|problem| unjudged.contains(&problem.code)) {
+        Some(problem) => call.fail(&Failure::Unknown { reason: problem.reason }),
+        None => answer,
+    }
+}
+
+/// The office's own answer, unless the call is none that an office decides and the cluster may have done it.
+fn settled(call: &Call, answer: Response<Body>, uncopied: Option<Answer>) -> Response<Body> {
+    let problem = call.is_repeated().then(|| problem_of(answer.headers())).flatten();
+    match (problem, uncopied) {
+        (Some(problem), Some(done))
+            if problem.reason == LINE_NEEDED.code || problem.code == Code::NotFound =>
+        {
+            done.into_response()
+        }
+        (Some(problem), None) if problem.reason == LINE_NEEDED.code => {
+            Failure::Unknown { reason: problem.reason }.status(call.language).into_http()
+        }
+        _ => honest(call, answer),
+    }
+}
+
+/// Why the caller of the clients' listener is not served. The own pages have no connection of that kind.
+fn stranger(request: &Request<Body>) -> Option<Failure> {
+    match &request.extensions().get::<Arc<ConnectionInfo>>()?.caller {
+        Ok(caller) if caller.kind == Kind::Web => None,
+        Ok(_) => Some(Failure::refused(
+            RefusalClass::PermissionDenied,
+            "CERTIFICATE_WRONG_KIND",
+            "Машина офиса отвечает только сертификатам вида web",
+            "an office's machine answers certificates of kind web only",
+        )),
+        Err(error) => Some(Failure::Unauthenticated { reason: error.reason(), detail: error.to_string() }),
+    }
+}
+
+fn fenced() -> Failure {
+    Failure::Refused(okno_domain::refusal::refuse(OFFICE_MACHINE_FENCED))
+}
+
+fn too_long() -> Failure {
+    Failure::refused(
+        RefusalClass::FailedPrecondition,
+        LINE_NEEDED.code,
+        "Офис работал без связи десять дней. Всё принятое сохранено; работа продолжится, когда вернётся связь",
+        "the office has worked alone for ten days; all that it accepted is kept, and work goes on when the line is back",
+    )
+}
