@@ -356,6 +356,13 @@ impl Case {
         if decision.events.iter().any(|event| matches!(event, Event::Stepped(_))) {
             decision = self.with_number(decision, context);
         }
+        let age_ms = told.now_ms.saturating_sub(context.now_ms);
+        // A request has waited for the line: its time for an answer begins now.
+        for send in &mut decision.sends {
+            if let Message::ChannelRequest(request) = &mut send.message {
+                request.expires_ms = request.expires_ms.map(|at_ms| at_ms.saturating_add(age_ms));
+            }
+        }
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let mut case = self.clone();
         for event in &mut decision.events {
@@ -387,8 +394,7 @@ impl Case {
             Err(_) => told.entry.timers().into_iter().filter(of_mark).collect(),
         });
         let mut decision = self.with_notices(decision, context);
-        let rest_ms =
-            (told.now_ms.saturating_sub(context.now_ms) / REST_PART).clamp(REST_MIN_MS, REST_MAX_MS);
+        let rest_ms = (age_ms / REST_PART).clamp(REST_MIN_MS, REST_MAX_MS);
         for timer in &mut decision.timers {
             if let TimerChange::Set { due_ms, .. } = timer
                 && *due_ms <= told.now_ms

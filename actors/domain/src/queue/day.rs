@@ -9,7 +9,7 @@ use super::{
     draft::{At, Draft},
     outside,
     statistics::{DAYS_KEPT, MONTHS_KEPT},
-    types::{Closing, DayEnd},
+    types::Closing,
 };
 use crate::{
     directory::Opening,
@@ -17,6 +17,8 @@ use crate::{
     refusal::{OFFICE_CLOSED, TIMER_UNKNOWN, refuse},
     time::{local_hour_ms, plus_days},
 };
+use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// The timer that removes tickets of past days and everything else whose time is over.
@@ -35,6 +37,19 @@ pub const CLOSE_TICKETS_MAX: usize = 100;
 pub const DUES_MAX: usize = 64;
 /// Parts other than tickets that one sweep removes.
 const SWEEP_PARTS_MAX: usize = 200;
+
+/// The end of an office's day.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DayEnd {
+    pub day: Date,
+    pub closed_ms: i64,
+}
+
+impl DayEnd {
+    pub fn part_name(&self) -> String {
+        format!("day:{}", self.day)
+    }
+}
 
 /// The next night.
 pub(super) fn next_sweep_ms(at: &At<'_>) -> i64 {

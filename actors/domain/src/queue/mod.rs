@@ -43,6 +43,7 @@ mod windows;
 pub use board::{BOARD_TAIL, BoardEntry, BoardNews, BoardState};
 pub use bookings::{BOOKINGS_MAX, Booking, BookingRef, BookingState};
 pub use consultations::{CONSULTATIONS_PER_DAY_MAX, Consultation};
+pub use day::DayEnd;
 pub use hindrances::Hindrance;
 pub use numbers::Numbers;
 pub use officers::{WORK_MAX, Work};
@@ -50,9 +51,9 @@ pub use outside::{OUTSIDE_EVENTS_PER_DAY_MAX, OutsideEvent, OutsideHappened, Out
 pub use share::Share;
 pub use statistics::{Consulted, Counted, Ending, Spread, Statistics, Tally};
 pub use types::{
-    CALLS_MAX, CASES_PER_TICKET_MAX, Closing, Command, DayEnd, Destination, Event, Move, Moved, Part,
-    Purpose, REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_LETTER_MAX, Ticket, TicketRef,
-    TicketState, VisitOutcome,
+    CALLS_MAX, CASES_PER_TICKET_MAX, Closing, Command, Destination, Event, Move, Moved, Part, Purpose,
+    REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_LETTER_MAX, Ticket, TicketRef, TicketState,
+    VisitOutcome,
 };
 pub use v1::TicketV1;
 pub use windows::{Desk, DeskState, Unattended};

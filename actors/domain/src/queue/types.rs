@@ -10,6 +10,7 @@ use super::{
     board::BoardEntry,
     bookings::{Booking, BookingRef},
     consultations::Consultation,
+    day::DayEnd,
     numbers::Numbers,
     officers::Work,
     outside::{OutsideEvent, OutsideHappened, OutsideName, Seen},
@@ -534,19 +535,6 @@ pub struct Moved {
     pub board: u64,
     /// With the final state: what the statistics count.
     pub counted: Option<Box<Counted>>,
-}
-
-/// The end of an office's day.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DayEnd {
-    pub day: Date,
-    pub closed_ms: i64,
-}
-
-impl DayEnd {
-    pub fn part_name(&self) -> String {
-        format!("day:{}", self.day)
-    }
 }
 
 /// What happened. A ticket event carries the ticket as it is afterwards. The first five hold the old form, and are

@@ -31,6 +31,7 @@ mod registers;
 mod registry;
 mod retold_accounts;
 mod retold_cases;
+mod retold_dealings;
 mod retold_laws;
 mod retold_queues;
 mod scans;

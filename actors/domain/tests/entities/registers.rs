@@ -49,7 +49,7 @@ fn column(code: &str, source: Source, kind: ValueKind) -> Column {
     Column { code: code.into(), name: code.to_uppercase(), source, kind, ..Column::default() }
 }
 
-fn permits() -> Definition {
+pub fn permits() -> Definition {
     Definition {
         code: "permits".into(),
         name: "Разрешения".into(),

@@ -68,7 +68,7 @@ pub fn receipt(file: &FileRef) -> Command {
     Command::RecordPrint { sheet: Box::new(sheet), once: true }
 }
 
-fn step(world: &mut World, id: &str, step: Step) -> Reply {
+pub fn step(world: &mut World, id: &str, step: Step) -> Reply {
     world.case(id, &Command::Advance { step }).unwrap()
 }
 
@@ -76,12 +76,12 @@ fn withdraw(world: &mut World, id: &str) {
     world.by(PORTAL, |world| step(world, id, Step::Withdraw { reason: "передумал".into() }));
 }
 
-fn send(world: &mut World, id: &str) {
+pub fn send(world: &mut World, id: &str) {
     step(world, id, Step::Accept);
     step(world, id, Step::SendToAuthority { register_number: "1".into() });
 }
 
-fn result() -> Step {
+pub fn result() -> Step {
     Step::ReceiveResult { reference: "7".into(), note: String::new() }
 }
 
@@ -94,7 +94,7 @@ fn issue(world: &mut World, id: &str) {
     step(world, id, Step::Issue { received_by: "Образцов".into(), paper_copy: false });
 }
 
-fn case<'a>(world: &'a World, id: &str) -> &'a Case {
+pub fn case<'a>(world: &'a World, id: &str) -> &'a Case {
     &world.cases[id].state
 }
 
