@@ -31,8 +31,8 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-/// For connections to nodes that the exchange does not use: between pings, and for each answer.
-const PING: Duration = Duration::from_secs(10);
+/// Between pings, and for each answer: they find a connection that has died while the exchange's own lives.
+const PING: Duration = Duration::from_secs(5);
 /// An exchange that has heard nothing for so long is late: files wait.
 const LATE_AFTER: Duration = Duration::from_millis(700);
 /// Of the headers of a response, in bytes.

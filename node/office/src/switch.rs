@@ -44,8 +44,9 @@ use tokio::{
 use tonic::{Code, Status, body::Body};
 use tower::ServiceExt;
 
-/// Calls under way at a time, each with a request of up to 1 MiB. An open stream is none.
+/// Calls under way at a time, and the bytes of the requests that they hold. An open stream is none.
 const CALLS_MAX: usize = 256;
+const HELD_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Before a call is made again whose way has failed.
 const AGAIN_AFTER: Duration = Duration::from_millis(50);
 /// Reads of catalogue and directory, which pages make for every view and which are most of their bytes (R-R9). The copy has all of
@@ -68,6 +69,7 @@ struct Ways {
     passing: Passing,
     report: watch::Receiver<Report>,
     room: Semaphore,
+    bytes: Semaphore,
     /// By the way that they went.
     calls: IntCounterVec,
 }
@@ -88,7 +90,15 @@ impl Switch {
         report: watch::Receiver<Report>,
         calls: IntCounterVec,
     ) -> Self {
-        Self(Arc::new(Ways { shared, services, passing, report, room: Semaphore::new(CALLS_MAX), calls }))
+        Self(Arc::new(Ways {
+            shared,
+            services,
+            passing,
+            report,
+            room: Semaphore::new(CALLS_MAX),
+            bytes: Semaphore::new(HELD_BYTES_MAX),
+            calls,
+        }))
     }
 }
 
@@ -121,6 +131,10 @@ impl Ways {
         let mut call = match Call::read(request).await {
             Ok(call) => call,
             Err(answer) => return *answer,
+        };
+        let Ok(_bytes) = self.bytes.try_acquire_many(u32::try_from(call.message.len()).unwrap_or(u32::MAX))
+        else {
+            return call.fail(&Failure::exhausted("OVERLOADED", "too many large calls in the office"));
         };
         if let Some(answer) = self.of_the_copy(&call).await {
             return self.counted("copy", answer);

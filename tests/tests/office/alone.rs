@@ -114,7 +114,12 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     assert!(!first.number.is_empty() && first.deadline.is_some(), "{first:?}");
     let print =
         proto::PrintCaseFormRequest { case_id: case.clone(), form: "receipt".into(), ..Default::default() };
-    assert!(officer.call(print).await.unwrap().sheet.contains(&first.number));
+    let receipt = officer.call(print).await.unwrap();
+    let letters = |text: &str| text.replace(|letter: char| !letter.is_alphanumeric(), "");
+    assert!(
+        letters(&receipt.sheet).contains(&letters(&first.number)) && receipt.print.is_some(),
+        "{receipt:?}"
+    );
     officer.finish(&ticket, "1").await.unwrap();
 
     // The head signs in, with the second factor and not without, and receives a visitor from the kiosk on.
