@@ -318,6 +318,10 @@ impl Ledger {
         request.crossed() || self.requests.values().filter(same).count() > 1
     }
 
+    fn is_visit_of(&self, ticket: RequestId, visit: &Request) -> bool {
+        self.requests.get(&ticket).is_some_and(|ticket| ended_mark(&ticket.mark) == visit.mark)
+    }
+
     /// Nobody knows whether it took effect.
     fn is_in_doubt(request: &Request) -> bool {
         request.answer.is_none() || (request.answer == Some(Answer::Refused) && request.crossed())
@@ -342,6 +346,8 @@ impl Ledger {
             let there = match request.leaves {
                 Leaves::Paper => times(request) > 0,
                 Leaves::Nothing => true,
+                // The task of a ticket that is not in force stands for its visit.
+                Leaves::Visit if self.tasks.iter().any(|(id, stands)| !stands && self.is_visit_of(*id, request)) => true,
                 _ => self.arrived.contains_key(&request.key()),
             };
             if !there {

@@ -55,7 +55,8 @@ impl Work<'_> {
             // It may never have heard that its last telling arrived.
             let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
             if !telling.entries.iter().any(taken) {
-                machine.told = first.sequence.saturating_sub(1);
+                // What another copy of its disk has told says nothing of its times either.
+                (machine.told, machine.told_ms) = (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
             }
             machine.anew = false;
         }

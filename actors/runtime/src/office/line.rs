@@ -253,11 +253,12 @@ impl Office {
     }
 
     fn take_standing(&mut self, standing: &Standing, now: Now) {
+        let counted_ms = self.counted(now).unwrap_or(0);
         let saved = &mut self.saved;
         let offset_ms = standing.now_ms - now.wall_ms;
         saved.offset_ms = if offset_ms.abs() < SAME_TIME_MS { 0 } else { offset_ms };
         saved.heard_ms = standing.now_ms;
-        if saved.stamp_ms > standing.now_ms + MINUTE_MS {
+        if saved.stamp_ms.max(counted_ms) > standing.now_ms + MINUTE_MS {
             // The machine's clock had run ahead.
             (saved.stamp_ms, self.line.stamped) = (standing.now_ms, None);
         }
@@ -318,18 +319,29 @@ impl Office {
     /// The cluster's time as far as the machine can tell, milliseconds since the Unix epoch. It goes on when the machine's
     /// clock is set back.
     pub fn time(&self, now: Now) -> i64 {
-        let passed = |(stamp_ms, steady_ms): (i64, u64)| {
-            stamp_ms.saturating_add_unsigned(now.steady_ms.saturating_sub(steady_ms))
-        };
-        let clock_ms = now.wall_ms + self.saved.offset_ms;
+        let clock_ms = now.wall_ms + self.offset(now);
         let floor_ms = self.saved.stamp_ms.max(self.saved.heard_ms);
         // Only then: two clocks of one machine drift apart a little.
         let steady_ms =
-            self.line.stamped.map(passed).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
+            self.counted(now).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
         steady_ms.unwrap_or(clock_ms).max(floor_ms)
     }
 
+    /// The last stamp with what the steady clock has counted since.
+    fn counted(&self, now: Now) -> Option<i64> {
+        let (stamp_ms, steady_ms) = self.line.stamped?;
+        Some(stamp_ms.saturating_add_unsigned(now.steady_ms.saturating_sub(steady_ms)))
+    }
+
+    /// What is added to the machine's clock: nothing, once somebody has set a wrong one right.
+    fn offset(&self, now: Now) -> i64 {
+        let near = |counted_ms: i64| counted_ms.abs_diff(now.wall_ms) < MINUTE_MS.unsigned_abs();
+        let set_right = self.saved.offset_ms.abs() > 2 * MINUTE_MS && self.counted(now).is_some_and(near);
+        if set_right { 0 } else { self.saved.offset_ms }
+    }
+
     pub(super) fn stamp(&mut self, now: Now) -> i64 {
+        self.saved.offset_ms = self.offset(now);
         let stamp_ms = self.time(now);
         self.line.stamped = Some((stamp_ms, now.steady_ms));
         stamp_ms
