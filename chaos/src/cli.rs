@@ -62,6 +62,9 @@ pub struct SimArgs {
     /// Kinds of faults that may happen: `all`, `none`, or names separated by commas
     #[arg(long, value_name = "KINDS")]
     pub kinds: Option<String>,
+    /// Every run has an office that loses its line; otherwise one in sixteen has
+    #[arg(long)]
+    pub office: bool,
     /// Steps of a run before its faults end
     #[arg(long, default_value_t = okno_sim::config::STEPS, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub steps: u64,

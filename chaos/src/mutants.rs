@@ -58,7 +58,8 @@ mod planted {
     /// A fence is the second line behind lanes and joins, so that hardly a run ever reaches it: what reaches it most is closing
     /// and opening entities between their calls, over longer runs.
     fn config(mutant: Mutant, seed: u64) -> Config {
-        let mut config = Config { mutant: Some(mutant), ..Config::new(seed) };
+        let office = Some(mutant >= Mutant::AnswerBeforeCopy);
+        let mut config = Config { mutant: Some(mutant), office, ..Config::new(seed) };
         match mutant {
             Mutant::DropBaseCheck => {
                 config.kinds = [Kind::CloseAndOpen].into();
@@ -78,7 +79,9 @@ mod planted {
                 config.kinds = [Kind::Pause, Kind::ClientCut, Kind::ClockSkew].into();
                 config.steps *= 2;
             }
-            _ if mutant >= Mutant::AnswerBeforeCopy => config.office = Some(true),
+            // Cases mostly answer before the office asks again.
+            Mutant::ReuniteUnsettled => config.kinds = [Kind::LineCut, Kind::CaseClosed].into(),
+            Mutant::HeedGivenUp => config.kinds = [Kind::MachineGivenUp].into(),
             _ => {}
         }
         config

@@ -131,6 +131,9 @@ fn template(args: &SimArgs) -> Result<Config, okno_sim::config::ConfigError> {
     if let Some(kinds) = &args.kinds {
         config.kinds = okno_sim::config::kinds_of(kinds)?;
     }
+    if args.office {
+        config.office = Some(true);
+    }
     config.trace = args.trace;
     Ok(config)
 }

@@ -173,6 +173,7 @@ pub struct Ledger {
     /// Generations that were given up at some time, and those that are not admitted now.
     given_up: BTreeSet<u64>,
     fenced: BTreeSet<u64>,
+    impatient: bool,
     facts: Facts,
     breaches: Breaches,
 }
@@ -258,9 +259,9 @@ impl Ledger {
     pub fn arrived(&mut self, entity: String, mark: String) {
         let of = |request: &&Request| request.entity == entity && request.mark == mark;
         let barred = |request: &&Request| {
-            request.fenced && !request.crossed() && request.decided.is_subset(&self.fenced)
+            request.fenced && request.decided.is_subset(&self.fenced) && !self.is_twice(request)
         };
-        if let Some(request) = self.requests.values().filter(barred).find(of) {
+        if let Some(request) = self.requests.values().filter(of).find(barred) {
             // Another machine's ticket may have its number.
             if request.leaves == Leaves::Paper {
                 self.breaches.add(Invariant::OfficeFenced, format!("the cluster takes {request:?}"));
@@ -285,6 +286,25 @@ impl Ledger {
             self.fenced.remove(&generation);
         } else {
             self.fenced.insert(generation);
+        }
+    }
+
+    /// The cluster may have given up waiting for a case that does not answer.
+    pub fn waits_no_longer(&mut self) {
+        self.impatient = true;
+    }
+
+    /// A machine has undone what it did alone, and works through the cluster again.
+    pub fn returned(&mut self, generation: u64) {
+        let missing = self.in_force().map(|(_, request)| request).find(|request| {
+            request.leaves == Leaves::Paper
+                && request.answer == Some(Answer::Done(Some(generation)))
+                && !self.arrived.contains_key(&request.key())
+        });
+        if let Some(text) =
+            missing.filter(|_| !self.impatient).map(|request| format!("back without {request:?}"))
+        {
+            self.breaches.add(Invariant::OfficeReturns, text);
         }
     }
 
@@ -347,7 +367,11 @@ impl Ledger {
                 Leaves::Paper => times(request) > 0,
                 Leaves::Nothing => true,
                 // The task of a ticket that is not in force stands for its visit.
-                Leaves::Visit if self.tasks.iter().any(|(id, stands)| !stands && self.is_visit_of(*id, request)) => true,
+                Leaves::Visit
+                    if self.tasks.iter().any(|(id, stands)| !stands && self.is_visit_of(*id, request)) =>
+                {
+                    true
+                }
                 _ => self.arrived.contains_key(&request.key()),
             };
             if !there {

@@ -154,6 +154,8 @@ kinds! {
     DaysAlone "days-alone";
     /// A service ends, comes back, or gets another term.
     ServiceChanges "service-changes";
+    /// A case of the office is closed by quarantine for seconds: what is told of it waits.
+    CaseClosed "case-closed";
     /// Another machine is invited; the one before works on until it hears of it, and is admitted later.
     MachineGivenUp "machine-given-up";
     /// An image of the machine's disk is started beside it.

@@ -101,6 +101,31 @@ fn files_outlast_a_loss_of_power_between_file_and_commit() {
 }
 
 #[test]
+fn an_office_loses_and_regains_its_line() {
+    let run = Config { office: Some(true), ..Config::new(0) };
+    let config = BatchConfig { run: run.clone(), first_seed: 0, seeds: 32, threads: 2, until_failure: false };
+    let report = batch(&config, |_| {});
+    assert_eq!(report.failures, 0, "{:?}", report.failed);
+    let never = Kind::ALL.iter().filter(|kind| kind.is_of_office() && !report.injected.contains_key(kind));
+    assert_eq!(never.collect::<Vec<_>>(), [] as [&Kind; 0]);
+    let f = report.facts.office;
+    let reached = [
+        f.linked,
+        f.alone,
+        f.crossed,
+        f.receipts_alone,
+        f.tickets_alone,
+        f.tasks,
+        f.reunions,
+        f.admitted,
+        f.waits,
+    ];
+    assert!(reached.iter().all(|n| *n > 20), "{f:?}");
+    let (first, again) = (Run::new(run.clone()).execute(), Run::new(Config { trace: true, ..run }).execute());
+    assert!(first.same(&again) && first.facts == again.facts, "the same seed, the same office");
+}
+
+#[test]
 fn clusters_of_every_size_and_from_nothing_hold() {
     for nodes in [1, 3, 5] {
         for seed in 0..6 {

@@ -56,7 +56,8 @@ impl Work<'_> {
             let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
             if !telling.entries.iter().any(taken) {
                 // What another copy of its disk has told says nothing of its times either.
-                (machine.told, machine.told_ms) = (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
+                (machine.told, machine.told_ms) =
+                    (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
             }
             machine.anew = false;
         }
@@ -112,10 +113,16 @@ impl Work<'_> {
         Arc::new(Entry { at_ms, ..Entry::clone(entry) })
     }
 
-    fn pass_on(&mut self, entry: Arc<Entry>, verdict: Verdict) {
+    fn pass_on(&mut self, mut entry: Arc<Entry>, verdict: Verdict) {
         // Somebody else has kept hall and sessions since. Cases are what visitors hold papers of.
         if verdict == Verdict::Admitted && !matches!(entry.deed, Deed::Case(_)) {
             return;
+        }
+        if verdict == Verdict::Admitted
+            && let Some(request) = &mut Arc::make_mut(&mut entry).request
+        {
+            // Another copy of its disk may have told it, at any time.
+            request.perhaps_after = Some(0);
         }
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte);
         if entry.entity.is_empty() || entry.entity.len() > 88 || !entry.entity.bytes().all(plain) {

@@ -33,7 +33,7 @@ const SEARCHED_MAX: usize = 256;
 #[derive(Default)]
 struct Known {
     repeated: bool,
-    /// To be remembered: it is not yet, and a caller could still repeat it.
+    /// To be remembered. One that is too old for that goes with the next purge, and stays in the journal.
     new: Option<RequestRef>,
 }
 
@@ -137,15 +137,14 @@ impl<E: Registered> Cell<E> {
             let repeated = known.hash == request.hash && course::refusal_in(&known.reply).is_none();
             return Ok(Known { repeated, new: None });
         }
-        if made_ms >= now_ms - REQUEST_WINDOW_MS {
-            let new =
-                (made_ms <= now_ms + REQUEST_AHEAD_MS).then_some(RequestRef { key, hash: request.hash });
-            return Ok(Known { repeated: false, new });
+        if let Some(after) = request.perhaps_after.filter(|_| made_ms < now_ms - REQUEST_WINDOW_MS) {
+            let since = reader.view().history(&self.key, after, SEARCHED_MAX)?;
+            if since.iter().any(|row| row.request == Some(key.id) && row.principal == key.principal) {
+                return Ok(Known { repeated: true, new: None });
+            }
         }
-        let Some(after) = request.perhaps_after else { return Ok(Known::default()) };
-        let since = reader.view().history(&self.key, after, SEARCHED_MAX)?;
-        let repeated = since.iter().any(|row| row.request == Some(key.id) && row.principal == key.principal);
-        Ok(Known { repeated, new: None })
+        let new = (made_ms <= now_ms + REQUEST_AHEAD_MS).then_some(RequestRef { key, hash: request.hash });
+        Ok(Known { repeated: false, new })
     }
 }
 

@@ -322,8 +322,7 @@ impl Office {
         let clock_ms = now.wall_ms + self.offset(now);
         let floor_ms = self.saved.stamp_ms.max(self.saved.heard_ms);
         // Only then: two clocks of one machine drift apart a little.
-        let steady_ms =
-            self.counted(now).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
+        let steady_ms = self.counted(now).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
         steady_ms.unwrap_or(clock_ms).max(floor_ms)
     }
 

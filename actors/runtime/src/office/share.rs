@@ -43,6 +43,8 @@ const PARTS_AT_ONCE: usize = 128;
 /// Journal rows or entities looked at for one frame: some tens of milliseconds.
 const LOOKS_MAX: usize = 32_768;
 const PAGE: usize = 512;
+/// Pages of the journal whose requests come with a first fetch, as far as one frame holds them: a minute of a busy region.
+const LAST_PAGES: usize = 16;
 /// A copy that is more entries behind is fetched anew: that is quicker.
 const BEHIND_MAX: u64 = 4_000_000;
 /// Cases whose office is remembered.
@@ -140,6 +142,9 @@ impl Source<'_> {
         let frame =
             Frame { fresh: known.is_none(), pieces: Vec::new(), answered: Vec::new(), place, level: false };
         let mut making = Making { frame, bytes: 0, looks: 0 };
+        if making.frame.fresh {
+            self.last_requests(&mut making)?;
+        }
         // A node that lags has nothing to tell.
         if making.frame.place.index <= applied {
             while let Some(filling) = making.frame.place.filling.clone().filter(|_| making.has_room()) {
@@ -277,15 +282,36 @@ impl Source<'_> {
             // Otherwise a later row brings it.
             making.add(self.whole(kind, entity)?);
         }
-        if let Some(id) = row
-            .request
-            .filter(|_| super::DECIDED.contains(&kind) && !planted::is(Mutant::FrameWithoutRequests))
-        {
+        self.take_request(row, kind, making)
+    }
+
+    fn take_request(&self, row: &JournalEntry, kind: Kind, making: &mut Making) -> Result<(), StorageError> {
+        let travels = super::DECIDED.contains(&kind) && !planted::is(Mutant::FrameWithoutRequests);
+        if let Some(id) = row.request.filter(|_| travels) {
             let key = RequestKey { id, principal: row.principal.clone() };
             if let Some(known) = self.view().request(&key)? {
                 making.bytes += 64 + known.reply.body.len();
                 making.frame.answered.push(Answered { key, hash: known.hash, reply: known.reply });
             }
+        }
+        Ok(())
+    }
+
+    /// A first fetch brings what the last requests have changed, and their callers may still repeat them.
+    fn last_requests(&self, making: &mut Making) -> Result<(), StorageError> {
+        let mut before = making.frame.place.index;
+        for _ in 0..LAST_PAGES {
+            let after = before.saturating_sub(PAGE as u64);
+            for row in self.view().journal(after, PAGE)?.iter().rev().filter(|row| row.index <= before) {
+                let Some(entity) = row.entity.as_ref().filter(|_| row.request.is_some()) else { continue };
+                if making.has_room() && self.belongs(kind_of(entity), entity)? {
+                    self.take_request(row, kind_of(entity), making)?;
+                }
+            }
+            if after == 0 || !making.has_room() {
+                break;
+            }
+            before = after;
         }
         Ok(())
     }

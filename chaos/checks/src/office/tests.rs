@@ -85,6 +85,17 @@ fn a_machine_that_was_given_up_is_heard_only_when_admitted() {
 }
 
 #[test]
+fn an_office_is_back_only_when_the_cluster_has_its_papers() {
+    let mut ledger = alone();
+    ledger.arrived(CASE.into(), "d1".into());
+    ledger.returned(1);
+    assert!(matches!(ledger.take_breaches()[..], [(Invariant::OfficeReturns, _)]));
+    ledger.arrived(CASE.into(), "accept".into());
+    ledger.returned(1);
+    assert_eq!(ledger.take_breaches(), []);
+}
+
+#[test]
 fn nobody_waits_for_longer_than_three_seconds() {
     assert_eq!(judged(&["d1", "accept"], |ledger, _| ledger.waited(3_000, true)), []);
     assert_eq!(judged(&["d1", "accept"], |ledger, _| ledger.waited(3_001, false)), [Invariant::OfficeGoesOn]);

@@ -1,8 +1,12 @@
 //! What goes wrong in an office and on its line. Each kind is counted when it strikes, which may be later than it was planned.
 
 use super::{Happening, Offices, machine::Machine, people, region};
-use crate::{config::Kind, world::World};
-use okno_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+use crate::{config::Kind, faults::Undo, world::World};
+use okno_domain::{
+    entity::Kind as EntityKind,
+    time::{DAY_MS, HOUR_MS, MINUTE_MS},
+};
+use okno_runtime::work::entity_key;
 use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 
@@ -109,6 +113,12 @@ impl Offices {
                 let (active, days) = (r.gen_bool(0.5), r.gen_range(1..20));
                 self.people.script.push_back(region::service(active, days));
                 return Some(format!("active: {active}, {days} days"));
+            }
+            Kind::CaseClosed => {
+                let case = region::entity(EntityKind::Case, self.people.working.front()?);
+                let (entity, pause_us) = (entity_key(&case).ok()?, r.gen_range(2_000 * MS..9_000 * MS));
+                world.later(r.gen_range(1..2_000 * MS), Undo::CloseAndOpen { entity, left: 2, pause_us });
+                return Some(case.to_string());
             }
             Kind::MachineGivenUp if room && machine.program.is_some() => {
                 // Mostly because nothing is heard of it.

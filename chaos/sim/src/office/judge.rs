@@ -31,7 +31,7 @@ use okno_runtime::{
     work::entity_ref,
 };
 use okno_storage::{
-    commit::{Commit, EntityKey, Record},
+    commit::{Commit, EntityKey, Record, TimerChange},
     error::StorageError,
     state::StateView,
 };
@@ -142,7 +142,14 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
             account::Event::SignedIn { session, .. } => Some(session.id.clone()),
             _ => None,
         })),
-        Kind::Outpost => events(kind, records)?.iter().for_each(|event| of_outpost(ledger, event)),
+        Kind::Outpost => {
+            if !records.is_empty()
+                && commit.timers.iter().any(|change| matches!(change, TimerChange::Fire(_)))
+            {
+                ledger.waits_no_longer();
+            }
+            events(kind, records)?.iter().for_each(|event| of_outpost(ledger, event));
+        }
         _ => {}
     }
     marks.into_iter().for_each(|mark| ledger.arrived(this.to_string(), mark));

@@ -294,8 +294,12 @@ impl Offices {
                 s.verdict, s.keeping, s.told, s.index
             )
         });
+        let waited = machine.route(&world.w) == Some(Route::Wait);
         self.run(world, at, |office, now| office.heard(said, now));
         let machine = &mut self.machines[at];
+        if waited && !machine.stolen && machine.route(&world.w) == Some(Route::Cluster) {
+            world.w.watch.office.iter_mut().for_each(|ledger| ledger.returned(machine.pass.generation));
+        }
         if world.w.trace.on() {
             let status = machine.status(&world.w);
             world.note(|| format!("m{at} is {status:?}"));

@@ -62,7 +62,7 @@ pub struct People {
     pub admit_us: u64,
     /// Every case that somebody tried to open, and those of the office that are worked on.
     pub cases: Vec<String>,
-    working: VecDeque<String>,
+    pub working: VecDeque<String>,
     /// Of visitors who have not come, with who booked.
     bookings: Vec<(BookingRef, Principal)>,
     marks: u64,
@@ -381,7 +381,7 @@ impl Offices {
                 let gone = |machine: &&mut Machine| machine.stolen || machine.invitation.is_some();
                 self.machines.iter_mut().filter(gone).for_each(Machine::switch_off);
                 self.machines.push(Machine::invited(*code, &mut self.rng));
-                self.people.admit_us = world.w.now + self.rng.gen_range(0..5_000_000);
+                self.people.admit_us = world.w.now + self.rng.gen_range(0..12_000_000);
             }
             (AnyCommand::Case(case::Command::Open(opening)), _) if opening.office == OFFICE => {
                 self.people.working.push_front(request.target.id.clone());
