@@ -140,7 +140,7 @@ impl Carrier<'_> {
                 Ok(false) => {}
                 Err(Halt::Later(why) | Halt::Refused(why)) => {
                     tracing::debug!(why, "files and records wait");
-                    (self.under_way, self.pace) = (None, Pace::new());
+                    self.pace = Pace::new();
                 }
             }
             sleep(if fenced { FENCED_EVERY } else { LOOK_EVERY }).await;
@@ -223,13 +223,13 @@ impl Carrier<'_> {
         if received.is_some_and(|received| received >= file.size) {
             let meta = v1::RequestMeta { request_id: uuid::Uuid::now_v7().to_string(), ..Default::default() };
             let request = v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string() };
-            // While the cluster checks and copies it, it has no pieces any more: they are not sent again for that.
-            while let Err(status) = client.finish_upload(self.request(request.clone())).await {
-                if okno_client::read_error(&status).reason() != "FILE_IN_WORK" {
-                    return Err(status.into());
-                }
-                sleep(LOOK_EVERY).await;
+            // A node that has the file whole has no pieces of it any more: after a lost answer it is asked this again.
+            self.under_way = Some((file.clone(), file.size));
+            if let Err(status) = client.finish_upload(self.request(request)).await {
+                self.under_way.take_if(|_| okno_client::read_error(&status).reason() == "UPLOAD_INCOMPLETE");
+                return Err(status.into());
             }
+            self.under_way = None;
             return Ok(self.forget(file).await?);
         }
         // An empty piece asks how far the upload is.

@@ -78,9 +78,9 @@ async fn recorded(cluster: &Cluster, texts: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_breaks_again() {
-    let (cluster, _time) = office::cluster(1).await;
+    let (cluster, time) = office::cluster(1).await;
     let (account, centre) = (office::officer(&cluster).await, cluster.officer());
-    let mut machine = Machine::start(&cluster, Setup::default()).await;
+    let mut machine = Machine::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
     let officer = machine.sign_in(&account).await.unwrap();
 
     // With the line up: a receipt, and a scan that no case names yet.
@@ -92,6 +92,8 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     machine.wait("alone").await;
 
     // Their bytes are not here. The visitor gets the receipt all the same, and the reception goes on with the scan.
+    // Within the same minute it would be the very same sheet.
+    time.forward(Duration::from_secs(120));
     let again = receipt(&officer, &early.case_id).await;
     assert_eq!(again.print.as_ref().unwrap().number, early_receipt.print.as_ref().unwrap().number + 1);
     assert_eq!(reason(officer.client.download_file(&early_scan.id).await), "LINE_NEEDED");
@@ -283,6 +285,11 @@ async fn alone_nothing_is_said_not_to_exist_and_boards_and_tokens_cross_between_
         reason(officer.status().await),
     ];
     assert_eq!(refusals, ["LINE_NEEDED"; 9]);
+
+    // A password takes 19 MiB to check, so they take turns.
+    let before = machine.peak_memory();
+    futures::future::try_join_all((0..6).map(|_| machine.sign_in(&account))).await.unwrap();
+    assert!(machine.peak_memory() - before < 57 << 20, "{} bytes after {before}", machine.peak_memory());
 
     // A workstation has its lease here, and the hall learns of it and of its going.
     let (up, sent) = tokio::sync::mpsc::channel(2);
