@@ -19,13 +19,14 @@ const SERVED: &[(&str, &[&str])] = &[
     ),
     ("CatalogueService", &["GetService", "ListServices", "GetCalendar"]),
     ("CorrespondenceService", &["RecordRequest", "RecordAnswer", "ListWaitingRequests"]),
-    ("DeskService", &["ListDataKinds", "ListKindRequests"]),
+    // Requests to authorities wait in the journal, and leave when the line is back.
+    ("DeskService", &["ListDataKinds", "ProposeRequests", "CheckRequest", "AskKinds", "ListKindRequests"]),
     (
         "DirectoryService",
         &["GetOffice", "ListOffices", "ListWindows", "GetPerson", "ListPeople", "GetQueueSettings"],
     ),
     ("DraftService", &["PutDraft", "GetDraft", "RemoveDraft"]),
-    ("ExchangeService", &["ListExchanges"]),
+    ("ExchangeService", &["AskChannels", "GiveUpAsk", "ListExchanges"]),
     ("FileService", &["UploadPiece", "FinishUpload", "GetFile", "GetFileContent"]),
     (
         "FormService",
@@ -39,7 +40,10 @@ const SERVED: &[(&str, &[&str])] = &[
         ],
     ),
     ("GuideService", &["GetGuide", "ListGuides"]),
-    ("HandoverService", &["ListReadyCases", "GetDocumentSet", "ListInbox", "ReviewApplication"]),
+    (
+        "HandoverService",
+        &["ListReadyCases", "GetDocumentSet", "SendDocumentSet", "ListInbox", "ReviewApplication"],
+    ),
     ("NoticeService", &["ChooseNotices", "ListCaseNotices", "GetNoticeRules"]),
     ("PictureService", &["GetPicture"]),
     (

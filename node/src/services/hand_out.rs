@@ -467,7 +467,7 @@ impl Backend {
 
     /// Waits until this node has applied the commit at `index`.
     pub async fn wait_for_own(&self, index: u64) -> Result<(), Failure> {
-        if self.cluster().applied_index() >= index {
+        if self.ground.office().is_some() || self.ground.applied_index() >= index {
             return Ok(());
         }
         let waited = self.cluster().wait_applied(index, Instant::now() + HAND_OUT_WITHIN).await;

@@ -3,6 +3,7 @@
 
 use okno_client::{Board, BoardWatch, CallError, QueueWatch, v1 as proto};
 use okno_tests::{
+    channel::{self, Policy},
     cluster::Cluster,
     desk::Desk,
     eventually,
@@ -313,4 +314,41 @@ async fn alone_nothing_is_said_not_to_exist_and_boards_and_tokens_cross_between_
     let third = officer.call_next(OFFICE, "1").await.unwrap();
     assert!(shows(&mut watch, &mut board, &[&third]).await, "so does the cluster");
     assert_eq!(reason(follow(of_the_office).next().await), "PAGE_TOKEN_STALE");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_made_alone_waits_and_leaves_once_with_its_bytes() {
+    let (cluster, _time) = office::cluster(1).await;
+    let (account, admin) = (office::officer(&cluster).await, cluster.admin());
+    admin.call(channel::install(&channel::module(&Policy::default()))).await.unwrap();
+    let machine = Machine::start(&cluster, Setup::default()).await;
+    let officer = machine.sign_in(&account).await.unwrap();
+    machine.line.cut();
+    machine.wait("alone").await;
+
+    let case = office::apply(&officer, OFFICE, 1).await.unwrap().case_id;
+    let body = channel::body_of(&case);
+    officer.call(channel::ask(&case, "extract", &body)).await.unwrap();
+    let made = channel::exchanges(&officer, &case).await.unwrap().exchanges;
+    assert_eq!(made.len(), 1);
+    let proposals = proto::ProposeRequestsRequest { case_id: case.clone(), read: None };
+    officer.call(proposals).await.unwrap();
+    machine.line.mend();
+    machine.settled().await;
+
+    let connector = channel::connector(&cluster, "egrn-1");
+    let pull = || proto::PullMessagesRequest {
+        channel: channel::CHANNEL.into(),
+        instance: "test".into(),
+        messages: 8,
+        ..Default::default()
+    };
+    let taken = eventually("the request is in the channel", WITHIN, async || {
+        let taken = connector.call(pull()).await.unwrap().deliveries;
+        if taken.is_empty() { Err("none") } else { Ok(taken) }
+    })
+    .await;
+    let seen: Vec<_> = taken.iter().map(|one| (&one.message_id, &one.body[..])).collect();
+    assert_eq!(seen, [(&made[0].message_id, &body[..])]);
+    assert!(connector.call(pull()).await.unwrap().deliveries.is_empty());
 }

@@ -6,7 +6,7 @@
 use super::{
     Office,
     disk::{self, JOURNAL, PENDING, Phase, UNDO},
-    share::{BY_PARTS, CLOSED, body_of, kind_of},
+    share::{BY_PARTS, CLOSED, OF_PEOPLE, body_of, is_own_person, kind_of},
     wire::{Frame, Piece},
 };
 use crate::{
@@ -17,7 +17,6 @@ use crate::{
 use okno_domain::{
     case,
     entity::{Entity, Kind, Row},
-    outpost::has_account,
     rows::{self, Table},
     time::DAY_MS,
     with_kind,
@@ -191,9 +190,11 @@ impl Office {
     /// Removes the accounts of those who no longer work here.
     fn strangers(&self) -> Result<Batch, StorageError> {
         let (world, mut batch) = (self.env.worlds.current()?, Batch::default());
-        for entity in self.state.reader().view().entities(Kind::Account.name(), None, usize::MAX)? {
-            if !has_account(&world.directory, &self.office, entity.id()) {
-                self.remove(&entity, &mut batch)?;
+        for kind in OF_PEOPLE {
+            for entity in self.state.reader().view().entities(kind.name(), None, usize::MAX)? {
+                if !is_own_person(&world.directory, &self.office, &entity) {
+                    self.remove(&entity, &mut batch)?;
+                }
             }
         }
         Ok(batch)

@@ -53,8 +53,18 @@ const OWNERS_MAX: usize = 100_000;
 /// Large entities: only their changed parts travel. They have no rows.
 pub(super) const BY_PARTS: [Kind; 3] = [Kind::Catalogue, Kind::Directory, Kind::Queue];
 /// The kinds of the first fetch, in its order. Open cases follow.
-const KINDS: [Kind; 7] =
-    [Kind::Catalogue, Kind::Directory, Kind::Queue, Kind::Account, Kind::Form, Kind::Guide, Kind::Draft];
+const KINDS: [Kind; 8] = [
+    Kind::Catalogue,
+    Kind::Directory,
+    Kind::Queue,
+    Kind::Account,
+    Kind::Signatory,
+    Kind::Form,
+    Kind::Guide,
+    Kind::Draft,
+];
+/// What is kept of the office's own people and devices alone. Requests to authorities name the officer's СНИЛС.
+pub(super) const OF_PEOPLE: [Kind; 2] = [Kind::Account, Kind::Signatory];
 /// Cases that an office has no more to do with.
 pub const CLOSED: [State; 4] = [State::Issued, State::Withdrawn, State::Unclaimed, State::Archived];
 
@@ -241,7 +251,7 @@ impl Source<'_> {
         for (entity, names) in touched {
             // Not for a block of case numbers, which changes the root alone. The part of timers is always named.
             if kind_of(&entity) == Kind::Directory && names.len() > 1 {
-                self.accounts(making)?;
+                OF_PEOPLE.into_iter().try_for_each(|kind| self.people(kind, making))?;
             }
             let part = |name: Bytes| Ok((name.clone(), self.view().part(&entity, &name)?));
             let parts = names.into_iter().map(part).collect::<Result<_, StorageError>>()?;
@@ -316,15 +326,14 @@ impl Source<'_> {
         Ok(())
     }
 
-    /// All of the office's accounts: a change of the directory may have made others its own.
-    fn accounts(&self, making: &mut Making) -> Result<(), StorageError> {
+    /// All that the office has of a kind of [`OF_PEOPLE`]: a change of the directory may have made others its own.
+    fn people(&self, kind: Kind, making: &mut Making) -> Result<(), StorageError> {
         let mut after = None;
         loop {
-            let found = self.view().entities(Kind::Account.name(), after.as_ref(), PAGE)?;
-            for entity in found.iter().filter(|entity| has_account(self.directory, self.office, entity.id()))
-            {
+            let found = self.view().entities(kind.name(), after.as_ref(), PAGE)?;
+            for entity in found.iter().filter(|entity| is_own_person(self.directory, self.office, entity)) {
                 making.frame.pieces.retain(|piece| piece.entity != *entity);
-                making.add(self.whole(Kind::Account, entity)?);
+                making.add(self.whole(kind, entity)?);
             }
             let Some(last) = found.into_iter().next_back() else { return Ok(()) };
             after = Some(last);
@@ -339,7 +348,7 @@ impl Source<'_> {
         Ok(match kind {
             Kind::Queue => entity.id() == self.office,
             Kind::Draft => self.is_own_draft(entity),
-            Kind::Account => has_account(self.directory, self.office, entity.id()),
+            Kind::Account | Kind::Signatory => is_own_person(self.directory, self.office, entity),
             Kind::Case => self.is_own_case(entity)?,
             other => KINDS.contains(&other),
         })
@@ -390,6 +399,16 @@ pub(super) fn body_of(kind: Kind, entity: &EntityKey, root: &Record) -> Result<O
         _ => Ok(None),
     };
     body.map_err(|error| unreadable(entity, &error))
+}
+
+/// Of an entity of a kind of [`OF_PEOPLE`].
+pub(super) fn is_own_person(directory: &Directory, office: &str, entity: &EntityKey) -> bool {
+    match kind_of(entity) {
+        Kind::Signatory => {
+            has_account(directory, office, &account::account_id(account::Holder::Operator, entity.id()))
+        }
+        _ => has_account(directory, office, entity.id()),
+    }
 }
 
 /// Of an entity of the share.

@@ -98,8 +98,13 @@ impl Backend {
         for one in asked(case).filter(|one| one.kind == kind.code && Some(one.body.sha256) != hash) {
             let open =
                 case.requests().any(|request| request.number == one.number && request.answered_ms.is_none());
-            if open && self.sent_fields(one)?.is_some_and(|sent| kind.asks_the_same(&sent, fields)) {
-                return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
+            match open.then(|| self.sent_fields(one)).transpose()? {
+                Some(Some(sent)) if kind.asks_the_same(&sent, fields) => {
+                    return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
+                }
+                // An office has only the bodies that it has made alone.
+                Some(None) if self.ground.office().is_some() => return Err(super::ground::line_needed()),
+                _ => {}
             }
         }
         Ok(())
@@ -116,7 +121,7 @@ impl Backend {
             let earlier =
                 asked(case).find(|one| one.number == told.again).ok_or_else(|| unknown(told.again))?;
             let (_, kind) = case.askable(&earlier.kind, catalogue).map_err(Failure::Refused)?;
-            let fields = self.sent_fields(earlier)?.ok_or_else(body_forgotten)?;
+            let fields = self.sent_fields(earlier)?.ok_or_else(|| self.ground.absent(body_forgotten()))?;
             return match (told.next_page, kind.paged) {
                 (false, _) => Ok((kind, kind.again(fields, &filling))),
                 (true, true) => Ok((kind, kind.again(fields.next_page(), &filling))),
