@@ -458,3 +458,86 @@ impl Words<'_> {
         self.language.pick(russian, name)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use okno_domain::{
+        catalogue::Catalogue,
+        entity::{Entity, Origin, Principal},
+        outpost::{Done, Finding, Footing},
+        refusal::{CASE_UNKNOWN, refuse},
+    };
+    use std::sync::Arc;
+
+    fn worded(doubt: &Doubt, language: Language) -> v1::OfficeTask {
+        let events = vec![case::Event::DocumentRemoved { number: 2 }];
+        let principal = Principal { kind: "operator".into(), id: "anna".into() };
+        let entry = Entry {
+            sequence: 9,
+            at_ms: 0,
+            entity: "a".into(),
+            origin: Origin { principal, workstation: String::new() },
+            request: None,
+            footing: Footing::default(),
+            deed: Deed::Case(Done { command: None, events, reply: None }),
+            sends: Vec::new(),
+            timers: Vec::new(),
+        };
+        let finding = Arc::new(Finding { entry: Arc::new(entry), doubt: doubt.clone() });
+        let world = World {
+            index: 0,
+            catalogue: Arc::new(Catalogue::empty("")),
+            directory: Arc::new(Directory::empty("")),
+        };
+        task(&Task { number: 1, found_ms: 0, finding }, "tikhaya", None, &world, language)
+    }
+
+    #[test]
+    fn every_cause_has_words_in_both_languages() {
+        let at = "86400000";
+        let doubts = [
+            (Doubt::new(Why::ServiceEnded, true).with("service", "s"), "Услугу больше не оказывают: s"),
+            (
+                Doubt::new(Why::TermChanged, true).with("deadline", "2027-01-15"),
+                "Срок по данным центра: 15.01.2027",
+            ),
+            (
+                Doubt::new(Why::CaseMoved, false)
+                    .with("by", "portal/region")
+                    .with("at_ms", at)
+                    .with("step", "withdraw")
+                    .with("state", "withdrawn"),
+                "Состояние: отозвано заявителем; Когда: 02.01.1970 00:00; Кто: портал region",
+            ),
+            (
+                Doubt::new(Why::SlotTaken, true)
+                    .with("booking", "123456")
+                    .with("slot_ms", at)
+                    .with("reference", ""),
+                "Другая запись: 123456; На время: 02.01.1970 00:00",
+            ),
+            (Doubt::new(Why::BookingCancelled, true).with("booking", "123456"), "Запись отменена: 123456"),
+            (Doubt::new(Why::NameTwice, true).with("number", "1"), "Номер, который дал центр: 1"),
+            (
+                Doubt::new(Why::PersonBarred, false).with("account", "new-password"),
+                "Учётная запись: пароль сменён",
+            ),
+            (Doubt::refused(refuse(CASE_UNKNOWN)), &*format!("Отказ: {}", CASE_UNKNOWN.text_ru)),
+            (Doubt::new(Why::ClockWrong, true).with("at_ms", at), "Записано временем: 02.01.1970 00:00"),
+            (
+                Doubt::new(Why::EntriesMissing, true).with("told", "4"),
+                "Нет записей журнала офиса между: 4 … 9",
+            ),
+        ]
+        .map(|(doubt, text)| (doubt, text.to_owned()));
+        for (doubt, in_cluster) in doubts {
+            let (russian, english) = (worded(&doubt, Language::Russian), worded(&doubt, Language::English));
+            assert_eq!(russian.in_cluster.join("; "), in_cluster);
+            assert_eq!(russian.in_office, ["Документ № 2 исключён"]);
+            assert!(!russian.title.is_ascii() && !russian.advice.is_ascii(), "{russian:?}");
+            let all = format!("{english:?}");
+            assert!(!all.contains(|letter| ('А'..='я').contains(&letter)), "{all}");
+        }
+    }
+}

@@ -37,6 +37,8 @@ const GATHER: Duration = Duration::from_millis(10);
 /// Pause before the answer to a command that was refused: the machine gives it again at once.
 const REFUSED_PAUSE: Duration = Duration::from_millis(100);
 const EVENTS_MAX: usize = 256;
+/// Pause for each of them: the lines of ten days alone must leave room in the node's log for its own.
+const EVENT_PAUSE: Duration = Duration::from_micros(200);
 /// Characters of each text of an office's security line.
 const TEXT_MAX: usize = 256;
 
@@ -278,12 +280,15 @@ impl OfficeLineService for OfficeLine {
         &self,
         request: Request<v1::RecordOfficeEventsRequest>,
     ) -> Result<Response<v1::RecordOfficeEventsResponse>, Status> {
+        let machines = self.machines.clone();
         let handler = |backend: Arc<Backend>,
                        context: CallContext,
                        message: v1::RecordOfficeEventsRequest| async move {
             if message.events.len() > EVENTS_MAX {
                 return Err(Failure::field("events", "не больше 256", "expected at most 256"));
             }
+            let _place = machines.exchange(&context.caller().id)?;
+            tokio::time::sleep(EVENT_PAUSE * u32::try_from(message.events.len()).unwrap_or(0)).await;
             let lines: Result<Vec<_>, _> =
                 message.events.iter().map(|event| security_line(&context, event)).collect();
             lines?.into_iter().try_for_each(|line| backend.security.record(line)).map_err(|error| {

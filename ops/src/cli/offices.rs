@@ -27,7 +27,7 @@ pub enum OfficeCommand {
     },
     /// Fence an office's machine, which is stolen or broken; the cluster keeps the hall again
     GiveUp { office: String },
-    /// Let a machine that was given up open its disk and tell what it did to cases
+    /// Let a machine that was given up open its disk and tell what it did to cases, for a week
     Admit {
         office: String,
         /// As `office list` shows it
@@ -62,7 +62,7 @@ pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failur
         OfficeCommand::Admit { office, generation } => {
             let request = v1::AdmitMachineRequest { meta: session.meta(), office, generation };
             output::print(session.format, &session.call(request).await?, |_| {
-                "admitted: start the machine, and it tells what it did to cases".to_owned()
+                "admitted: start the machine within a week, and it tells what it did to cases".to_owned()
             });
         }
         OfficeCommand::List { office } => {

@@ -4,7 +4,7 @@
 use okno_client::{CallError, OnBehalf, v1 as proto};
 use okno_proto::metadata;
 use okno_tests::{
-    cluster::{Cluster, Pair, shipped_catalogue},
+    cluster::{Cluster, Pair, bare, shipped_catalogue, sibling},
     desk::{self, Desk},
     eventually,
     members::oknoctl,
@@ -61,6 +61,14 @@ async fn is_recorded(cluster: &Cluster, text: &str) {
 async fn alarm(cluster: &Cluster, kind: &str) -> Result<String, ()> {
     let alarms = cluster.admin().call(proto::ListAlarmsRequest {}).await.unwrap().alarms;
     alarms.into_iter().find(|alarm| alarm.kind == kind).map(|alarm| alarm.reason).ok_or(())
+}
+
+/// What `oknoctl` prints for people.
+async fn table(cluster: &Cluster, arguments: &[&str]) -> String {
+    let mut command = tokio::process::Command::from(bare(&sibling("oknoctl")));
+    let output = command.arg("--config").arg(&cluster.file.context).args(arguments).output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 /// Calls of a node as a machine passes them through, made by hand to see their headers.
@@ -210,13 +218,16 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     ByHand::new(&cluster, &neighbour.pair, &first, &officer.session)
         .is_refused("OFFICE_MACHINE_FENCED")
         .await;
-    let bare = cluster.desk_with(&second.pair);
+    let unjoined = cluster.desk_with(&second.pair);
     let of = OnBehalf { session: officer.session.clone(), ..OnBehalf::default() };
-    let with_session = Desk { client: bare.client.on_behalf(of) };
+    let with_session = Desk { client: unjoined.client.on_behalf(of) };
     assert_eq!(reason(with_session.tickets(QUIET_OFFICE).await), "OFFICE_MACHINE_FENCED");
-    assert_eq!(reason(bare.call(proto::RecordOfficeEventsRequest::default()).await), "OFFICE_MACHINE_FENCED");
+    assert_eq!(
+        reason(unjoined.call(proto::RecordOfficeEventsRequest::default()).await),
+        "OFFICE_MACHINE_FENCED"
+    );
     let garbage = proto::ExchangeWithOfficeRequest { ask: b"no ask at all".to_vec().into() };
-    assert_eq!(reason(bare.call(garbage.clone()).await), "FIELD_INVALID");
+    assert_eq!(reason(unjoined.call(garbage.clone()).await), "FIELD_INVALID");
     assert_eq!(reason(cluster.desk("web", "pages").call(garbage).await), "METHOD_NOT_ALLOWED");
 
     // Of two copies of a disk, the one that started last counts; the other's streams end.
@@ -344,7 +355,6 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
         "OFFICE_FOREIGN"
     );
     let found = centre.call(request.clone()).await.unwrap();
-    println!("{found:#?}");
     let about: BTreeSet<_> =
         found.tasks.iter().map(|task| (task.why.as_str(), task.stands, &task.case_number)).collect();
     assert_eq!(about, receipts[..2].iter().map(|receipt| ("SERVICE_ENDED", true, &receipt.number)).collect());
@@ -356,12 +366,14 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
             ["the service has ended: Registration of rights to real estate (rosreestr.rights)"]
         );
     }
+    let shown = table(&cluster, &["office", "tasks", QUIET_OFFICE]).await;
+    assert!(shown.contains(&receipts[0].number) && shown.contains("Услугу больше не оказывают"), "{shown}");
+    let shown = table(&cluster, &["office", "list"]).await;
+    assert!(shown.contains("in-charge") && shown.contains("admitted"), "{shown}");
     is_recorded(&cluster, "outpost/tikhaya tasks 1-").await;
     let page =
         centre.call(proto::ListOfficeTasksRequest { after: 1, page_size: 1, ..request }).await.unwrap();
     assert_eq!((&page.tasks[..], page.open), (&found.tasks[1..2], found.open));
-    let russian = oknoctl(&cluster, &["office", "tasks", QUIET_OFFICE]).await.done();
-    assert_eq!(russian["tasks"][0]["title"], "Дело принято по услуге, которую уже не оказывают", "{russian}");
 
     time.forward(Duration::from_secs(3 * 24 * 3600));
     eventually("the alarm of tasks", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await).await;
@@ -373,4 +385,13 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     }
     eventually("no alarm", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await.map_or(Ok(()), Err))
         .await;
+
+    // Nobody has to remember to shut the admitted one out again.
+    time.forward(Duration::from_secs(5 * 24 * 3600));
+    eventually("the admission ends", WITHIN, async || {
+        let stages: Vec<_> =
+            listed(&cluster).await.machines.iter().map(proto::OfficeMachine::stage).collect();
+        (stages == [MachineStage::InCharge, MachineStage::GivenUp]).then_some(()).ok_or(stages)
+    })
+    .await;
 }

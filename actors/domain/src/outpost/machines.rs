@@ -2,7 +2,7 @@
 
 use super::{Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
 use crate::{
-    entity::Refusal,
+    entity::{Refusal, TimerChange},
     exchange::{BodyRef, Content, sha256},
     planted::{self, Fault},
     refusal::{
@@ -15,6 +15,9 @@ use uuid::Uuid;
 
 /// How long an invitation is good.
 const INVITATION_MS: i64 = DAY_MS;
+/// How long an admitted machine may open its disk and tell: its scans may need days. Nobody has to remember to shut it out again.
+const ADMISSION_MS: i64 = 7 * DAY_MS;
+pub(super) const ADMISSION_TIMER: &str = "admission";
 /// Generations of one office: a new machine every month for eighty years.
 const GENERATIONS_MAX: u64 = 1_000;
 /// Bytes of the secret of a disk.
@@ -101,7 +104,21 @@ impl Work<'_> {
             anew: true,
             ..machine.clone()
         });
+        self.end_admissions(Some(self.context.now_ms + ADMISSION_MS));
         Ok(())
+    }
+
+    /// Gives up those whose admission is over, and sets the timer for the next end, which may be `new_end_ms`.
+    pub(super) fn end_admissions(&mut self, new_end_ms: Option<i64>) {
+        let (now_ms, mut ends) = (self.context.now_ms, Vec::from_iter(new_end_ms));
+        for machine in self.outpost.machines().filter(|machine| machine.stage == Stage::Admitted) {
+            match machine.since_ms + ADMISSION_MS {
+                end_ms if end_ms > now_ms => ends.push(end_ms),
+                _ => self.put(Machine { stage: Stage::GivenUp, since_ms: now_ms, ..machine.clone() }),
+            }
+        }
+        let timer = |due_ms| TimerChange::Set { name: ADMISSION_TIMER.to_owned(), due_ms };
+        self.timers.extend(ends.into_iter().min().map(timer));
     }
 
     pub(super) fn claim(&mut self, code: &[u8; 32], pass: &Pass, secret: &Content) -> Result<(), Refusal> {

@@ -182,6 +182,10 @@ impl Work<'_> {
     }
 
     pub(super) fn wake(&mut self, timer: &str) -> Result<(), Refusal> {
+        if timer == super::machines::ADMISSION_TIMER {
+            self.end_admissions(None);
+            return Ok(());
+        }
         if timer != PATIENCE_TIMER {
             return Err(refuse(TIMER_UNKNOWN).with("timer", timer));
         }

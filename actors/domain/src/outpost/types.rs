@@ -69,7 +69,7 @@ pub enum Command {
     },
     /// Fences the office's machine; the cluster keeps the hall again.
     GiveUp,
-    /// Lets a machine that was given up tell its journal.
+    /// Lets a machine that was given up tell its journal, for a week.
     Admit {
         generation: u64,
     },

@@ -213,6 +213,20 @@ fn one_machine_is_the_offices() {
 }
 
 #[test]
+fn an_admission_ends_after_a_week_and_leaves_the_machine_in_charge_alone() {
+    let mut bench = Bench::new();
+    bench.give("admin", &Command::Invite { code: [2; 32], reserve: 0 }).unwrap();
+    bench.give("office", &claim(2, 2)).unwrap();
+    bench.give("admin", &Command::Admit { generation: 1 }).unwrap();
+    for (after_ms, verdict) in [(7 * DAY_MS - 1, Verdict::Admitted), (1, Verdict::Fenced)] {
+        bench.world.now_ms += after_ms;
+        bench.decide(origin("node", "1", ""), |outpost, context| outpost.fire("admission", context)).unwrap();
+        assert_eq!(bench.outpost.judge(&pass(1, 1, 1)), verdict);
+        assert_eq!(bench.outpost.judge(&pass(2, 1, 1)), Verdict::InCharge);
+    }
+}
+
+#[test]
 fn numbers_are_topped_up_and_go_with_their_generation() {
     let mut bench = Bench::new();
     for from in [0, 5_000] {
