@@ -43,8 +43,7 @@ async fn a_line_that_falls_silent_and_then_flaps_costs_seconds_and_no_paper() {
     eprintln!("from the silent line to the next accepted command: {waited:?}");
     // `measure office` holds it to 3 s, on a machine that does nothing else. A wait for TCP or for pings would take longer than this.
     assert!(waited < Duration::from_secs(6), "{waited:?}");
-    let status = machine.status().await.unwrap();
-    assert_eq!((status.state.as_str(), status.things), ("alone", 1), "{status:?}");
+    machine.until("one thing to send", |status| status.state == "alone" && status.things == 1).await;
     let began = Instant::now();
     windows[0].officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
     ledger.keep(&office::receipt(&windows[0].officer, &case, began.elapsed()).await.unwrap());
@@ -143,7 +142,7 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     ledger.assert_on(&cluster).await;
 
     // What is given out now is on paper, and in no backup.
-    let lost = office::apply(&cluster.desk("portal", "region"), OFFICE, ledger.visitor()).await.unwrap();
+    let lost = office::apply_by_portal(&cluster, OFFICE, ledger.visitor()).await.unwrap();
     machine.line.cut();
     machine.wait("alone").await;
     let alone = ledger.receive_all(&windows, 1).await;

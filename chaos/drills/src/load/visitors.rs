@@ -74,7 +74,7 @@ impl Ledger {
 
     /// An application to an office that comes to the cluster from the portal.
     pub async fn apply_by_portal(&self, cluster: &Cluster, office: &str) -> Receipt {
-        let receipt = office::apply(&cluster.desk("portal", "region"), office, self.visitor()).await;
+        let receipt = office::apply_by_portal(cluster, office, self.visitor()).await;
         let receipt = receipt.expect("the portal's application is accepted");
         self.keep(&receipt);
         receipt

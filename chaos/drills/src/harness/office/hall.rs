@@ -52,7 +52,7 @@ impl Hall {
                 workstation: hall.workstation(number),
             };
             admin.call(proto::PutWindowRequest { meta: None, window: Some(window) }).await.expect("a window");
-            let id = format!("{code}-{number}");
+            let id = Self::officer(code, number);
             let person = proto::OfficePerson {
                 person_id: id.clone(),
                 name: format!("Примеров Номер {number}"),
@@ -63,6 +63,11 @@ impl Hall {
             hall.officers.push(account(cluster, AccountKind::Operator, &id).await);
         }
         hall
+    }
+
+    /// Id of the officer at a window.
+    pub(super) fn officer(office: &str, window: usize) -> String {
+        format!("{office}-{window}")
     }
 
     /// Name of the computer at a window; it has no account yet.

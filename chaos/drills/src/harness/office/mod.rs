@@ -20,7 +20,7 @@ pub use accounts::{Account, Factor, PASSWORD, account, account_with_factor, boar
 pub use hall::{Hall, Window};
 pub use line::{Line, namespaces_here};
 pub use machine::{Machine, PROGRAM, Setup, Status, WITHIN, invite, machines};
-pub use reception::{Receipt, apply, receipt, receive, serve};
+pub use reception::{Receipt, apply, apply_by_portal, receipt, receive, serve};
 pub use time::Time;
 
 use crate::harness::cluster::Cluster;

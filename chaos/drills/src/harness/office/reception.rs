@@ -1,7 +1,9 @@
 //! A visitor's way from the kiosk to the receipt, at a machine or at the cluster.
 
-use super::WITHIN;
+use super::{Hall, WITHIN};
+use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
+use crate::harness::pki::{self, Leaf};
 use crate::harness::{POLL, people};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
@@ -40,17 +42,27 @@ pub async fn receive(
 pub async fn serve(officer: &Desk, office: &str, window: &str, visitor: u32) -> Result<Receipt, CallError> {
     let ticket = officer.call_next(office, window).await?;
     officer.begin(&ticket, window).await?;
-    let receipt = accept(officer, office, visitor, Some(ticket.clone())).await?;
+    let receipt = accept(officer, officer, office, visitor, Some(ticket.clone())).await?;
     officer.finish(&ticket, window).await?;
     Ok(receipt)
 }
 
 /// Accepts an application with three documents, without a ticket.
 pub async fn apply(officer: &Desk, office: &str, visitor: u32) -> Result<Receipt, CallError> {
-    accept(officer, office, visitor, None).await
+    accept(officer, officer, office, visitor, None).await
+}
+
+/// The portal sends an application with three documents to the office of a [`Hall`], whose first officer accepts it from the
+/// inbox. Both call the cluster itself.
+pub async fn apply_by_portal(cluster: &Cluster, office: &str, visitor: u32) -> Result<Receipt, CallError> {
+    let uri = format!("okno://{}/operator/{}", cluster.file.cluster, Hall::officer(office, 1));
+    let leaf = Leaf::client(&uri, pki::fresh_serial());
+    let pair = cluster.authority("clients").issue(cluster.scratch(), &format!("inbox-{visitor}"), &leaf);
+    accept(&cluster.desk("portal", "region"), &cluster.desk_with(&pair), office, visitor, None).await
 }
 
 async fn accept(
+    opener: &Desk,
     officer: &Desk,
     office: &str,
     visitor: u32,
@@ -60,10 +72,10 @@ async fn accept(
         ticket: ticket.as_ref().map(desk::reference),
         ..desk::open(office, visitor)
     };
-    let case_id = officer.call(open).await?.case_id;
+    let case_id = opener.call(open).await?.case_id;
     let documents: Vec<String> = (1..=DOCUMENTS).map(|n| format!("бумага {visitor}/{n}")).collect();
     for reference in &documents {
-        officer.add(&case_id, reference).await?;
+        opener.add(&case_id, reference).await?;
     }
     let began = Instant::now();
     officer.step(&case_id, Step::Accept(proto::AcceptStep::default())).await?;
