@@ -32,6 +32,8 @@ const APART: u32 = 125;
 const LEFT_OUT: u32 = 100;
 /// Codes of bookings by the remainder that tells generations apart. Prime, so that few differences of generations share one.
 const REMAINDERS: u32 = 11;
+/// One code in so many is the cluster's while an office is alone: some 11,000 a day.
+const APART_SHARE: u32 = 8;
 
 /// The place before the first sequence of the present generation; 0 in a cluster that was never restored.
 fn place(context: &Context<'_>) -> u64 {
@@ -44,10 +46,14 @@ pub(super) fn next_sequence(last: u64, context: &Context<'_>) -> u64 {
     last.max(place(context)) + 1
 }
 
-/// A code for a booking, below `codes`, from a random number.
-pub(super) fn code(random: u32, codes: u32, context: &Context<'_>) -> u32 {
+/// A code for a booking, below `codes`, from a random number. `apart`: the office's machine gives codes too, and neither side
+/// sees the other's.
+pub(super) fn code(random: u32, codes: u32, apart: bool, context: &Context<'_>) -> u32 {
     let remainder = u32::try_from(context.fence.generation % u64::from(REMAINDERS)).unwrap_or(0);
-    random % (codes / REMAINDERS) * REMAINDERS + remainder
+    let places = codes / REMAINDERS;
+    let kept_apart = if level::allows(context.level, level::OFFICES) { places / APART_SHARE } else { 0 };
+    let place = if apart && kept_apart > 0 { random % kept_apart } else { kept_apart + random % (places - kept_apart) };
+    place * REMAINDERS + remainder
 }
 
 impl Root {

@@ -269,6 +269,21 @@ fn a_visitor_who_came_with_a_cancelled_booking_keeps_the_ticket_and_one_who_did_
 }
 
 #[test]
+fn once_the_cluster_knows_of_the_break_its_codes_are_not_the_offices() {
+    let mut apart = Apart::of(hall(false));
+    apart.cluster.say_alone(true);
+    let (mut theirs, mut ours) = (Vec::new(), Vec::new());
+    for hour in 10..18 {
+        // The same request ids: the same random numbers.
+        let request = apart.lose(|_| ());
+        theirs.push(apart.cluster.by(PORTAL, |world| book(world, &format!("2026-03-03T{hour}:00"))).code);
+        ours.push(apart.repeat(request, |world| book(world, &format!("2026-03-04T{hour}:00"))).code);
+    }
+    assert!(theirs.iter().all(|code| code.as_str() < "124993"), "{theirs:?}");
+    assert!(ours.iter().all(|code| code.as_str() >= "124993"), "{ours:?}");
+}
+
+#[test]
 fn a_code_that_was_given_twice_keeps_both_slots() {
     let mut apart = Apart::of(hall(false));
     // Codes follow from request ids.
