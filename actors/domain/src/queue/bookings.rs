@@ -250,7 +250,8 @@ impl Queue {
         (0..CODES_TRIED_MAX)
             .map(|n| {
                 let [a, b, c, d, ..] = *at.context.fresh_id(n).as_bytes();
-                let code = restored::code(u32::from_be_bytes([a, b, c, d]), CODES, self.is_alone(), at.context);
+                let code =
+                    restored::code(u32::from_be_bytes([a, b, c, d]), CODES, self.is_alone(), at.context);
                 BookingRef { day, code: format!("{code:06}") }
             })
             .find(|name| !self.bookings.contains_key(name))

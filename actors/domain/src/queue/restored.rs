@@ -52,7 +52,11 @@ pub(super) fn code(random: u32, codes: u32, apart: bool, context: &Context<'_>) 
     let remainder = u32::try_from(context.fence.generation % u64::from(REMAINDERS)).unwrap_or(0);
     let places = codes / REMAINDERS;
     let kept_apart = if level::allows(context.level, level::OFFICES) { places / APART_SHARE } else { 0 };
-    let place = if apart && kept_apart > 0 { random % kept_apart } else { kept_apart + random % (places - kept_apart) };
+    let place = if apart && kept_apart > 0 {
+        random % kept_apart
+    } else {
+        kept_apart + random % (places - kept_apart)
+    };
     place * REMAINDERS + remainder
 }
 
