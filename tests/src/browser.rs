@@ -166,10 +166,10 @@ impl Browser {
         serde_json::from_value(found).expect("texts")
     }
 
-    /// Fails when [`Browser::faults`] finds something. `OKNO_PICTURES` names a folder for a picture of the page: not all can be checked.
+    /// Fails when [`Browser::faults`] finds something. `OKNO_SHOTS` names a folder for a picture of the page: not all can be checked.
     pub async fn is_accessible(&self) {
         let faults = self.faults().await;
-        if let Some(folder) = std::env::var_os("OKNO_PICTURES") {
+        if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
             let file = PathBuf::from(folder).join(format!("page{}.png", self.path().await.replace('/', "-")));
             std::fs::write(file, self.client.screenshot().await.expect("a picture"))
                 .expect("a folder for pictures");

@@ -4,6 +4,7 @@
 use super::{
     home,
     pictures::{Part, keep},
+    scans::scan_in_reception,
 };
 use okno_client::v1::{self as proto, AccountKind, advance_case_request::Step};
 use okno_tests::{
@@ -58,7 +59,9 @@ async fn a_reception_goes_on_whatever_happens_to_the_line() {
     scene.task(&case).await;
     for trouble in [Trouble::Silence, Trouble::Flapping, Trouble::LeaderLostInTheSync, Trouble::NodeRestored]
     {
+        let began = Instant::now();
         scene.play(trouble).await;
+        println!("{trouble:?}: the scene took {:?}", began.elapsed());
     }
     scene.given_up().await;
 }
@@ -77,9 +80,9 @@ impl Scene {
         cluster.wait_ready().await;
         cluster.fill().await;
         queue::levelled(&cluster).await;
-        // All five scenes within one day of the office, whenever the test runs: from 01:00 on.
+        // All five scenes within one day of the office, whenever the test runs: from 10:42 on.
         let (day, now) = (24 * 3_600, seconds(desk::now().into()) + 7 * 3_600);
-        time.forward(Duration::from_secs((day + 3_600 - now % day).unsigned_abs()));
+        time.forward(Duration::from_secs((day + (10 * 60 + 42) * 60 - now % day).unsigned_abs()));
 
         let officer = office::account_with_factor(&cluster, people::OFFICER).await;
         office::account(&cluster, AccountKind::Operator, people::HEAD).await;
@@ -123,12 +126,7 @@ impl Scene {
     /// A visitor takes a ticket, and is called.
     async fn call(&mut self) -> String {
         self.visitors += 1;
-        self.kiosk.press("Подать документы").await;
-        self.kiosk.press("Найти по слову").await;
-        for letter in ["п", "р", "а", "в"] {
-            self.kiosk.click(&format!("[data-type={letter}]")).await;
-        }
-        self.kiosk.press("Государственная регистрация прав").await;
+        self.kiosk.press("Консультация и другое").await;
         self.kiosk.has_printed(self.visitors).await;
         let ticket = self.kiosk.text(".slip .ticket").await;
         self.kiosk.client.execute("go('/kiosk/over')", Vec::new()).await.expect("a page");
@@ -144,13 +142,19 @@ impl Scene {
         let clerk = &self.clerk;
         clerk.see("#strip .ticket[data-state=called]", &ticket).await;
         clerk.keys(key::F8).await;
-        clerk.see("#q-hint", "Государственная регистрация прав").await;
-        clerk.keys(key::ENTER).await;
+        clerk.see("#strip .ticket[data-state=in-service]", &ticket).await;
+        clerk.go(&format!("{}/reception", self.machine.pages)).await;
+        clerk.fill("q", "регистрация прав").await;
+        clerk.press("Государственная регистрация прав").await;
         clerk.fill("document", &format!("0000 {:06}", self.visitors)).await;
         clerk.fill("last_name", "Образцова").await;
         clerk.fill("first_name", "Анна").await;
         clerk.keys(key::CTRL_ENTER).await;
         clerk.see("#documents", "Заявление").await;
+        if trouble == Trouble::Silence {
+            // It has gone to the cluster, and the case that names it is made alone.
+            scan_in_reception(clerk, &["page.jpg"], "1 страница").await;
+        }
         clerk.keys(key::CTRL_ENTER).await;
         clerk.see("#accept button", "Принять документы").await;
 
@@ -173,6 +177,8 @@ impl Scene {
         if trouble == Trouble::Cut {
             self.what_waits(&number).await;
             self.offer_the_service(false).await;
+        } else if trouble == Trouble::Silence {
+            self.what_works().await;
         }
         clerk.click("#strip [data-key=F10]").await;
         clerk.see("#strip [data-key=F2]", "").await;
@@ -214,23 +220,51 @@ impl Scene {
     async fn what_waits(&self, number: &str) {
         let clerk = &self.clerk;
         clerk.is_accessible().await;
-        keep(clerk, "alone", Part { left: 0, top: 0, width: 1280, height: 260 }).await;
+        keep(clerk, "alone", Part { left: 0, top: 0, width: 1280, height: 286 }).await;
         clerk.press("Открыть дело").await;
         clerk.see("h1", number).await;
         clerk.see("#history .waits", "неполная").await;
         clerk.see("#history li", "Документы приняты").await;
-        clerk.see("#asks .waits", "когда появится связь").await;
         clerk.is_accessible().await;
         clerk.press("Дела").await;
         clerk.fill("find", "Нездешняя").await;
         clerk.see("#only-open", "только открытые дела").await;
-        clerk.press("Выдача").await;
-        clerk.see("#found", "К выдаче ничего нет").await;
         clerk.press("Жалобы").await;
         clerk.see("#line-needed", "связь").await;
         clerk.is_accessible().await;
         let elsewhere = clerk.client.execute("return others()", Vec::new()).await.expect("a page");
         assert_eq!(elsewhere, Value::Array(Vec::new()), "the page stays at the machine");
+    }
+
+    /// A request to an authority is recorded, and the first visitor gets her result.
+    async fn what_works(&self) {
+        let clerk = &self.clerk;
+        clerk.press("Открыть дело").await;
+        clerk.see(".glance", "1 страница").await;
+        clerk.press("Другой запрос").await;
+        clerk.click("#other-asks a[href*='/gmp.charges-by-uin/']").await;
+        clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
+        clerk.keys(key::CTRL_ENTER).await;
+        clerk.see("#ask-1", "уйдёт, когда появится связь").await;
+        clerk.is_accessible().await;
+
+        clerk.go(&format!("{}/cases?find=0000000001", self.machine.pages)).await;
+        clerk.click("#found tbody a").await;
+        for (step, state) in [
+            ("Передать в ведомство", "В ведомстве"),
+            ("Получен результат", "Результат получен"),
+            ("Готово к выдаче", "Готово"),
+        ] {
+            clerk.press(step).await;
+            clerk.see("h1 .state", state).await;
+        }
+        clerk.count_prints().await;
+        clerk.press("Выдача").await;
+        clerk.click("#found .actions a").await;
+        clerk.press("Образцова Анна").await;
+        clerk.press("Личность проверена").await;
+        clerk.keys(key::CTRL_ENTER).await;
+        clerk.see("article.receipt h1", "Расписка о выдаче").await;
     }
 
     async fn offer_the_service(&self, offered: bool) {

@@ -44,7 +44,7 @@ pub async fn panel(signed: &Signed, case: &v1::Case) -> Markup {
     let set = signed.call(v1::GetDocumentSetRequest { case_id: case.case_id.clone(), read: None }).await;
     let l = signed.l;
     match set {
-        Ok(set) => way(l, case, &set),
+        Ok(set) => way(l, case, &set, signed.visit.is_alone()),
         Err(trouble) if trouble.waits_for_line() && case.state() == CaseState::Accepted => {
             waits_for_line(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
         }
@@ -81,11 +81,15 @@ fn application(signed: &Signed, case: &v1::Case) -> Markup {
     }
 }
 
-fn way(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse) -> Markup {
+fn way(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, alone: bool) -> Markup {
     let free = case.state() == CaseState::Accepted
         && set.transfer_id.is_empty()
         && ["", "failed"].contains(&set.sending.as_str());
     let sending = match set.sending.as_str() {
+        "open" if alone => l.t(
+            "Электронная отправка записана. Пока нет связи, комплект не уйдёт и подтверждение не придёт; повторять не нужно",
+            "The electronic sending is recorded. Nothing leaves or comes until the line is back: do not repeat it",
+        ),
         "open" => l.t(
             "Отправлен в электронном виде, ждём подтверждения",
             "Sent electronically; its receipt is awaited",

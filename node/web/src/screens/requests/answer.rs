@@ -66,7 +66,7 @@ pub(super) async fn follow(
 }
 
 fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> Markup {
-    let l = visit.l;
+    let (l, alone_ms) = (visit.l, visit.app.settings.alone_ms());
     let request = told.request.clone().unwrap_or_default();
     let none = v1::AuthorityAnswer::default();
     let answer = told.answer.as_ref().unwrap_or(&none);
@@ -80,13 +80,13 @@ fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> M
             l.t("Ведомство отказало", "The authority has refused"),
             l.t("Проверьте сведения и отправьте запрос снова; если они верны, покажите причину администратору.", "Check the details and send it again; if they are right, show the reason to an administrator."),
         ),
-        _ => (l.t("Ответ", "Answer"), advice(l, &request, visit.app.settings.alone_ms())),
+        _ => (l.t("Ответ", "Answer"), advice(l, &request, alone_ms)),
     };
     let unreadable = request.state == "answered" && told.answer.is_none() && !told.forgotten;
     let again = format!("/cases/{id}/asks/again");
     html! {
         section.panel data-outcome=(answer.outcome) {
-            h2 { (title) " " (tag(l, &request)) }
+            h2 { (title) " " (tag(l, &request, alone_ms)) }
             @if answer.test { (note(l, false, l.t("Ответ из тестовой среды: к делу он не относится.", "It comes from a test environment, and says nothing about the case."))) }
             @if request.state != "refused" && !summary.is_empty() { p #summary { strong { (summary) } } }
             @if !meaning.is_empty() { p #advice { (meaning) } }

@@ -141,7 +141,7 @@ fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, alone_ms:
                         @if !about.is_empty() { br; small { (about) } }
                     }
                     td {
-                        (tag(l, one)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
+                        (tag(l, one, alone_ms)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
                         @if one.state != "refused" && !one.summary.is_empty() { p { (one.summary) } }
                         @if one.state != "sent" || !one.held.is_empty() || alone_ms.is_some() { p { small { (advice(l, one, alone_ms)) } } }
                     }

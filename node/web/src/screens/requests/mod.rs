@@ -125,9 +125,15 @@ fn is_awaited(request: &v1::KindExchange) -> bool {
     matches!(request.state.as_str(), "planned" | "sent")
 }
 
+/// It was made while the office has been alone, which it is since `alone_ms`: it lies in the office's journal.
+fn has_not_left(request: &v1::KindExchange, alone_ms: Option<i64>) -> bool {
+    request.state == "sent" && alone_ms.is_some() && time::millis(request.asked_at.as_ref()) >= alone_ms
+}
+
 /// How a request stands, in a word or two.
-fn tag(l: Language, request: &v1::KindExchange) -> Markup {
+fn tag(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> Markup {
     let (class, words) = match request.state.as_str() {
+        _ if has_not_left(request, alone_ms) => ("soon", l.t("ждёт связи", "waits for the line")),
         "planned" => ("soon", l.t("в очереди", "in line")),
         "sent" => ("soon", l.t("ждём ответа", "awaited")),
         "answered" if request.letter => ("", l.t("поступило", "has come")),
@@ -143,7 +149,7 @@ fn tag(l: Language, request: &v1::KindExchange) -> Markup {
 /// What that means for the officer, and what to do; empty for one that is answered. `alone_ms`: since when the office works alone.
 fn advice(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> &'static str {
     match (request.state.as_str(), request.held.as_str(), request.summary.as_str()) {
-        ("sent", ..) if alone_ms.is_some() && time::millis(request.asked_at.as_ref()) >= alone_ms => l.t(
+        _ if has_not_left(request, alone_ms) => l.t(
             "Запрос записан и уйдёт, когда появится связь; повторять его не нужно.",
             "The request is recorded, and leaves when the line is back: do not repeat it.",
         ),
