@@ -223,7 +223,7 @@ pub(super) async fn print(
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {
         match backend.sheet(&context, known.sheet.file.id).await {
             Ok(sheet) => return Ok(answer(None, sheet, known)),
-            // It was printed through the cluster, and the line has broken since: the case gets another.
+            // It was printed through the cluster, and the line has broken since: it is made anew.
             Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
             Err(failure) if awaited => unread = Some(failure),
             Err(failure) => return Err(failure),

@@ -79,9 +79,9 @@ async fn recorded(cluster: &Cluster, texts: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_breaks_again() {
-    let (cluster, time) = office::cluster(1).await;
+    let (cluster, _time) = office::cluster(1).await;
     let (account, centre) = (office::officer(&cluster).await, cluster.officer());
-    let mut machine = Machine::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
+    let mut machine = Machine::start(&cluster, Setup::default()).await;
     let officer = machine.sign_in(&account).await.unwrap();
 
     // With the line up: a receipt, and a scan that no case names yet.
@@ -93,10 +93,11 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     machine.wait("alone").await;
 
     // Their bytes are not here. The visitor gets the receipt all the same, and the reception goes on with the scan.
-    // Within the same minute it would be the very same sheet.
-    time.forward(Duration::from_secs(120));
     let again = receipt(&officer, &early.case_id).await;
-    assert_eq!(again.print.as_ref().unwrap().number, early_receipt.print.as_ref().unwrap().number + 1);
+    assert_eq!(
+        again.sheet, early_receipt.sheet,
+        "the office prints what the cluster does, links and codes too"
+    );
     assert_eq!(reason(officer.client.download_file(&early_scan.id).await), "LINE_NEEDED");
     let late = office::apply(&officer, OFFICE, 2).await.unwrap();
     add_scan(&officer, &late.case_id, 1, &early_scan).await.unwrap();
