@@ -12,6 +12,9 @@ use okno_tests::{
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
 
+/// The document that is being added when the line breaks.
+const IN_DOUBT: &str = "договор";
+
 fn tomorrow() -> String {
     let now = jiff::Timestamp::try_from(desk::now()).unwrap();
     jiff::tz::Offset::constant(7).to_datetime(now).date().tomorrow().unwrap().to_string()
@@ -56,7 +59,11 @@ async fn is_offered(desk: &Desk) -> bool {
 
 /// What a visitor's papers and the law's deadlines rest on.
 fn on_paper(case: &proto::Case) -> impl PartialEq + std::fmt::Debug {
-    let case = case.clone();
+    let mut case = case.clone();
+    // Both sides have done that one command, each at its own moment; the cluster's stands.
+    for document in case.documents.iter_mut().filter(|document| document.reference == IN_DOUBT) {
+        document.added_at = None;
+    }
     (case.number, case.receipt_code, case.state, case.deadline, case.opened_at, case.documents, case.steps)
 }
 
@@ -95,7 +102,7 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     let broken = Instant::now();
     let add = proto::AddDocumentRequest {
         meta: desk::meta(desk::request_id(), 1),
-        ..desk::document(&case, "договор")
+        ..desk::document(&case, IN_DOUBT)
     };
     assert_eq!(officer.call(add.clone()).await.unwrap().document_number, 2);
     println!("from the broken line to the next accepted command: {:?}", broken.elapsed());
