@@ -134,10 +134,14 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     eventually("a backup", WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
     ledger.receive_all(&windows, 3).await;
 
-    // The first node that the office knows answers again, with old data of a cluster that has no quorum.
+    // A node answers again at its address, with old data, of a cluster that has no quorum. At first no other does.
     restore(&mut cluster, &target, &[1]).await;
     eventually("the restored node", WITHIN, async || cluster.status(1).await).await;
+    [2, 3].into_iter().for_each(|node| cluster.pause(node));
     machine.line.mend();
+    let believed = machine.within(Duration::from_secs(3), "a node is heard", |status| status.line_up).await;
+    assert!(believed.is_err(), "the office takes the restored node for the cluster");
+    [2, 3].into_iter().for_each(|node| cluster.resume(node));
     machine.settled().await;
     ledger.assert_on(&cluster).await;
 

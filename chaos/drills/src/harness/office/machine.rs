@@ -360,9 +360,18 @@ impl Machine {
 
     /// The most memory that the running program has had resident, in bytes.
     pub fn peak_memory(&self) -> u64 {
+        self.memory("VmHWM:")
+    }
+
+    /// What is resident now of the program and its libraries, in bytes.
+    pub fn resident_code(&self) -> u64 {
+        self.memory("RssFile:")
+    }
+
+    fn memory(&self, name: &str) -> u64 {
         let id = self.process.as_ref().expect("a running machine").id();
         let text = std::fs::read_to_string(format!("/proc/{id}/status")).expect("it runs");
-        let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("it runs");
+        let line = text.lines().find_map(|line| line.strip_prefix(name)).expect("it runs");
         line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number of KiB") * 1_024
     }
 

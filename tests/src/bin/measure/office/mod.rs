@@ -75,7 +75,12 @@ fn row(what: impl Display, measured: impl Display, goal: &str) {
 }
 
 fn memory(machine: &Machine, when: &str) {
-    row(format!("Peak memory {when}"), format!("{} MB", machine.peak_memory() / 1_000_000), "150 MB");
+    let [peak, code] = [machine.peak_memory(), machine.resident_code()].map(|bytes| bytes / 1_000_000);
+    row(
+        format!("Peak memory {when}"),
+        format!("{peak} MB, of which {code} MB are the program's files"),
+        "150 MB",
+    );
 }
 
 fn spread(times: &[Duration]) -> String {

@@ -53,7 +53,7 @@ pub async fn hall(size: Size) {
             (tab.clone(), Tab::new(&machine, "", &hall.kiosks[n as usize % 2].session));
         sleep(VISIT * n / WORKPLACES).await;
         tab.go("/desk").await;
-        tab.post("/desk/open", &[]).await;
+        tab.press("/desk/open").await;
         for visitor in 0..size.of(VISITORS_EACH) {
             visit(&mut kiosk, &mut tab, n * 100 + visitor).await;
         }
@@ -92,9 +92,9 @@ async fn visit(kiosk: &mut Tab, tab: &mut Tab, visitor: u32) {
     kiosk.go("/kiosk").await;
     kiosk.post("/kiosk/ticket", &[("purpose", &purpose), ("service", people::SERVICE)]).await;
     sleep(THINKING).await;
-    tab.post("/desk/call-next", &[]).await;
+    tab.press("/desk/call-next").await;
     sleep(THINKING).await;
-    tab.submit("/desk/begin", &[]).await;
+    tab.press("/desk/begin").await;
     sleep(THINKING).await;
     tab.submit("/reception/service", &[("service", people::SERVICE)]).await;
     let document = format!("0000 {:06}", visitor + 1);
@@ -114,7 +114,7 @@ async fn visit(kiosk: &mut Tab, tab: &mut Tab, visitor: u32) {
         tab.go(path).await;
     }
     sleep(THINKING).await;
-    tab.submit("/desk/finish", &[]).await;
+    tab.press("/desk/finish").await;
 }
 
 async fn scan(officer: &Desk, page: &[u8], took: &mut Vec<Duration>) {

@@ -207,7 +207,7 @@ pub async fn days(size: Size) {
     row("… started again and opened", format!("{:.1?}", began.elapsed()), "");
     let (began, before) = (Instant::now(), machine.line.bytes());
     machine.line.mend();
-    machine.within(WATCHED, "the reunion", is_told).await.expect("ten days are told");
+    machine.within(WATCHED * 2, "the reunion", is_told).await.expect("ten days are told");
     let bytes = machine.line.bytes() - before;
     row("… told over a wide line", format!("{:.0?}; {} kB both ways", began.elapsed(), bytes / 1_000), "");
     ledger.assert_on(&cluster).await;

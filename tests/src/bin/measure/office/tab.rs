@@ -1,9 +1,14 @@
 //! A browser's tab without the browser: it follows redirections, sends forms as they stand on the page, and holds its connection.
 
 use futures::StreamExt;
-use okno_tests::office::Machine;
+use okno_tests::{
+    eventually,
+    office::{Machine, WITHIN},
+};
 use std::{
+    cell::{Cell, RefCell},
     net::SocketAddr,
+    rc::Rc,
     time::{Duration, Instant},
 };
 use tokio::{
@@ -21,6 +26,8 @@ pub struct Tab {
     cookies: String,
     pub path: String,
     pub page: String,
+    /// The queue's strip, as the page's connection has drawn it last. Clones share it.
+    strip: Rc<RefCell<String>>,
     /// From each click to its page.
     pub waits: Vec<Duration>,
 }
@@ -34,6 +41,7 @@ impl Tab {
             cookies: format!("okno-session={person}; okno-device={device}"),
             path: String::new(),
             page: String::new(),
+            strip: Rc::default(),
             waits: Vec::new(),
         }
     }
@@ -85,7 +93,17 @@ impl Tab {
         self.follow("POST", &action, &encoded(&fields, typed)).await;
     }
 
-    /// Sends the same to the draft, as the page's script does while somebody types.
+    /// Presses a button of the strip, as soon as it is there.
+    pub async fn press(&mut self, action: &str) {
+        self.page = eventually(action, WITHIN, async || {
+            let strip = self.strip.borrow().clone();
+            if strip.contains(action) { Ok(strip) } else { Err(strip) }
+        })
+        .await;
+        self.submit(action, &[]).await;
+    }
+
+    /// Sends a form to the draft, as the page's script does while somebody types.
     pub async fn keep(&self, action: &str, typed: &[(&str, &str)]) {
         let (action, fields) = self.form(action);
         let of = action.split_once('?').map_or("", |(_, query)| query);
@@ -115,7 +133,7 @@ impl Tab {
     }
 
     /// Holds a page's connection, and opens it again when it ends. Counts both.
-    pub async fn live(&self, path: &str, opened: &std::cell::Cell<u32>, messages: &std::cell::Cell<u32>) {
+    pub async fn live(&self, path: &str, opened: &Cell<u32>, messages: &Cell<u32>) {
         loop {
             let mut request = format!("ws://{}{path}", self.host).into_client_request().expect("an address");
             request.headers_mut().insert("origin", format!("http://{}", self.host).parse().expect("plain"));
@@ -126,7 +144,13 @@ impl Tab {
             opened.set(opened.get() + 1);
             // Reading answers the server's pings.
             while let Some(Ok(message)) = socket.next().await {
-                messages.set(messages.get() + u32::from(message.is_text()));
+                let Ok(said) = serde_json::from_slice::<serde_json::Value>(&message.into_data()) else {
+                    continue;
+                };
+                messages.set(messages.get() + 1);
+                if let Some(strip) = said["parts"]["strip"].as_str() {
+                    self.strip.replace(strip.to_owned());
+                }
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
