@@ -144,7 +144,8 @@ impl Scene {
         clerk.keys(key::F8).await;
         clerk.see("#strip .ticket[data-state=in-service]", &ticket).await;
         clerk.go(&format!("{}/reception", self.machine.pages)).await;
-        clerk.fill("q", "регистрация прав").await;
+        clerk.click("main [name=q]").await;
+        clerk.keys("регистрация прав").await;
         clerk.press("Государственная регистрация прав").await;
         clerk.fill("document", &format!("0000 {:06}", self.visitors)).await;
         clerk.fill("last_name", "Образцова").await;
@@ -316,8 +317,12 @@ impl Scene {
                 cluster.wait_ready().await;
             }
             Trouble::NodeRestored => {
-                eventually("a backup", WITHIN, async || oknoctl(cluster, &["backup", "now"]).await.result())
-                    .await;
+                eventually("the backup that a new cluster makes by itself", WITHIN, async || {
+                    let listed =
+                        oknoctl(cluster, &["backup", "list", "--target", &self.backups]).await.result()?;
+                    listed["backups"].get(0).map(drop).ok_or_else(|| "none yet".to_owned())
+                })
+                .await;
                 // A restored node is of another cluster: it answers, and the office must not believe it.
                 cluster.kill(3);
                 cluster.wipe(3);
