@@ -11,6 +11,7 @@ use okno_tests::{
 };
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The document that is being added when the line breaks.
 const IN_DOUBT: &str = "договор";
@@ -55,6 +56,17 @@ async fn end_the_service(cluster: &Cluster) {
 async fn is_offered(desk: &Desk) -> bool {
     let request = proto::GetServiceRequest { code: people::SERVICE.into(), ..Default::default() };
     desk.call(request).await.unwrap().service.unwrap().active
+}
+
+/// Sends the form of the locked machine's page; returns head and body of the answer.
+async fn type_code(machine: &Machine, code: &str) -> String {
+    let (mut stream, body) =
+        (tokio::net::TcpStream::connect(machine.web).await.unwrap(), format!("code={code}"));
+    let head = "POST /unlock HTTP/1.0\r\ncontent-type: application/x-www-form-urlencoded\r\ncontent-length";
+    stream.write_all(format!("{head}: {}\r\n\r\n{body}", body.len()).as_bytes()).await.unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.unwrap();
+    answer
 }
 
 /// What a visitor's papers and the law's deadlines rest on.
@@ -282,6 +294,27 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     })
     .await;
 
+    // A file goes up and comes down through a narrow line, and commands pass beside it.
+    machine.line.narrow(256, Duration::from_millis(20));
+    let bytes: Vec<u8> =
+        (0..128 * 1024_u32).map(|place| place.wrapping_mul(2_654_435_761).to_be_bytes()[0]).collect();
+    let there_and_back = async {
+        let file = officer.client.upload_file(OFFICE, "данные.bin", &bytes).await.unwrap();
+        officer.client.download_file(&file.id).await.unwrap().1
+    };
+    let (other, mut slowest) = (officer.open(2).await.unwrap(), Duration::ZERO);
+    let beside = async {
+        for number in 1..=12 {
+            let began = Instant::now();
+            assert_eq!(officer.add(&other, &format!("бумага {number}")).await.unwrap(), number);
+            slowest = slowest.max(began.elapsed());
+        }
+    };
+    let spells = machine.log().matches("it works alone").count();
+    assert!(tokio::join!(there_and_back, beside).0 == bytes);
+    let spells = machine.log().matches("it works alone").count() - spells;
+    println!("the slowest command beside a file: {slowest:?}; spells alone: {spells}");
+
     // A power cut without the line: every address shows why, and comes back by itself.
     machine.line.cut();
     machine.kill();
@@ -290,7 +323,16 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     let page = okno_tests::http::get(machine.web, "/board").await.unwrap();
     assert!(page.contains("refresh: 3") && page.contains("Машина офиса заперта"), "{page}");
     assert!(machine.unlock(&lost).await.unwrap_err().contains("was replaced"));
-    machine.unlock(&machine.recovery).await.unwrap();
+    assert!(type_code(&machine, "AAAAA").await.contains("В коде опечатка"));
+    let opened = type_code(&machine, &machine.recovery).await;
+    assert!(opened.contains("303 See Other"), "{opened}");
     machine.wait("alone").await;
+    eventually("the pages are back", WITHIN, async || {
+        match okno_tests::http::get(machine.web, "/nodes").await {
+            Ok(page) if page.starts_with("HTTP/1.1 200") => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
     assert_eq!(officer.add(&case, "бумага 6").await.unwrap(), 6);
 }
