@@ -83,6 +83,11 @@ impl Scene {
         // All five scenes within one day of the office, whenever the test runs: from 10:42 on.
         let (day, now) = (24 * 3_600, seconds(desk::now().into()) + 7 * 3_600);
         time.forward(Duration::from_secs((day + (10 * 60 + 42) * 60 - now % day).unsigned_abs()));
+        let marker = proto::PlaceMarkerRequest { meta: None };
+        eventually("the cluster has taken the step", WITHIN, async || {
+            cluster.admin().call(marker.clone()).await
+        })
+        .await;
 
         let officer = office::account_with_factor(&cluster, people::OFFICER).await;
         office::account(&cluster, AccountKind::Operator, people::HEAD).await;
