@@ -105,8 +105,6 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     let large = scan(2, 600_000);
     let large_scan = officer.client.upload_file(OFFICE, "2.png", &large).await.unwrap();
     add_scan(&officer, &late.case_id, 2, &large_scan).await.unwrap();
-    let picture = proto::GetPictureRequest { file: large_scan.id.clone(), page: 1, ..Default::default() };
-    assert!(officer.call(picture).await.unwrap().jpeg.starts_with(&[0xff, 0xd8]));
     let unnamed_scan = officer.client.upload_file(OFFICE, "3.png", &scan(3, 70_000)).await.unwrap();
     let late_receipt = receipt(&officer, &late.case_id).await;
     assert_eq!(receipt(&officer, &late.case_id).await.print, late_receipt.print, "printed once");
@@ -114,10 +112,8 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     let status_page = status_page.split_once("://").unwrap().1;
     let names_it = |sheet: &str| sheet.replace("&#x2f;", "/").contains(status_page);
     assert!(names_it(&early_receipt.sheet) && names_it(&late_receipt.sheet), "{}", late_receipt.sheet);
-    let foreign = proto::GetDraftRequest { office: BUSY_OFFICE.into(), name: "1".into(), read: None };
-    assert_eq!(reason(officer.call(foreign).await), "OFFICE_FOREIGN");
 
-    // Nothing of it can be read on the disk, and a loss of power loses none of it.
+    // Nothing of it can be read on the disk, and a loss of power loses no file.
     let sheet = proto::GetSheetRequest { file: file_of(&late_receipt), read: None };
     assert_eq!(officer.call(sheet.clone()).await.unwrap().sheet, late_receipt.sheet);
     machine.until("four files wait", |status| status.files == 4).await;
@@ -126,7 +122,12 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     for bytes in [&large[1_000..1_032], &late_receipt.sheet.as_bytes()[..32], b"CaseService/GetCase"] {
         assert!(!lies_in(&machine.data, bytes));
     }
+    // For the security log. As at a node, the last fifth of a second before the loss of power may be missing in it.
     officer.case(&late.case_id).await.unwrap();
+    let picture = proto::GetPictureRequest { file: large_scan.id.clone(), page: 1, ..Default::default() };
+    assert!(officer.call(picture).await.unwrap().jpeg.starts_with(&[0xff, 0xd8]));
+    let foreign = proto::GetDraftRequest { office: BUSY_OFFICE.into(), name: "1".into(), read: None };
+    assert_eq!(reason(officer.call(foreign).await), "OFFICE_FOREIGN");
 
     // The case is in the cluster long before its scan, and says so. The office still shows the scan.
     machine.line.narrow(256, Duration::from_millis(20));
