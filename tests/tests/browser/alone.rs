@@ -14,7 +14,7 @@ use okno_tests::{
     desk, eventually,
     members::oknoctl,
     office::{self, Account, Machine, Setup, Time, WITHIN},
-    people, queue,
+    people, rig,
 };
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
@@ -79,7 +79,7 @@ impl Scene {
         cluster.start_all();
         cluster.wait_ready().await;
         cluster.fill().await;
-        queue::levelled(&cluster).await;
+        rig::install(&cluster).await;
         // All five scenes within one day of the office, whenever the test runs: from 10:42 on.
         let (day, now) = (24 * 3_600, seconds(desk::now().into()) + 7 * 3_600);
         time.forward(Duration::from_secs((day + (10 * 60 + 42) * 60 - now % day).unsigned_abs()));
@@ -214,6 +214,7 @@ impl Scene {
         let numbers: Vec<&str> = found.iter().map(|case| case.number.as_str()).collect();
         assert_eq!(numbers, [number.replace(|letter: char| !letter.is_ascii_digit(), "")], "{trouble:?}");
         let case = self.cluster.officer().case(&found[0].case_id).await.expect("read");
+        assert_eq!(case.interagency_requests.len(), usize::from(trouble == Trouble::Silence));
         let accepted = seconds(case.steps[0].time.expect("a step has its time"));
         assert!(
             (from - 2..=until + 2).contains(&accepted),
