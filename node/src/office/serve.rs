@@ -186,11 +186,6 @@ impl Services {
         }));
     }
 
-    /// Whether a file, by its id in hexadecimal digits, lies here and waits to be carried.
-    pub fn has_file(&self, id: &str) -> bool {
-        okno_domain::file::FileId::parse(id).is_some_and(|id| self.papers.waits(id))
-    }
-
     /// Files that the cluster does not have yet.
     pub fn files_waiting(&self) -> u64 {
         self.papers.count() as u64

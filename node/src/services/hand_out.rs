@@ -13,7 +13,6 @@
 use super::backend::{Backend, WriteRequest};
 use crate::failure::Failure;
 use bytes::Bytes;
-use okno_cluster::api::Proposer;
 use okno_domain::{
     channel::{Command, Exchanged, Reply, Take, Verdict},
     entity::{EntityRef, Kind, Principal},
