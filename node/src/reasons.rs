@@ -276,7 +276,7 @@ mod tests {
             .iter()
             .map(|file| root.join(file))
             .collect();
-        let mut folders = ["files", "keepers", "services"].map(|folder| root.join(folder)).to_vec();
+        let mut folders = ["files", "front", "keepers", "services"].map(|folder| root.join(folder)).to_vec();
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder).expect("listed") {
                 let path = entry.expect("an entry").path();
