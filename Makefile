@@ -28,7 +28,7 @@ FAULTS := --features okno-node/test-faults,okno-chaos/mutants
 DRILLS_CI := leader-lost kill-all leader-paused
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
-	measure-queues lint fmt deny contracts axe record deb check-deb vectors
+	measure-queues measure-office lint fmt deny contracts axe record deb check-deb vectors
 
 help: ## this list
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
@@ -95,6 +95,9 @@ measure-operations: dist-measure ## what planned work, backups and restores cost
 
 measure-queues: dist-measure ## queues, boards, channels and timers: 40 minutes on a quiet machine
 	sh scripts/measure-queues-channels.sh $(DIST)
+
+measure-office: dist-measure ## an office behind a narrow or broken line: a quarter of an hour on a quiet machine, as root
+	$(DIST)/measure office
 
 lint: setup deny contracts ## formatting, clippy with warnings as errors, licences, bans and sources, wire contracts
 	cargo fmt --all --check
