@@ -79,6 +79,8 @@ pub enum Message {
     Alone(bool),
     /// Queue → outpost.
     AloneNoted(bool),
+    /// Outpost → queue: the machine that kept the hall was given up, with tickets that nobody knows. Answered as `Alone(false)` is.
+    HallLost,
 }
 
 /// What a message means for the flow between two entities.
@@ -109,6 +111,7 @@ impl Message {
             | Self::FileHeld { .. }
             | Self::Told(_)
             | Self::Alone(_)
+            | Self::HallLost
             | Self::FileReleased => MessageRole::Request,
             Self::Refused { .. }
             | Self::TransferReport(_)
@@ -165,6 +168,7 @@ impl Message {
             Self::Retold(_) => "retold",
             Self::Alone(_) => "alone",
             Self::AloneNoted(_) => "alone-noted",
+            Self::HallLost => "hall-lost",
         }
     }
 
@@ -193,7 +197,9 @@ impl Message {
                 level::NUMBERS
             }
             Self::FileHeld { .. } | Self::FileReleased | Self::FileNoted => level::PAPERS,
-            Self::Told(_) | Self::Retold(_) | Self::Alone(_) | Self::AloneNoted(_) => level::OFFICES,
+            Self::Told(_) | Self::Retold(_) | Self::Alone(_) | Self::AloneNoted(_) | Self::HallLost => {
+                level::OFFICES
+            }
         }
     }
 }

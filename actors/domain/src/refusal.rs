@@ -488,6 +488,9 @@ reasons! {
     OFFICE_TELLING_WAITS FailedPrecondition
         "Центр ещё разбирает то, что офис передал раньше"
         "The cluster takes no more of the office's journal now: earlier entries or too many tasks wait";
+    CASE_NUMBER_TAKEN FailedPrecondition
+        "Номер, который дал офис, уже стоит на другом деле"
+        "Another case was accepted under the number that the office has given";
     OFFICE_TASK_UNKNOWN NotFound
         "Такого расхождения нет, или его уже разобрали"
         "The office has no open task of this number";

@@ -9,6 +9,7 @@ use crate::{
     observability::security::{Event, EventKind},
     sessions::now_ms,
 };
+use okno_domain::refusal::{OFFICE_MACHINE_FENCED, OFFICE_TELLING_WAITS};
 use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::sha256,
@@ -111,11 +112,12 @@ impl Exchange<'_> {
             }
             // The standing tells the machine what it needs to know.
             Err(Failure::Refused(refusal)) => {
-                tracing::debug!(
-                    office = self.office,
-                    reason = refusal.reason,
-                    "an outpost refuses its machine"
-                );
+                let (office, reason) = (self.office, refusal.reason.as_str());
+                if [OFFICE_TELLING_WAITS.code, OFFICE_MACHINE_FENCED.code].contains(&reason) {
+                    tracing::debug!(office, reason, "an outpost refuses its machine");
+                } else {
+                    tracing::warn!(office, reason, "an office's journal is not taken");
+                }
                 tokio::time::sleep(REFUSED_PAUSE).await;
                 self.machines.confirm().await
             }

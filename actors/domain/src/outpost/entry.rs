@@ -8,6 +8,7 @@ use crate::{
     entity::{Decision, Entity, EntityRef, Kind, Origin, Refusal, Send, TimerChange},
     exchange::ChannelRequest,
     message::Message,
+    number::CaseNumber,
     queue, register,
     registry::{AnyCommand, AnyEvent, AnyReply, Registered},
     transfer,
@@ -166,6 +167,30 @@ impl Far {
 impl Entry {
     pub fn target(&self) -> EntityRef {
         EntityRef { kind: self.deed.kind(), id: self.entity.clone() }
+    }
+
+    /// For a task about an entry that is in force. Bodies would stand in one commit twice, and might not fit.
+    pub fn without_bodies(&self) -> Arc<Self> {
+        use case::Command::{Ask, AskKinds, AskSigned, SendSet};
+        let mut entry = Self { sends: Vec::new(), ..self.clone() };
+        match &mut entry.deed {
+            Deed::Case(done) => {
+                done.command.take_if(|command| {
+                    matches!(command, Ask { .. } | AskKinds(_) | AskSigned(_) | SendSet(_))
+                });
+            }
+            Deed::Draft(done) => done.command = None,
+            Deed::Queue(_) | Deed::Account(_) => {}
+        }
+        Arc::new(entry)
+    }
+
+    /// The number that it gives its case.
+    pub fn number(&self) -> Option<CaseNumber> {
+        let Deed::Case(done) = &self.deed else { return None };
+        done.events
+            .iter()
+            .find_map(|event| if let case::Event::NumberGiven(number) = event { Some(*number) } else { None })
     }
 
     /// Its messages as a decision has them.

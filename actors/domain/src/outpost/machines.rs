@@ -1,6 +1,6 @@
 //! Generations of an office's machine: inviting, joining, starting, and fencing all others.
 
-use super::{Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
+use super::{Keeping, Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
 use crate::{
     entity::{Refusal, TimerChange},
     exchange::{BodyRef, Content, sha256},
@@ -88,7 +88,7 @@ impl Work<'_> {
             self.put(Machine { stage: Stage::GivenUp, since_ms: self.context.now_ms, ..machine.clone() });
         }
         self.root.blocks.clear();
-        self.bring_back();
+        self.bring_back(self.root.keeping == Keeping::Office);
     }
 
     pub(super) fn admit(&mut self, generation: u64) -> Result<(), Refusal> {

@@ -6,7 +6,7 @@
 //! Invariants:
 //! - one generation at most is invited or in charge, the last;
 //! - an entry is passed on once, in the order of its journal: one commit moves the cursor and sends the message;
-//! - an entry that is not in force is kept whole in a task;
+//! - an entry that is not in force is kept whole in a task; of a machine that was given up only cases and bookings are taken;
 //! - a block of case numbers belongs to one generation, and is never given again;
 //! - the queue hears that the office is alone before its first entry, and that it is back after its last.
 

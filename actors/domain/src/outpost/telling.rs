@@ -1,11 +1,14 @@
 //! Taking an office's journal in: the cursor, who keeps the hall, the office's case numbers, and tasks.
 
-use super::{Block, Deed, Doubt, Entry, Event, Finding, Keeping, Machine, Task, Telling, Verdict, Why, Work};
+use super::{
+    Block, Deed, Done, Doubt, Entry, Event, Finding, Keeping, Machine, Task, Telling, Verdict, Why, Work,
+};
 use crate::{
     access, directory,
     entity::{EntityRef, Kind, Refusal, Send, TimerChange},
     message::Message,
     planted::{self, Fault},
+    queue,
     refusal::{
         FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_MACHINE_FENCED, OFFICE_TASK_UNKNOWN, OFFICE_TELLING_WAITS,
         TIMER_UNKNOWN, refuse,
@@ -73,7 +76,7 @@ impl Work<'_> {
             }
             if gap {
                 let doubt = Doubt::new(Why::EntriesMissing, true).with("told", machine.told.to_string());
-                self.open_task(Arc::clone(first), doubt);
+                self.open_task(first.without_bodies(), doubt);
             }
             if verdict == Verdict::InCharge {
                 self.leave_alone(first.at_ms.min(self.context.now_ms));
@@ -106,7 +109,7 @@ impl Work<'_> {
         }
         if at_ms.abs_diff(entry.at_ms) > CLOCK_SLACK_MS.unsigned_abs() && !std::mem::replace(named, true) {
             self.open_task(
-                Arc::clone(entry),
+                entry.without_bodies(),
                 Doubt::new(Why::ClockWrong, true).with("at_ms", at_ms.to_string()),
             );
         }
@@ -114,15 +117,24 @@ impl Work<'_> {
     }
 
     fn pass_on(&mut self, mut entry: Arc<Entry>, verdict: Verdict) {
-        // Somebody else has kept hall and sessions since. Cases are what visitors hold papers of.
-        if verdict == Verdict::Admitted && !matches!(entry.deed, Deed::Case(_)) {
-            return;
-        }
-        if verdict == Verdict::Admitted
-            && let Some(request) = &mut Arc::make_mut(&mut entry).request
-        {
-            // Another copy of its disk may have told it, at any time.
-            request.perhaps_after = Some(0);
+        if verdict == Verdict::Admitted {
+            let late = Arc::make_mut(&mut entry);
+            // Somebody else has kept hall and sessions since. Of cases and bookings visitors still hold papers.
+            match &mut late.deed {
+                Deed::Case(_) => {}
+                Deed::Queue(Done {
+                    command: Some(queue::Command::Book { .. } | queue::Command::CancelBooking { .. }),
+                    events,
+                    ..
+                }) => {
+                    events.retain(|event| matches!(event, queue::Event::BookingChanged(_)));
+                }
+                Deed::Queue(_) | Deed::Draft(_) | Deed::Account(_) => return,
+            }
+            if let Some(request) = &mut late.request {
+                // Another copy of its disk may have told it, at any time.
+                request.perhaps_after = Some(0);
+            }
         }
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte);
         if entry.entity.is_empty() || entry.entity.len() > 88 || !entry.entity.bytes().all(plain) {
@@ -137,7 +149,7 @@ impl Work<'_> {
 
     fn leave_alone(&mut self, since_ms: i64) {
         if matches!(self.root.keeping, Keeping::Cluster | Keeping::Returning) {
-            self.tell_queue(true);
+            self.tell_queue(Message::Alone(true));
         }
         self.root.keeping = Keeping::Office;
         if self.root.alone_ms == 0 {
@@ -145,11 +157,11 @@ impl Work<'_> {
         }
     }
 
-    /// The cluster keeps the hall again, as soon as the queue has heard.
-    pub(super) fn bring_back(&mut self) {
+    /// The cluster keeps the hall again, as soon as the queue has heard. `lost`: without all that happened there.
+    pub(super) fn bring_back(&mut self, lost: bool) {
         if matches!(self.root.keeping, Keeping::Office | Keeping::Settling) {
             self.root.keeping = Keeping::Returning;
-            self.tell_queue(false);
+            self.tell_queue(if lost { Message::HallLost } else { Message::Alone(false) });
             self.stir();
         }
     }
@@ -158,7 +170,7 @@ impl Work<'_> {
         if self.root.keeping == Keeping::Settling
             && (self.root.unsettled == 0 || planted::is(Fault::ReuniteUnsettled))
         {
-            self.bring_back();
+            self.bring_back(false);
         }
     }
 
@@ -169,9 +181,9 @@ impl Work<'_> {
         }
     }
 
-    fn tell_queue(&mut self, alone: bool) {
+    fn tell_queue(&mut self, message: Message) {
         let target = EntityRef { kind: Kind::Queue, id: self.outpost.office().to_owned() };
-        self.sends.push(Send { target, message: Message::Alone(alone) });
+        self.sends.push(Send { target, message });
     }
 
     /// An answer is awaited from now on.
@@ -231,7 +243,7 @@ impl Work<'_> {
                     let doubt = Doubt::new(Why::Refused, false).with("reason", reason.as_str());
                     self.settled(Some(Arc::new(Finding { entry: Arc::clone(entry), doubt })));
                 }
-                Message::Alone(false) => self.reunite(),
+                Message::Alone(false) | Message::HallLost => self.reunite(),
                 Message::BlockWanted => self.root.asked = false,
                 _ => {}
             },

@@ -377,6 +377,7 @@ impl Entity for Queue {
             }
             Event::Woke => {}
             Event::Alone(alone) => self.root.alone = *alone,
+            Event::HallLost(day) => self.root.leave_out(*day),
             Event::NumbersChanged(numbers) => self.root.numbers = Arc::clone(numbers),
             Event::Consulted { consultation, tallies } => self.consulted(consultation, tallies),
         }
@@ -410,7 +411,7 @@ impl Entity for Queue {
                 parts.iter().cloned().chain(months).collect()
             }
             Event::Cleared { parts } => parts.clone(),
-            Event::Woke | Event::NumbersChanged(_) | Event::Alone(_) => Vec::new(),
+            Event::Woke | Event::NumbersChanged(_) | Event::Alone(_) | Event::HallLost(_) => Vec::new(),
             Event::Consulted { consultation, tallies } => {
                 tallies.iter().cloned().chain([consultation.part_name()]).collect()
             }
@@ -477,7 +478,7 @@ impl Entity for Queue {
         match event {
             Event::Moved(moved) => moved.what.level(),
             Event::NumbersChanged(_) | Event::Consulted { .. } => level::NUMBERS,
-            Event::Alone(_) => level::OFFICES,
+            Event::Alone(_) | Event::HallLost(_) => level::OFFICES,
             _ => level::BASE,
         }
     }

@@ -77,8 +77,15 @@ impl Queue {
             Kind::Case => {}
             Kind::Directory => return self.take_block(source, message, draft),
             Kind::Outpost if source.id == self.id => {
-                let Message::Alone(alone) = message else { return unexpected() };
-                return Ok(self.keep_hall(source, *alone, draft));
+                let alone = match message {
+                    Message::Alone(alone) => *alone,
+                    Message::HallLost => {
+                        draft.events.push(Event::HallLost(at.day));
+                        false
+                    }
+                    _ => return unexpected(),
+                };
+                return Ok(self.keep_hall(source, alone, draft));
             }
             _ => return unexpected(),
         }

@@ -9,6 +9,8 @@
 //! - on the day of a queue's first ticket in a generation, numbers go on behind a gap. Those within the gap come last, from
 //!   the top, when a letter has no others: a visitor without a ticket is worse off than one whose number was perhaps lost;
 //! - codes of bookings leave the same remainder within a generation, and another one in the next.
+//!
+//! An office's machine that is given up while it keeps the hall leaves such tickets too, and the same gap.
 
 use super::{
     Queue, TICKETS_PER_LETTER_MAX, TicketRef,
@@ -20,6 +22,7 @@ use crate::{
     level,
     refusal::{TICKETS_EXHAUSTED, refuse},
 };
+use jiff::civil::Date;
 
 /// Sequences that a generation has for itself.
 const SEQUENCES: u64 = 1 << 32;
@@ -61,6 +64,16 @@ pub(super) fn code(random: u32, codes: u32, apart: bool, context: &Context<'_>) 
 }
 
 impl Root {
+    /// Numbers of this day go on behind a gap, also where they are behind one already.
+    pub(super) fn leave_out(&mut self, day: Date) {
+        self.hall_lost = Some(day);
+        let of_day = self
+            .last_numbers
+            .values_mut()
+            .filter(|last| self.day == Some(day) && **last + LEFT_OUT > DAY_USED);
+        of_day.for_each(|last| *last = (*last + LEFT_OUT).min(TICKETS_PER_LETTER_MAX));
+    }
+
     /// A ticket was taken: notes the day if it is the queue's first in a generation.
     pub(super) fn note_generation(&mut self, ticket: &TicketRef, sequence: u64) {
         if sequence / SEQUENCES != self.last_sequence / SEQUENCES {
@@ -79,10 +92,12 @@ impl Queue {
         let known = |number: u32| -> Option<&Ticket> { self.ticket(&name(letter, number, at)) };
         let behind_gap = !resumed || known(last).is_some_and(|ticket| ticket.sequence > place);
         let last = if behind_gap { last } else { gap(last, at.context.fence.generation) };
+        let lost = self.root.hall_lost == Some(at.day);
+        let last = if lost { last.max(DAY_USED) } else { last };
         if last < TICKETS_PER_LETTER_MAX {
             return Ok(last + 1);
         }
-        let mut left = (1..=TICKETS_PER_LETTER_MAX).rev().filter(|_| resumed);
+        let mut left = (1..=TICKETS_PER_LETTER_MAX).rev().filter(|_| resumed || lost);
         let free = left.find(|number| known(*number).is_none());
         free.ok_or_else(|| refuse(TICKETS_EXHAUSTED).with("letter", letter.to_string()))
     }

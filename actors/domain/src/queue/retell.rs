@@ -67,6 +67,15 @@ impl Queue {
             retelling.decision.events.append(&mut taking.draft.events);
             retelling = retelling.doubted(taking.doubt);
         }
+        if !self.is_alone() && !retelling.decision.events.is_empty() {
+            // No word of the outpost follows that would set the timers.
+            for taken in &retelling.decision.events[folded..] {
+                queue.to_mut().evolve(taken, &meta);
+            }
+            let mut draft = queue.draft(&at);
+            queue.set_timers(&mut draft);
+            retelling.decision.timers = draft.timers;
+        }
         Ok(retelling)
     }
 }
@@ -99,6 +108,7 @@ impl Taking<'_> {
             | Event::TicketFinished(_)
             | Event::CaseLinked(_)
             | Event::OutsideTaken(_)
+            | Event::HallLost(_)
             | Event::Alone(_) => return Err(unsound("events")),
         };
         self.draft.events.extend(new.then(|| event.clone()));

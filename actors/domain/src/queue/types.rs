@@ -578,6 +578,8 @@ pub enum Event {
     },
     /// The office's own machine keeps the hall from now on, or no longer.
     Alone(bool),
+    /// Tickets of this day may be in the hall that the cluster was never told of.
+    HallLost(Date),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -660,6 +662,9 @@ pub struct Root {
     /// The office's own machine keeps the hall.
     #[serde(with = "Since::<8>")]
     pub alone: bool,
+    /// On this day numbers go on behind those that a lost machine may have given.
+    #[serde(with = "Since::<8>")]
+    pub hall_lost: Option<Date>,
 }
 
 /// The parts of a queue:

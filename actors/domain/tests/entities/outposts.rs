@@ -200,7 +200,7 @@ fn one_machine_is_the_offices() {
         Some(Stage::GivenUp),
         "an old image of its disk"
     );
-    assert_eq!(bench.sent, [Message::Alone(false)]);
+    assert_eq!(bench.sent, [Message::HallLost]);
 
     assert_eq!(
         bench.give("operator", &Command::Invite { code: [2; 32], reserve: 0 }),

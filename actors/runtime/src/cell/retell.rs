@@ -10,11 +10,12 @@ use crate::{
     world::World,
 };
 use okno_domain::{
-    entity::{Context, Decision, EntityRef, Fence, Kind, Origin, Refusal, Send},
+    entity::{Context, Decision, EntityRef, Fence, Kind, Origin, Send},
     message::Message as DomainMessage,
-    outpost::{Doubt, Entry, Finding, Retelling, Told},
-    refusal::{ACCESS_DENIED, refuse},
+    outpost::{Doubt, Entry, Finding, Retelling, Told, Why},
+    refusal::{ACCESS_DENIED, CASE_NUMBER_TAKEN, refuse},
     registry::Registered,
+    rows,
 };
 use okno_storage::{
     commit::{Message, PRINCIPAL_BYTES_MAX, RequestKey, RequestRef, TIMER_NAME_BYTES_MAX},
@@ -47,8 +48,15 @@ impl<E: Registered> Cell<E> {
         env: &CellEnv,
     ) -> CellOutput {
         let refusal = if source.kind == Kind::Outpost && is_plain(entry) {
-            let known = match self.known(entry, now_ms, env) {
-                Ok(known) => known,
+            let known = self
+                .known(entry, now_ms, env)
+                .and_then(|known| Ok((known, self.number_is_taken(entry, env)?)));
+            let known = match known {
+                Ok((known, false)) => known,
+                Ok((_, true)) => {
+                    let doubt = Doubt { why: Why::NameTwice, ..Doubt::refused(refuse(CASE_NUMBER_TAKEN)) };
+                    return self.give_back((message, source), entry, doubt, now_ms, env);
+                }
                 Err(error) => return CellOutput::Blind { end: End::of("request memory", &error) },
             };
             let context = Context {
@@ -76,7 +84,7 @@ impl<E: Registered> Cell<E> {
         } else {
             refuse(ACCESS_DENIED)
         };
-        self.give_back((message, source), entry, refusal, now_ms, env)
+        self.give_back((message, source), entry, Doubt::refused(refusal), now_ms, env)
     }
 
     fn take_over(
@@ -88,14 +96,7 @@ impl<E: Registered> Cell<E> {
         env: &CellEnv,
     ) -> CellOutput {
         let stands = doubt.as_ref().is_none_or(|doubt| doubt.stands);
-        // Messages that leave with this commit need not stand in it twice.
-        let kept = || {
-            if stands {
-                Arc::new(Entry { sends: Vec::new(), ..Entry::clone(entry) })
-            } else {
-                Arc::clone(entry)
-            }
-        };
+        let kept = || if stands { entry.without_bodies() } else { Arc::clone(entry) };
         decision.sends.push(answer(source, doubt.map(|doubt| Finding { entry: kept(), doubt })));
         let command = command.map(E::command_into);
         let request = known.new.as_ref().filter(|_| stands);
@@ -110,11 +111,11 @@ impl<E: Registered> Cell<E> {
         &mut self,
         (message, source): (&Message, &EntityRef),
         entry: &Arc<Entry>,
-        refusal: Refusal,
+        doubt: Doubt,
         now_ms: i64,
         env: &CellEnv,
     ) -> CellOutput {
-        let finding = Finding { entry: Arc::clone(entry), doubt: Doubt::refused(refusal) };
+        let finding = Finding { entry: Arc::clone(entry), doubt };
         let sends = vec![answer(source, Some(finding))];
         let decision = Decision { events: Vec::new(), reply: E::no_reply(), sends, timers: Vec::new() };
         let origin = Origin { principal: env.node.clone(), workstation: String::new() };
@@ -125,6 +126,14 @@ impl<E: Registered> Cell<E> {
             env,
             true,
         )
+    }
+
+    /// An old image of a machine's disk gives numbers again. The case then asks for another with its next step.
+    fn number_is_taken(&self, entry: &Entry, env: &CellEnv) -> Result<bool, StorageError> {
+        let (Some(number), Some(reader)) = (entry.number(), env.worlds.reader()) else { return Ok(false) };
+        let row = rows::case_by_number(number);
+        let found = reader.view().rows(row.table.number(), &row.key, &[], None, 1)?;
+        Ok(found.iter().any(|(key, case)| *key == row.key && *case != self.key))
     }
 
     fn known(&self, entry: &Entry, now_ms: i64, env: &CellEnv) -> Result<Known, StorageError> {

@@ -1,8 +1,9 @@
 //! An office's machine over the real runtime: its copy, its journal, and the reunion.
 
-use crate::world::{World, admin, anna, applied, document, open_command};
+use crate::world::{World, admin, anna, applied, document, eventually, open_command};
 use okno_domain::{
     case::{self, Case, Step},
+    directory::{self, DayHours, QueueSettings},
     entity::{EntityRef, Kind, Principal},
     exchange::Content,
     ids,
@@ -279,12 +280,89 @@ async fn a_machine_that_was_given_up_tells_only_when_it_is_admitted() {
     let admit = outpost::Command::Admit { generation: 1 };
     scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(admit)).await;
     scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
-    crate::world::eventually("the case is accepted", || scene.in_cluster(&case).head().shown_number()).await;
+    eventually("the case is accepted", || scene.in_cluster(&case).head().shown_number()).await;
     assert_eq!(scene.in_cluster(&case).head().number, number);
     assert_eq!(
         (scene.office.route(scene.now()), scene.outpost().head().keeping),
         (Route::Fenced, Keeping::Cluster)
     );
+    scene.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tickets_and_bookings_of_a_machine_that_was_given_up_stay_true() {
+    let mut scene = Scene::new().await;
+    let hours =
+        (1..=7).map(|weekday| DayHours { weekday, opens_minute: 480, closes_minute: 1_200 }).collect();
+    let settings = QueueSettings { office: OFFICE.into(), hours, ..QueueSettings::default() };
+    let put = AnyCommand::Directory(directory::Command::PutQueueSettings(Box::new(settings)));
+    scene
+        .world
+        .done(&admin(), &EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() }, put)
+        .await;
+    scene.copy_all().await;
+    scene.cut();
+    scene.receive();
+    let (purpose, service, category) = (Purpose::Apply, String::from("paper"), String::new());
+    let take = queue::Command::TakeTicket { purpose, service: service.clone(), category: category.clone() };
+    let slot_ms = scene.now().wall_ms + DAY_MS;
+    let book = queue::Command::Book { purpose, service, category, slot_ms, reference: String::new() };
+    scene.give(&of(Kind::Queue), AnyCommand::Queue(book));
+    let on_paper: Vec<_> = applied::<Queue>(&scene.office.reader(), OFFICE).bookings().cloned().collect();
+
+    let node = Principal { kind: "node".into(), id: "1".into() };
+    let lapse = outpost::Command::Lapse { generation: 1, reunions: 0, since_ms: scene.now().wall_ms };
+    for (by, command) in [
+        (node, lapse),
+        (admin(), outpost::Command::GiveUp),
+        (admin(), outpost::Command::Admit { generation: 1 }),
+    ] {
+        scene.world.done(&by, &of(Kind::Outpost), AnyCommand::Outpost(command)).await;
+    }
+    eventually("the hall is back", || (scene.outpost().head().keeping == Keeping::Cluster).then_some(()))
+        .await;
+    let AnyReply::Queue(given) = scene.world.done(&anna(), &of(Kind::Queue), AnyCommand::Queue(take)).await
+    else {
+        panic!("a queue's")
+    };
+    assert!(given.ticket().expect("given").ticket.number.ends_with("501"), "{given:?}");
+
+    scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
+    eventually("all is settled", || (scene.outpost().head().unsettled == 0).then_some(())).await;
+    let queue: Queue = applied(&scene.world.log.reader, OFFICE);
+    assert_eq!((on_paper.len(), queue.tickets().count()), (1, 1));
+    assert!(queue.bookings().eq(&on_paper));
+    let timers = scene.world.log.reader.view().timers(None, i64::MAX, 99).expect("readable");
+    assert!(
+        timers.iter().any(|timer| timer.name == "due" && timer.due_ms == on_paper[0].lapses_ms),
+        "{timers:?}"
+    );
+    scene.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_number_that_an_old_image_gives_again_is_not_taken() {
+    let mut scene = Scene::new().await;
+    scene.cut();
+    let image = scene.disk.crash(0);
+    let first = scene.receive();
+    scene.reunite().await;
+    scene.world.log.pass_ms(HOUR_MS);
+    scene.disk = image;
+    scene.restart();
+    let second = scene.receive();
+    let number = scene.in_cluster(&first).head().shown_number();
+    assert_eq!(scene.in_office(&second).head().shown_number(), number);
+
+    for command in [outpost::Command::GiveUp, outpost::Command::Admit { generation: 1 }] {
+        scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(command)).await;
+    }
+    scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
+    let other = eventually("it has a number", || scene.in_cluster(&second).head().shown_number()).await;
+    assert_ne!(Some(other), number);
+    let why =
+        eventually("a task", || scene.outpost().tasks().next().map(|task| task.finding.doubt.why)).await;
+    assert_eq!(why, outpost::Why::NameTwice);
     scene.world.stop().await;
 }
 

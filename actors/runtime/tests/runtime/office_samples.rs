@@ -145,7 +145,7 @@ pub fn records() -> Vec<Record> {
     });
     let messages = entries.into_iter().map(Message::Told);
     let messages = messages.chain(findings.into_iter().map(Some).chain([None]).map(Message::Retold));
-    let messages = messages.chain([Message::Alone(true), Message::AloneNoted(false)]);
+    let messages = messages.chain([Message::Alone(true), Message::AloneNoted(false), Message::HallLost]);
     let events = [
         outpost::Event::TaskOpened(Arc::clone(&task)),
         outpost::Event::MachineChanged(Arc::clone(&machines[1])),
@@ -154,11 +154,15 @@ pub fn records() -> Vec<Record> {
     ];
     let parts = machines.into_iter().map(outpost::Part::Machine).chain([outpost::Part::Task(task)]);
     let replies = [outpost::Reply::None, outpost::Reply::Generation(2)];
+    let of_queues = [queue::Event::Alone(true), queue::Event::HallLost(ticket().day)];
+    let root = queue::Root { alone: true, hall_lost: Some(ticket().day), ..queue::Root::default() };
     messages
         .map(|message| encoded(What::Message, &message))
         .chain(events.iter().map(|event| encoded(What::Event(Kind::Outpost), event)))
         .chain(parts.map(|part| encoded(What::Part(Kind::Outpost), &part)))
         .chain(roots.iter().map(|root| encoded(What::Root(Kind::Outpost), root)))
         .chain(replies.iter().map(|reply| encoded(What::Reply(Kind::Outpost), reply)))
+        .chain(of_queues.iter().map(|event| encoded(What::Event(Kind::Queue), event)))
+        .chain([encoded(What::Root(Kind::Queue), &root)])
         .collect()
 }
