@@ -284,6 +284,9 @@ impl Ledger {
         self.given_up.insert(generation);
         if admitted {
             self.fenced.remove(&generation);
+            // What it tells now may still be on its way when it is given up again.
+            let own = self.requests.values_mut().filter(|request| request.decided.contains(&generation));
+            own.for_each(|request| request.fenced = false);
         } else {
             self.fenced.insert(generation);
         }
