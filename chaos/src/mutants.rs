@@ -81,6 +81,8 @@ mod planted {
             }
             // Cases mostly answer before the office asks again.
             Mutant::ReuniteUnsettled => config.kinds = [Kind::LineCut, Kind::CaseClosed].into(),
+            // A telling comes again only when its answer is lost.
+            Mutant::IgnoreCursor => config.kinds = [Kind::LineCut, Kind::LostAnswer, Kind::LateAsk].into(),
             Mutant::HeedGivenUp => config.kinds = [Kind::MachineGivenUp].into(),
             _ => {}
         }

@@ -92,6 +92,8 @@ pub struct HeldCase {
 #[derive(Debug, Clone)]
 pub struct HeldTicket {
     pub mark: String,
+    /// The mark begins with it.
+    pub day: String,
     /// Where it is called or served.
     pub window: Option<String>,
 }
@@ -168,12 +170,15 @@ pub struct Ledger {
     receipts: Vec<(RequestId, Receipt)>,
     /// Entity and mark → how many marks had come to the cluster before it.
     arrived: BTreeMap<(String, String), usize>,
+    /// How often each visit has ended there.
+    served: BTreeMap<String, usize>,
     /// Requests that a task names, and whether they are in force all the same.
     tasks: BTreeMap<RequestId, bool>,
     /// Generations that were given up at some time, and those that are not admitted now.
     given_up: BTreeSet<u64>,
     fenced: BTreeSet<u64>,
     impatient: bool,
+    clock_wrong: bool,
     facts: Facts,
     breaches: Breaches,
 }
@@ -238,8 +243,15 @@ impl Ledger {
         }
     }
 
-    /// The visitor leaves with this for the request that accepted the case.
-    pub fn receipt(&mut self, id: RequestId, receipt: Receipt) {
+    /// The visitor leaves with this for the request that accepted the case. `numbers`: those that the machine has at hand.
+    pub fn receipt(&mut self, id: RequestId, receipt: Receipt, numbers: u64) {
+        // The cluster's number may come a moment after its acceptance.
+        if let Some(request) = self.requests.get(&id).filter(|request| !request.passed)
+            && receipt.number.is_none()
+            && numbers > 0
+        {
+            self.breaches.add(Invariant::ReceiptTrue, format!("{request:?} gave a receipt without a number"));
+        }
         let alone = self.requests.get(&id).is_some_and(|request| !request.decided.is_empty());
         self.facts.receipts += 1;
         self.facts.receipts_alone += u64::from(alone);
@@ -271,6 +283,11 @@ impl Ledger {
         self.arrived.entry((entity, mark)).or_insert(before);
     }
 
+    /// A commit of the cluster has ended this ticket's visit at a window.
+    pub fn served(&mut self, ticket: &str) {
+        *self.served.entry(ended_mark(ticket)).or_default() += 1;
+    }
+
     /// A task is opened; it keeps this request's entry.
     pub fn task(&mut self, id: Option<RequestId>, stands: bool) {
         self.facts.tasks += 1;
@@ -290,6 +307,11 @@ impl Ledger {
         } else {
             self.fenced.insert(generation);
         }
+    }
+
+    /// A task says that the cluster has put the office's times right.
+    pub fn clock_wrong(&mut self) {
+        self.clock_wrong = true;
     }
 
     /// The cluster may have given up waiting for a case that does not answer.
@@ -429,15 +451,11 @@ impl Ledger {
         }
         for (id, receipt) in self.receipts.iter().filter(|(id, _)| self.tasks.get(id) != Some(&false)) {
             let Some(request) = self.requests.get(id) else { continue };
-            if !request.decided.is_empty() && receipt.number.is_none() {
-                found.add(Invariant::ReceiptTrue, format!("{request:?} gave a receipt without a number"));
-            }
-            // A machine that was given up has opened it too, and numbered it. Which number stays depends on what was printed.
-            let numbered_twice = self.requests.values().any(|other| {
-                other.entity == request.entity
-                    && other.crossed()
-                    && !other.decided.is_disjoint(&self.given_up)
-            });
+            // A machine that was given up may have numbered it beside somebody else. Which number stays depends on the prints.
+            let own = || self.requests.values().filter(|other| other.entity == request.entity);
+            let sides: BTreeSet<_> = own().flat_map(|other| &other.decided).collect();
+            let numbered_twice = sides.iter().any(|generation| self.given_up.contains(generation))
+                && (sides.len() > 1 || own().any(|other| other.passed));
             let there = held.cases.get(&request.entity).and_then(|case| case.receipt.as_ref());
             let same = there.is_some_and(|there| {
                 // Of two acceptances the cluster keeps the time of its own.
@@ -451,7 +469,7 @@ impl Ledger {
             }
         }
         // It may be earlier: the office's clock may have been ahead.
-        for (_, request) in self.in_force() {
+        for (_, request) in self.in_force().filter(|_| !self.clock_wrong) {
             let late = |at_ms: &i64| request.shown_ms.is_some_and(|shown_ms| *at_ms > shown_ms);
             if let Some(at_ms) = held.times_of(request).find(late).filter(|_| !self.is_twice(request)) {
                 found.add(Invariant::ReceiptTrue, format!("the cluster dates {request:?} at {at_ms}"));
@@ -467,13 +485,21 @@ impl Ledger {
                 found.add(Invariant::NumbersUnique, format!("two visitors hold {}", request.mark));
             }
         }
-        let unknown = |request: &&Request| {
-            request.leaves == Leaves::Ticket && (Self::is_in_doubt(request) || self.is_void(request))
-        };
         let nobodys: Vec<_> =
             held.tickets.iter().filter(|held| !given.contains(held.mark.as_str())).collect();
-        if nobodys.len() > self.requests.values().filter(unknown).count() {
+        // What the cluster gave for a request that the office answered stays, if the office's ticket is not in force or of another day.
+        let unknown = |(id, request): &(&RequestId, &Request)| {
+            let other_day = nobodys.iter().any(|held| !request.mark.starts_with(&held.day));
+            let stays = request.crossed() && (other_day || self.tasks.get(id) == Some(&false));
+            request.leaves == Leaves::Ticket && (Self::is_in_doubt(request) || self.is_void(request) || stays)
+        };
+        if nobodys.len() > self.requests.iter().filter(unknown).count() {
             found.add(Invariant::OfficeKept, format!("nobody holds {nobodys:?}"));
+        }
+        for (_, visit) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Visit) {
+            if self.served.get(&visit.mark).is_some_and(|times| *times > 1) && !self.is_twice(visit) {
+                found.add(Invariant::TicketOnce, format!("recorded twice: {visit:?}"));
+            }
         }
         let mut windows = BTreeSet::new();
         for ticket in &held.tickets {

@@ -122,7 +122,8 @@ impl Source<'_> {
             origin: self.origin,
             index: self.snapshot.applied_index,
             level: self.view().level()?,
-            now_ms: self.now_ms,
+            // This node's clock may be the one that is behind.
+            now_ms: self.now_ms.max(self.snapshot.time_ms),
             told: machine.filter(|machine| !machine.anew).map(|machine| machine.told),
             keeping: root.keeping,
             blocks: if in_charge { root.blocks.clone() } else { Vec::new() },

@@ -18,7 +18,7 @@ fn alone() -> Ledger {
         ledger.decides(id, 1);
         ledger.done(id, Some(1), None);
     }
-    ledger.receipt(2, receipt());
+    ledger.receipt(2, receipt(), 1);
     ledger
 }
 
@@ -29,7 +29,7 @@ fn judged(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut Held)) -> Vec<In
     ledger.arrived("q".into(), "A1".into());
     let marks = marks.iter().map(|mark| ((*mark).to_owned(), 5)).collect();
     let case = HeldCase { marks, number: receipt().number, receipt: Some(receipt()) };
-    let tickets = vec![HeldTicket { mark: "A1".into(), window: None }];
+    let tickets = vec![HeldTicket { mark: "A1".into(), day: String::new(), window: None }];
     let mut held = Held { cases: [(CASE.into(), case)].into(), tickets, ..Held::default() };
     change(&mut ledger, &mut held);
     ledger.finish(&held);
@@ -63,8 +63,9 @@ fn what_visitors_hold_stays_true_and_their_own() {
         ledger.done(4, None, Some("A1".into()));
     };
     assert_eq!(judged(&whole, again), [Invariant::NumbersUnique]);
-    let ghost =
-        |_: &mut Ledger, held: &mut Held| held.tickets.push(HeldTicket { mark: "A2".into(), window: None });
+    let ghost = |_: &mut Ledger, held: &mut Held| {
+        held.tickets.push(HeldTicket { mark: "A2".into(), day: String::new(), window: None })
+    };
     assert_eq!(judged(&whole, ghost), [Invariant::OfficeKept]);
 }
 

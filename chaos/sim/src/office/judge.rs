@@ -87,7 +87,8 @@ pub fn answered(
     alone: Option<u64>,
     machine: Option<&Machine>,
 ) {
-    let shows = machine.filter(|machine| machine.status(w).is_some_and(|status| status.ready));
+    let status = machine.and_then(|machine| machine.status(w));
+    let shows = machine.filter(|_| status.as_ref().is_some_and(|status| status.ready));
     let Some(ledger) = &mut w.watch.office else { return };
     let id = call.request.request_id.as_u128();
     let CallResult::Done { reply, .. } = result else { return ledger.refused(id) };
@@ -102,10 +103,15 @@ pub fn answered(
         return;
     };
     let case = office.query().case(&call.request.target.id).ok().flatten();
+    let opens = matches!(call.request.command, AnyCommand::Case(case::Command::Open(_)));
+    if case.is_none() && !(opens && call.request.attempt_number == 1) {
+        // A copy that was fetched anew since the request was made has no closed cases.
+        return;
+    }
     let held = case.map(|case| held_case(&case.value)).unwrap_or_default();
     ledger.shown(id, &held.marks);
     if let Some(receipt) = held.receipt.filter(|_| accepts(&call.request)) {
-        ledger.receipt(id, receipt);
+        ledger.receipt(id, receipt, status.map_or(0, |status| status.numbers));
     }
 }
 
@@ -129,6 +135,9 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
             }
             // A visit that is told when the cluster has closed its day is not taken any more.
             queue::Event::Moved(moved) if matches!(moved.what, Move::Finished | Move::DayOver) => {
+                if moved.what == Move::Finished {
+                    ledger.served(&ticket_mark(&moved.ticket.ticket));
+                }
                 Some(ended_mark(&ticket_mark(&moved.ticket.ticket)))
             }
             queue::Event::BookingChanged(booking) => Some(booking.reference.clone()),
@@ -159,6 +168,9 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
 fn of_outpost(ledger: &mut Ledger, event: &outpost::Event) {
     match event {
         outpost::Event::TaskOpened(task) => {
+            if task.finding.doubt.why == outpost::Why::ClockWrong {
+                ledger.clock_wrong();
+            }
             let request = task.finding.entry.request.as_ref();
             ledger.task(request.map(|request| request.id.as_u128()), task.finding.doubt.stands);
         }
@@ -249,7 +261,7 @@ impl Offices {
         held.tickets.extend(queue.value.all_tickets().filter(|ticket| !ticket.state.is_final()).map(
             |ticket| {
                 let window = ticket.state.occupies().map(|window| format!("{} {window}", ticket.ticket.day));
-                HeldTicket { mark: ticket_mark(&ticket.ticket), window }
+                HeldTicket { mark: ticket_mark(&ticket.ticket), day: ticket.ticket.day.to_string(), window }
             },
         ));
         let expected = queue.value.bookings().filter(|booking| booking.state == BookingState::Booked);
