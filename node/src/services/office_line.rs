@@ -15,7 +15,6 @@ use okno_domain::{
     exchange::sha256,
     level,
     outpost::{Command, Verdict},
-    refusal::OFFICE_MACHINE_FENCED,
     registry::AnyCommand,
 };
 use okno_proto::v1::{self, office_line_service_server::OfficeLineService};
