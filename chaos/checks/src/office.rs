@@ -243,6 +243,12 @@ impl Ledger {
         }
     }
 
+    /// The machine answers a request that it does not know: repeated alone, it would be done again.
+    pub fn forgotten(&mut self, id: RequestId) {
+        let text = format!("the office answers {:?}, and does not remember it", self.requests.get(&id));
+        self.breaches.add(Invariant::OfficeKept, text);
+    }
+
     /// The visitor leaves with this for the request that accepted the case. `numbers`: those that the machine has at hand.
     pub fn receipt(&mut self, id: RequestId, receipt: Receipt, numbers: u64) {
         // The cluster's number may come a moment after its acceptance.

@@ -76,7 +76,11 @@ impl Offices {
         });
         match could {
             Some(machine) => {
-                let since = call.waits_us.max(machine.line.cut_since_us).max(machine.line.heard_us);
+                let since = call
+                    .waits_us
+                    .max(machine.line.cut_since_us)
+                    .max(machine.line.heard_us)
+                    .max(machine.start_us);
                 let answered = route == Some(Route::Here) && now > since;
                 world
                     .w

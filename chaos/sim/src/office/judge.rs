@@ -17,7 +17,7 @@ use okno_domain::{
     account,
     case::{self, Case, State, Step},
     draft::{self, Draft},
-    entity::{EntityRef, Kind},
+    entity::{EntityRef, Kind, Principal},
     outpost::{self, Keeping, Outpost, Stage},
     queue::{self, BookingState, Move, Queue, TicketRef},
     registry::{AnyCommand, AnyReply},
@@ -31,7 +31,7 @@ use okno_runtime::{
     work::entity_ref,
 };
 use okno_storage::{
-    commit::{Commit, EntityKey, Record, TimerChange},
+    commit::{Commit, EntityKey, Record, RequestKey, TimerChange},
     error::StorageError,
     state::StateView,
 };
@@ -107,6 +107,11 @@ pub fn answered(
     if case.is_none() && !(opens && call.request.attempt_number == 1) {
         // A copy that was fetched anew since the request was made has no closed cases.
         return;
+    }
+    let Principal { kind, id: name } = &call.request.principal;
+    let key = RequestKey { id: call.request.request_id, principal: format!("{kind}/{name}") };
+    if call.request.attempt_number == 1 && matches!(office.reader().view().request(&key), Ok(None)) {
+        ledger.forgotten(id);
     }
     let held = case.map(|case| held_case(&case.value)).unwrap_or_default();
     ledger.shown(id, &held.marks);
