@@ -14,7 +14,8 @@ use okno_node::{
 use okno_sealed::RecoveryCode;
 use std::{
     io::{self, BufRead, IsTerminal, Read},
-    path::PathBuf,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
     process::ExitCode,
 };
 
@@ -138,10 +139,29 @@ fn check(settings: &Settings) -> Result<()> {
 }
 
 fn at_the_cluster<T>(settings: &Settings, work: impl Future<Output = Result<T>>) -> Result<T> {
+    is_own_directory(&settings.office.data_dir, user())?;
     if let Err(detail) = settings.is_own_certificate() {
         bail!("cluster.tls: {detail}");
     }
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work)
+}
+
+#[allow(unsafe_code)]
+fn user() -> u32 {
+    // SAFETY: geteuid(2) reads nothing of ours and cannot fail.
+    unsafe { libc::geteuid() }
+}
+
+/// Files that another user writes there, even root, the service cannot read.
+fn is_own_directory(directory: &Path, user: u32) -> Result<()> {
+    match directory.metadata().map(|found| found.uid()) {
+        Ok(owner) if owner != user => bail!(
+            "{} belongs to another user (uid {owner}), who could not read what this command writes. \
+             Run it as that user: runuser -u okno-office -- okno-office …",
+            directory.display()
+        ),
+        _ => Ok(()),
+    }
 }
 
 fn show(recovery: &RecoveryCode) {
@@ -175,6 +195,15 @@ fn running(settings: &Settings, path: &str, body: Option<&str>) -> Result<String
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_directory_of_another_user_is_refused() {
+        let directory = std::env::temp_dir();
+        let owner = directory.metadata().unwrap().uid();
+        assert!(is_own_directory(&directory, owner).is_ok());
+        assert!(is_own_directory(&directory, owner ^ 1).unwrap_err().to_string().contains("runuser"));
+        assert!(is_own_directory(&directory.join("not/made/yet"), owner ^ 1).is_ok());
+    }
 
     #[test]
     fn command_line_is_well_formed() {

@@ -12,6 +12,7 @@ use axum::{
     response::IntoResponse,
     routing::{get, post},
 };
+use okno_web::Remote;
 use prometheus::{Registry, TextEncoder};
 use std::{
     fmt::Write as _,
@@ -47,7 +48,7 @@ pub fn router(ops: Ops) -> Router {
 }
 
 async fn status(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
-    let text = serde_json::to_string_pretty(&*ops.report.borrow()).unwrap_or_default();
+    let text = serde_json::to_string_pretty(&ops.report.borrow().json()).unwrap_or_default();
     ([(header::CONTENT_TYPE, "application/json")], text + "\n")
 }
 
@@ -71,15 +72,17 @@ async fn metrics(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
     let figures = [
         ("ready", "Whether the office could work alone", report.ready.into()),
         ("line_up", "Whether the cluster answers", report.line_up.into()),
+        ("sent_bytes_total", "Bytes sent to the cluster, without TLS and TCP", ops.bytes.sent.load(Relaxed)),
+        ("received_bytes_total", "Bytes received from it, likewise", ops.bytes.received.load(Relaxed)),
+    ];
+    let of_the_disk = [
         ("alone_since_seconds", "Since when it is alone, in Unix time; 0: it is not", since),
         ("untold_entries", "Entries of its journal that the cluster does not have", report.untold),
         ("unsent_files", "Files that the cluster does not have", report.files),
         ("case_numbers", "Case numbers at hand", report.numbers),
         ("open_tasks", "Tasks that wait for a person", report.tasks),
-        ("sent_bytes_total", "Bytes sent to the cluster, without TLS and TCP", ops.bytes.sent.load(Relaxed)),
-        ("received_bytes_total", "Bytes received from it, likewise", ops.bytes.received.load(Relaxed)),
     ];
-    for (name, help, value) in figures {
+    for (name, help, value) in figures.into_iter().chain(of_the_disk.into_iter().filter(|_| report.open)) {
         let (kind, name) =
             (if name.ends_with("_total") { "counter" } else { "gauge" }, format!("okno_office_{name}"));
         let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}");
@@ -89,7 +92,7 @@ async fn metrics(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
 
 async fn unlock(
     State(ops): State<Arc<Ops>>,
-    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    ConnectInfo(Remote(peer)): ConnectInfo<Remote>,
     headers: HeaderMap,
     typed: String,
 ) -> (StatusCode, String) {

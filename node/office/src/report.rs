@@ -3,6 +3,7 @@
 use okno_runtime::office::{Route, Status};
 use okno_web::OfficeNews;
 use serde::Serialize;
+use serde_json::{Value, json};
 use std::time::{Duration, SystemTime};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
@@ -30,7 +31,7 @@ impl State {
     ];
 }
 
-/// What `/status` says. It holds nothing personal. While the disk is locked, its counts are 0.
+/// What `/status` says. It holds nothing personal. Its counts mean nothing until the disk is open.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Report {
     pub office: String,
@@ -74,6 +75,19 @@ impl Report {
         self.alone_since_ms = status.alone_since_ms;
     }
 
+    /// For `/status`, with [`Self::health`] as `says`. What a locked disk holds is not known: a 0 would invite wiping it.
+    pub fn json(&self) -> Value {
+        let mut json = json!(self);
+        let (Ok(says) | Err(says)) = self.health();
+        json["says"] = says.into();
+        if !self.open {
+            for count in ["untold", "things", "files", "numbers", "tasks"] {
+                json[count] = Value::Null;
+            }
+        }
+        json
+    }
+
     /// `now_ms` is the office's time.
     pub fn news(&self, now_ms: i64) -> OfficeNews {
         let time = |ms: i64| SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs());
@@ -95,7 +109,7 @@ impl Report {
     pub fn health(&self) -> Result<&'static str, &'static str> {
         match self.state {
             State::Locked => Err("locked: it waits for the cluster, or for its recovery code"),
-            State::Fenced if self.admitted && self.untold + self.files == 0 => {
+            State::Fenced if self.open && self.admitted && self.untold + self.files == 0 => {
                 Err("given up, and it has told all that it did: it may be wiped")
             }
             State::Fenced if self.admitted => Err("given up; it tells what it did"),
@@ -106,5 +120,20 @@ impl Report {
             State::Linked => Ok("linked"),
             State::Alone | State::Waiting => Ok("it works alone"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_open_disk_has_counts_and_may_be_wiped() {
+        let wiped = |report: &Report| report.json()["says"].to_string().contains("may be wiped");
+        let shut = Report { state: State::Fenced, admitted: true, ..Report::default() };
+        assert!(shut.json()["untold"].is_null() && shut.json()["files"].is_null() && !wiped(&shut));
+        let open = Report { open: true, ..shut };
+        assert!(open.json()["untold"] == 0 && wiped(&open));
+        assert!(!wiped(&Report { files: 1, ..open }));
     }
 }

@@ -23,11 +23,12 @@ use okno_sealed::Machine;
 use okno_web::OfficeNews;
 use prometheus::{IntCounterVec, Opts, Registry};
 use sd_notify::NotifyState;
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     net::TcpListener,
     signal::unix::{SignalKind, signal},
     sync::{mpsc, watch},
+    task::JoinHandle,
     time::{sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -131,12 +132,13 @@ async fn serve(settings: &Settings) -> Result<End> {
         listeners: TaskTracker::new(),
     };
     let (knock, knocks) = mpsc::channel(1);
-    program.serve_ops(Door::new(knock.clone()))?;
+    let door = || Door::new(knock.clone(), program.report.subscribe());
+    let ops = program.serve_ops(door())?;
     tracing::info!(office, generation = machine.generation(), start = machine.starts(), "started, locked");
     pulse::tell(&[NotifyState::Ready, NotifyState::Status("locked")]);
     let work = async {
         let mut exchange = Exchange::new(program.nodes.clone());
-        let opened = program.locked(&mut machine, &mut exchange, Door::new(knock), knocks).await?;
+        let opened = program.locked(&mut machine, &mut exchange, door(), knocks).await?;
         program.open(opened, &mut machine, exchange).await
     };
     let asked = async {
@@ -152,12 +154,20 @@ async fn serve(settings: &Settings) -> Result<End> {
         () = asked => Ok(End::Asked),
     };
     program.stop.cancel();
+    if end.is_err() {
+        // Whoever has just typed a code is told of the failure when the report's sender goes.
+        let Program { report, stop_listeners, listeners, .. } = program;
+        drop(report);
+        stop_listeners.cancel();
+        listeners.close();
+        let _ = timeout(LAST_WORD, async { tokio::join!(ops, listeners.wait()) }).await;
+    }
     tracing::info!("stopped");
     end
 }
 
 impl Program<'_> {
-    fn serve_ops(&self, door: Door) -> Result<()> {
+    fn serve_ops(&self, door: Door) -> Result<JoinHandle<io::Result<()>>> {
         let listen = self.settings.ops.listen;
         let socket = TcpListener::from_std(bind("ops.listen", listen)?)?;
         let router = ops::router(Ops {
@@ -167,10 +177,8 @@ impl Program<'_> {
             bytes: self.nodes.bytes.clone(),
             door,
         });
-        tokio::spawn(
-            axum::serve(socket, router.into_make_service_with_connect_info::<SocketAddr>()).into_future(),
-        );
-        Ok(())
+        // As pages are served, for their bound on connections.
+        Ok(tokio::spawn(okno_web::listen(None, router, socket, self.stop.clone().cancelled_owned())?))
     }
 
     fn web_socket(&self) -> Result<Option<TcpListener>> {
@@ -231,12 +239,13 @@ impl Program<'_> {
         let (carrier, channel) = (services.clone(), self.nodes.channel());
         tokio::spawn(async move { carrier.carry(channel, pass).await });
         let (news, arriving) = (watch::Sender::new(OfficeNews::default()), exchange.arriving.clone());
+        let (failed, mut failure) = mpsc::channel(1);
         let serving = async {
             let mut report = self.report.subscribe();
             // A machine that the cluster has opened may have been given up: it hears that before it takes a call.
             let heard = report.wait_for(|report| report.open && (report.line_up || !by_cluster));
             drop(timeout(Duration::from_millis(SILENT_MS), heard).await);
-            self.serve_calls(switch, news.subscribe())?;
+            self.serve_calls(switch, news.subscribe(), failed)?;
             if by_cluster {
                 drop(
                     timeout(GRACE, report.wait_for(|report| report.open && report.state != State::TooLong))
@@ -256,12 +265,19 @@ impl Program<'_> {
         };
         tokio::select! {
             end = serving => end,
+            // Nobody could work, and nothing would show it: better to be started again.
+            Some(error) = failure.recv() => Err(error).context("pages are not served any more"),
             failed = link::ask(&shared, exchange, machine, &self.report) => failed.map(|never| match never {}),
             never = link::tick(&shared, &services, &arriving, &self.report, &news) => match never {},
         }
     }
 
-    fn serve_calls(&self, switch: Switch, news: watch::Receiver<OfficeNews>) -> Result<()> {
+    fn serve_calls(
+        &self,
+        switch: Switch,
+        news: watch::Receiver<OfficeNews>,
+        failed: mpsc::Sender<io::Error>,
+    ) -> Result<()> {
         if let Some((socket, side)) = &self.clients {
             let (socket, stop) = (TcpListener::from_std(socket.try_clone()?)?, self.stop_listeners.clone());
             self.listeners.spawn(listeners::for_clients(switch.clone(), socket, side.clone(), stop));
@@ -272,7 +288,7 @@ impl Program<'_> {
         let served = okno_web::serve(web, client, socket, self.stop_listeners.clone().cancelled_owned());
         self.listeners.spawn(async move {
             if let Err(error) = served.await {
-                tracing::error!(%error, "pages are not served any more");
+                let _ = failed.try_send(error);
             }
         });
         Ok(())

@@ -149,6 +149,11 @@ impl Settings {
     /// What is wrong with the files that the settings name, or soon will be.
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let mut found = okno_node::pages::check_files(&self.web);
+        if self.web.listen.is_none() && self.clients.listen.is_none() {
+            found.push(Finding::fault(
+                "web.listen: neither it nor clients.listen is set, so the machine serves nobody".to_owned(),
+            ));
+        }
         let own = self.cluster.tls.files();
         match own.load().map_err(|error| chain(&error)).and_then(|_| self.is_own_certificate()) {
             Ok(()) => found.extend(

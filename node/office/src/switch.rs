@@ -22,7 +22,7 @@ use okno_domain::{
 use okno_node::{
     failure::{Failure, Language},
     identity::Kind,
-    office::{Passage, Services, Shared, not_here},
+    office::{Passage, Services, Shared, not_here, reads_the_world},
     tls::ConnectionInfo,
 };
 use okno_proto::{metadata, v1};
@@ -49,15 +49,6 @@ const CALLS_MAX: usize = 256;
 const HELD_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Before a call is made again whose way has failed.
 const AGAIN_AFTER: Duration = Duration::from_millis(50);
-/// Reads of catalogue and directory, which pages make for every view and which are most of their bytes (R-R9). The copy has all of
-/// both and is a round trip behind at most; what was changed through this office is in it already.
-const FROM_THE_COPY: [&str; 5] = [
-    v1::ListServicesRequest::PATH,
-    v1::GetServiceRequest::PATH,
-    v1::ListOfficesRequest::PATH,
-    v1::GetOfficeRequest::PATH,
-    v1::ListWindowsRequest::PATH,
-];
 
 /// The service that pages and the clients' listener call.
 #[derive(Clone)]
@@ -188,7 +179,7 @@ impl Ways {
     /// What need not cross the line although it is up. Whatever is no result here, the cluster is asked for.
     async fn of_the_copy(&self, call: &Call) -> Option<Response<Body>> {
         let fresh = |report: &Report| report.state == State::Linked && report.ready && report.line_up;
-        if !FROM_THE_COPY.contains(&call.path.as_str()) || !fresh(&self.report.borrow()) {
+        if !reads_the_world(&call.path) || !fresh(&self.report.borrow()) {
             return None;
         }
         Some(self.here(call).await).filter(|answer| problem_of(answer.headers()).is_none())

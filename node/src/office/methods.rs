@@ -102,7 +102,9 @@ const OF_THE_WORLD: [&str; 5] = [
     "/okno.v1.DirectoryService/ListWindows",
 ];
 
-pub(super) fn reads_the_world(path: &str) -> bool {
+/// Is it a read of catalogue or directory? The copy has all of both and is a round trip behind at most; what was changed through
+/// this office is in it already.
+pub fn reads_the_world(path: &str) -> bool {
     OF_THE_WORLD.contains(&path)
 }
 

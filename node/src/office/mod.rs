@@ -18,6 +18,7 @@ mod shared;
 
 pub(crate) use carry::SHEET_NAME;
 pub use carry::STATUS_HEADER;
+pub use methods::reads_the_world;
 pub(crate) use papers::{Papers, WAITING_MAX};
 pub use pass::{INVITATION_CHARACTERS, invitation, invitation_letters, pass_header, pass_of};
 pub use passing::Passage;

@@ -30,5 +30,5 @@ mod ui;
 mod visit;
 
 pub use office::OfficeNews;
-pub use server::{Settings, listen, serve};
+pub use server::{Remote, Settings, listen, serve};
 pub use tls::TlsFiles;

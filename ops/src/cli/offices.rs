@@ -27,7 +27,7 @@ pub enum OfficeCommand {
     },
     /// Fence an office's machine, which is stolen or broken; the cluster keeps the hall again
     GiveUp { office: String },
-    /// Let a machine that was given up open its disk and tell what it did to cases, for a week
+    /// Let a machine that was given up open its disk and tell its cases and bookings, for a week
     Admit {
         office: String,
         /// As `office list` shows it
@@ -62,7 +62,8 @@ pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failur
         OfficeCommand::Admit { office, generation } => {
             let request = v1::AdmitMachineRequest { meta: session.meta(), office, generation };
             output::print(session.format, &session.call(request).await?, |_| {
-                "admitted: start the machine within a week, and it tells what it did to cases".to_owned()
+                "admitted: for a week the machine may open its disk and tell its cases and bookings"
+                    .to_owned()
             });
         }
         OfficeCommand::List { office } => {
@@ -113,7 +114,7 @@ async fn invite(
         output::line(&json.to_string());
     } else {
         output::line(&format!(
-            "generation {} is invited; the code works once, within a day. On the office's machine run\n  okno-office join --code {code}",
+            "generation {} is invited; the code works once, within a day. On the office's machine run, as root,\n  runuser -u okno-office -- okno-office join --code {code}",
             response.generation
         ));
     }

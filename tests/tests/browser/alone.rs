@@ -399,10 +399,10 @@ impl Scene {
         centre.sign_in(&pages, KEEPER).await;
         centre.press("Серверы офисов").await;
         centre.press("Тихая улица").await;
-        centre.press("Принять его дела").await;
+        centre.press("Принять его дела и записи").await;
         centre.is_accessible().await;
         centre.press("Да, принять").await;
-        centre.see("#generations td", "может передать свои дела").await;
+        centre.see("#generations td", "может передать дела и записи").await;
         centre.press("Подключить новый сервер").await;
         centre.press("Да, выдать код").await;
         centre.see("#secret", "").await;

@@ -321,7 +321,7 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     machine.run();
     machine.wait("locked").await;
     let page = okno_tests::http::get(machine.web, "/board").await.unwrap();
-    assert!(page.contains("refresh: 3") && page.contains("Машина офиса заперта"), "{page}");
+    assert!(page.contains("refresh: 3") && page.contains("Офисный сервер заперт"), "{page}");
     assert!(machine.unlock(&lost).await.unwrap_err().contains("was replaced"));
     assert!(type_code(&machine, "AAAAA").await.contains("В коде опечатка"));
     let opened = type_code(&machine, &machine.recovery).await;

@@ -124,6 +124,8 @@ async fn a_switched_off_disk_shows_nothing_and_opens_by_its_recovery_code_or_by_
     let said = [machine.unlock(&slip).await.unwrap_err(), machine.unlock(&foreign).await.unwrap_err()];
     assert!(said[0].contains("has a slip") && said[1].contains("not this machine's"), "{said:?}");
     assert_eq!(machine.status().await.unwrap().state, "locked");
+    let status = String::from_utf8(machine.command(&["status"]).await.stdout).unwrap();
+    assert!(status.contains("\"untold\": null") && status.contains("\"files\": null"), "{status}");
     machine.unlock(&machine.recovery.to_lowercase().replace('-', " ")).await.unwrap();
     let waiting = machine.wait("alone").await;
     assert!(waiting.untold > 0 && waiting.files >= 2, "{waiting:?}");

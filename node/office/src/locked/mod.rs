@@ -37,6 +37,8 @@ pub enum Shut {
     TooOften,
     Fenced,
     TooLong,
+    /// The program ends without having opened it.
+    Failed,
 }
 
 impl Shut {
@@ -46,6 +48,9 @@ impl Shut {
             Self::Wrong => SealedError::CodeWrong.to_string(),
             Self::TooOften => "too many wrong codes: try again in a minute".into(),
             Self::Fenced => "this machine is fenced: the cluster has given it up, and no code opens it".into(),
+            Self::Failed => {
+                "the disk could not be opened, and the program ends: see `journalctl -u okno-office`, and keep the disk".into()
+            }
             Self::TooLong => {
                 "this machine has been alone for ten days: what it holds is safe, and it opens when the line is back".into()
             }
@@ -59,12 +64,13 @@ pub type Knock = (String, oneshot::Sender<Result<(), Shut>>);
 /// A way by which codes come, with its own count of tries: whoever reaches the page cannot keep the command out.
 pub struct Door {
     knocks: mpsc::Sender<Knock>,
+    report: watch::Receiver<Report>,
     tries: Mutex<VecDeque<Instant>>,
 }
 
 impl Door {
-    pub fn new(knocks: mpsc::Sender<Knock>) -> Self {
-        Self { knocks, tries: Mutex::default() }
+    pub fn new(knocks: mpsc::Sender<Knock>, report: watch::Receiver<Report>) -> Self {
+        Self { knocks, report, tries: Mutex::default() }
     }
 
     /// `Ok`: the disk is open, by this code or before it.
@@ -75,7 +81,11 @@ impl Door {
         let (outcome, told) = oneshot::channel();
         // Nobody listens once the disk is open.
         let _ = self.knocks.send((typed, outcome)).await;
-        told.await.unwrap_or(Ok(()))
+        if let Ok(Err(shut)) = told.await {
+            return Err(shut);
+        }
+        // No answer comes from a program that fails, either: only its report shows that the disk is open.
+        self.report.clone().wait_for(|report| report.open).await.map(drop).map_err(|_| Shut::Failed)
     }
 
     fn may_try(&self, now: Instant) -> bool {
@@ -198,9 +208,18 @@ async fn unseal(machine: &Machine, secret: &Secret, directory: &Path, by_cluster
 mod tests {
     use super::*;
 
+    #[tokio::test]
+    async fn a_knock_without_an_answer_is_good_only_if_the_disk_is_open() {
+        for (open, outcome) in [(true, Ok(())), (false, Err(Shut::Failed))] {
+            let door = Door::new(mpsc::channel(1).0, watch::channel(Report { open, ..Report::default() }).1);
+            assert_eq!(door.knock("code".into()).await, outcome);
+        }
+    }
+
     #[test]
     fn a_door_takes_five_tries_a_minute() {
-        let (door, now) = (Door::new(mpsc::channel(1).0), Instant::now());
+        let (door, now) =
+            (Door::new(mpsc::channel(1).0, watch::channel(Report::default()).1), Instant::now());
         assert_eq!((0..8).filter(|_| door.may_try(now)).count(), TRIES_MAX);
         assert!(!door.may_try(now + TRIES_FOR / 2));
         assert!(door.may_try(now + TRIES_FOR));

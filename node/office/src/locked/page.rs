@@ -50,7 +50,7 @@ async fn notice(State(locked): State<Arc<Locked>>) -> Response {
     let body = html! {
         @match state {
             OfficeState::Fenced => {
-                h1 { "Эта машина больше не обслуживает офис" }
+                h1 { "Этот офисный сервер больше не обслуживает офис" }
                 p { (russian(Shut::Fenced)) }
                 small lang="en" { (Shut::Fenced.english()) }
             }
@@ -60,8 +60,8 @@ async fn notice(State(locked): State<Arc<Locked>>) -> Response {
                 small lang="en" { (Shut::TooLong.english()) }
             }
             _ => {
-                h1 { "Машина офиса заперта" }
-                p { "Она была перезапущена и ещё не получила ключ от центра. Всё принятое сохранено. Как только появится связь, работа продолжится сама." }
+                h1 { "Офисный сервер заперт" }
+                p { "Он был перезапущен и ещё не получил ключ от центра. Всё принятое сохранено. Как только появится связь, работа продолжится сама." }
                 p { "Чтобы работать без связи, позовите руководителя офиса: у него хранится код восстановления." }
                 p { a href=(FORM) { "Ввести код восстановления" } }
                 small lang="en" { "The office's machine has restarted and has no key yet. It opens when the line is back, or with its recovery code." }
@@ -96,10 +96,13 @@ fn form(status: StatusCode, shut: Option<Shut>) -> Response {
 const fn russian(shut: Shut) -> &'static str {
     match shut {
         Shut::Mistyped => "В коде опечатка. Сверьте его с бумагой и введите ещё раз.",
-        Shut::Wrong => "Код набран верно, но он не от этой машины или был заменён.",
+        Shut::Wrong => "Код набран верно, но он не от этого офисного сервера или был заменён.",
+        Shut::Failed => {
+            "Офисный сервер не смог открыть свой диск. Позвоните администратору; диск не стирайте."
+        }
         Shut::TooOften => "Слишком много попыток. Подождите минуту.",
         Shut::Fenced => {
-            "Центр отключил её, или её место заняла другая. Работайте на страницах центра и сообщите администратору."
+            "Центр отключил этот офисный сервер, или его место занял другой. Работайте на страницах центра и сообщите администратору."
         }
         Shut::TooLong => {
             "Связи не было десять дней. Всё принятое сохранено; работа продолжится, когда вернётся связь."
@@ -114,7 +117,7 @@ fn page(status: StatusCode, body: &Markup) -> Response {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
-                title { "Машина офиса заперта — Окно" }
+                title { "Офисный сервер заперт — Окно" }
                 style { (PreEscaped(STYLE)) }
             }
             body { main { (body) } }

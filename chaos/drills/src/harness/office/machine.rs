@@ -49,7 +49,7 @@ impl Default for Setup {
     }
 }
 
-/// What `/status` says.
+/// What `/status` says. Counts that it does not know, while the disk is not open, are 0 here.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct Status {
@@ -59,14 +59,22 @@ pub struct Status {
     pub ready: bool,
     pub line_up: bool,
     /// Entries of its journal that the cluster has not taken.
+    #[serde(deserialize_with = "count")]
     pub untold: u64,
     /// Cases and tickets that those are about.
+    #[serde(deserialize_with = "count")]
     pub things: u64,
     /// Files that wait to be sent.
+    #[serde(deserialize_with = "count")]
     pub files: u64,
     /// Case numbers at hand.
+    #[serde(deserialize_with = "count")]
     pub numbers: u64,
     pub alone_since_ms: Option<i64>,
+}
+
+fn count<'de, D: serde::Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+    Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
 pub struct Machine {

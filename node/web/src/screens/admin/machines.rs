@@ -1,4 +1,4 @@
-//! The offices' own machines: how they are, inviting one, and letting one that was given up hand its cases in.
+//! The offices' own machines: how they are, inviting one, and letting one that was given up hand its cases and bookings in.
 
 use super::{Keeper, fields::Fields, narrow, secret::Secret};
 use crate::{
@@ -121,10 +121,10 @@ fn invite_form(l: Language, office: &str, machines: &v1::OfficeMachines) -> Mark
 
 fn admit_form(l: Language, office: &str, generation: u64) -> Markup {
     machine::confirmed(
-        l.t("Принять его дела", "Admit it"),
+        l.t("Принять его дела и записи", "Admit it"),
         l.t(
-            "Только если сервер у вас и не был в чужих руках: в течение недели он сможет открыть свой диск и передать то, что принял без связи. Вести приём он не будет.",
-            "Only if you have the machine and it was in no stranger's hands: for a week it may open its disk and tell what it took alone. It serves nobody.",
+            "Только если сервер у вас и не был в чужих руках: в течение недели он сможет открыть свой диск и передать дела и записи на приём, сделанные без связи. Вести приём он не будет.",
+            "Only if you have the machine and it was in no stranger's hands: for a week it may open its disk and tell the cases and bookings that it took alone. It serves nobody.",
         ),
         "/admin/machines/admit",
         l.t("Да, принять", "Yes, admit it"),
@@ -149,7 +149,7 @@ async fn invite(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
         label: l.t("Код", "Code"),
         code,
         how: html! {
-            p { (l.t("Действует сутки и один раз. На сервере выполните: ", "It is good for a day, and once. On the machine, run: ")) code { "sudo -u okno-office okno-office join --code " (code) } }
+            p { (l.t("Действует сутки и один раз. На сервере выполните от имени root: ", "It is good for a day, and once. On the machine, run as root: ")) code { "runuser -u okno-office -- okno-office join --code " (code) } }
             p { (l.t("Сервер напечатает код восстановления: храните его в сейфе офиса.", "The machine prints a recovery code: keep it in the office's safe.")) }
         },
         back: &path(&office.code),

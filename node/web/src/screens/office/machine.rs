@@ -24,7 +24,7 @@ pub fn stage(l: Language, stage: MachineStage) -> &'static str {
         MachineStage::InCharge => l.t("на связи", "connected"),
         MachineStage::GivenUp => l.t("отключён", "given up"),
         MachineStage::Admitted => {
-            l.t("отключён, может передать свои дела", "given up, may hand its cases in")
+            l.t("отключён, может передать дела и записи", "given up, may hand its cases and bookings in")
         }
         MachineStage::Unspecified => l.t("сервера нет", "there is no machine"),
     }

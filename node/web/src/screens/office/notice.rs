@@ -111,7 +111,7 @@ fn at_machine(l: Language, news: &OfficeNews, offset: Option<i32>) -> Notice {
                         @if news.things > 0 { ", " (things(l, news.things)) } "."
                     }
                     " " (files(l, news.files))
-                    " " (l.t("Приём идёт как обычно, всё отправится само.", "Work goes on as usual; all is sent by itself."))
+                    @if news.numbers > 0 { " " (l.t("Приём идёт как обычно, всё отправится само.", "Work goes on as usual; all is sent by itself.")) }
                 }
                 @if let Some(offset) = offset.filter(|_| now_ms - alone_ms >= WARN_AFTER_MS) {
                     p.urgent data-line="ending" {
@@ -176,9 +176,9 @@ fn files(l: Language, count: u64) -> String {
 
 fn numbers(l: Language, count: u64) -> String {
     if count == 0 {
-        let words = "Номера дел закончились: новые дела получат номер и расписку, когда появится связь.";
+        let words = "Номера дел закончились: дело принимается и срок идёт, но расписку не напечатать. Номер и расписка будут, когда появится связь. Сообщите администратору.";
         return l
-            .t(words, "No case numbers are left: new cases get number and receipt when the line is back.")
+            .t(words, "No case numbers are left: a case is accepted and its term runs, but no receipt can be printed. Number and receipt come when the line is back. Tell an administrator.")
             .to_owned();
     }
     let left = plural(l, count, ["дело", "дела", "дел"], "case");
@@ -225,6 +225,7 @@ mod tests {
             assert!(shown(&news).contains(words), "{words}: {}", shown(&news));
         }
         assert!(!shown(&alone(2)).contains("urgent"));
+        assert!(!shown(&OfficeNews { numbers: 0, ..alone(2) }).contains("как обычно"));
         let english = at_machine(Language::English, &alone(2), Some(420)).shown.into_string();
         assert!(english.contains("Works alone since 11:26, 17 things to send."), "{english}");
     }
