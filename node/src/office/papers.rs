@@ -21,7 +21,8 @@ const IN_CLUSTER: u8 = 2;
 const PAGE: usize = 512;
 /// Files that may wait: ten days of a large office. Each takes some 150 bytes of memory.
 pub(crate) const WAITING_MAX: usize = 50_000;
-/// How long a file of the cluster's may be named without asking: it goes there after seven days, if nothing names it.
+/// How long a file of the cluster's may be named without asking: if nothing names it, it goes there after fourteen days,
+/// which leaves ten alone and two for telling.
 const KNOWN_FOR_MS: i64 = 2 * DAY_MS;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

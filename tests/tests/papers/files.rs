@@ -416,7 +416,7 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
 }
 
 #[tokio::test]
-async fn a_file_that_nothing_names_goes_after_seven_days_and_a_cases_stays() {
+async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
     const DAY_MS: i64 = 24 * 3_600 * 1_000;
     let folder = tempfile::tempdir().unwrap();
     let clock = okno_drills::clock::Library::build(folder.path()).clock(1);
@@ -442,7 +442,7 @@ async fn a_file_that_nothing_names_goes_after_seven_days_and_a_cases_stays() {
             .await;
     };
 
-    clock.set(6 * DAY_MS);
+    clock.set(13 * DAY_MS);
     // The last in the order of ids: when it has gone, the others were looked at.
     let orphan = "f".repeat(64);
     std::fs::create_dir_all(copy(&cluster, 1, &orphan).parent().unwrap()).unwrap();
@@ -450,7 +450,7 @@ async fn a_file_that_nothing_names_goes_after_seven_days_and_a_cases_stays() {
     gone(&orphan).await;
     assert!(copy(&cluster, 1, &unnamed).exists());
 
-    clock.set(8 * DAY_MS);
+    clock.set(15 * DAY_MS);
     gone(&unnamed).await;
     assert_eq!(reason(officer.call(get(&unnamed)).await), "FILE_UNKNOWN");
     assert_eq!(officer.client.download_file(&held).await.unwrap().1, png());

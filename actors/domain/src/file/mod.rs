@@ -3,7 +3,7 @@
 //! Invariants:
 //! - [`Command::Stored`] is given only when the bytes are on the disks of a quorum, and names these members;
 //! - `references` counts the [`held`] that were not [`released`]; neither is ever refused;
-//! - a file goes by a commit alone, [`KEPT_DAYS`] after it was last stored or released, and never while it is held;
+//! - a file goes by a commit alone, [`KEPT_DAYS`] or more after it was last stored or released, and never while it is held;
 //! - who may read it only grows until then.
 
 mod reference;
@@ -27,6 +27,8 @@ use std::collections::BTreeSet;
 
 /// How long a file stays that nothing names: a mistake can be put right, and a reception that was broken off can go on.
 pub const KEPT_DAYS: i64 = 7;
+/// The same once offices may work alone: one that names a file on the day after its upload may tell so ten days later.
+pub const KEPT_DAYS_WITH_OFFICES: i64 = 14;
 const TIMER: &str = "unheld";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -136,7 +138,8 @@ fn decision(event: Event, until_ms: Option<i64>, sends: Vec<Send>) -> Decision<F
 
 /// When a file with so many references goes.
 fn until(references: u64, context: &Context<'_>) -> Option<i64> {
-    (references == 0).then_some(context.now_ms + KEPT_DAYS * DAY_MS)
+    let days = if level::allows(context.level, level::OFFICES) { KEPT_DAYS_WITH_OFFICES } else { KEPT_DAYS };
+    (references == 0).then_some(context.now_ms + days * DAY_MS)
 }
 
 impl Entity for File {

@@ -38,7 +38,7 @@ impl Brought {
         self.texts.iter().find(|(own, _)| own == name).map_or("", |(_, text)| text.trim())
     }
 
-    /// They are in the cluster, and go after seven days unless a command names them.
+    /// They are in the cluster, and go after two weeks unless a command names them.
     pub fn files(&self, name: &str) -> Vec<FileRef> {
         self.files.iter().filter(|(own, _)| own == name).map(|(_, file)| file.clone()).collect()
     }

@@ -1,5 +1,5 @@
 //! Scans of a visitor's papers before there is a case. They lie in a draft of their own, so that an upload that ends never meets what is
-//! being typed. Nobody holds their files yet: those live for seven days.
+//! being typed. Nobody holds their files yet: those live for two weeks.
 
 use super::{documents, draft::Reception, service};
 use crate::{
