@@ -287,7 +287,7 @@ fn load(text: &str) -> MemoryEngine {
 fn journal_rows_of_version_2() {
     let told = |counter, name: &str, time_ms| {
         let commit = Commit { time_ms, ..moving(name, 1, counter, CommitId::NONE, "accepted") };
-        asked(commit, request(1_000_000, counter.try_into().expect("small"), "operator/anna", 1), "reply")
+        asked(commit, request(1_000_000, counter, "operator/anna", 1), "reply")
     };
     let raise = system("level", 1, 3, SystemOp::Level { level: level::REQUESTS_IN_JOURNAL });
     let commits =

@@ -99,7 +99,7 @@ pub fn case<'a>(world: &'a World, id: &str) -> &'a Case {
 }
 
 fn holders(world: &mut World, file: &FileRef) -> u64 {
-    world.held::<File>(&file.id.to_string()).state.root().references.into()
+    world.held::<File>(&file.id.to_string()).state.root().references
 }
 
 fn change_service(world: &mut World, change: impl FnOnce(&mut Service)) {

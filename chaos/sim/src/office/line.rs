@@ -212,7 +212,7 @@ impl Offices {
                 let (command, wall_ms) = (asked.command(), live.wall_ms(&world.w));
                 world.note(|| format!("n{} is asked by m{:?}: {}", node + 1, from.0, shortly(&asked.ask)));
                 job.ask = Some(asked.ask);
-                command.map(|command| self.to_outpost(region::principal("office", OFFICE), command, wall_ms))
+                command.map(|command| self.ask_outpost(region::principal("office", OFFICE), command, wall_ms))
             }
         };
         let tag = world.w.next_id();
@@ -223,7 +223,7 @@ impl Offices {
         self.jobs.insert(tag, job);
     }
 
-    fn to_outpost(
+    fn ask_outpost(
         &mut self,
         principal: Principal,
         command: outpost::Command,
@@ -361,7 +361,8 @@ impl Offices {
         let Ok(outpost) = live.source(&world.w, OFFICE, |source| source.outpost()) else { return };
         let wall_ms = live.wall_ms(&world.w);
         for (_, lapse) in self.lease.ledger.look(live.role.term, [&outpost], now / 1_000, wall_ms) {
-            let request = self.to_outpost(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
+            let request =
+                self.ask_outpost(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
             let tag = world.w.next_id();
             live.command_tagged(&mut world.w, tag, request);
         }

@@ -39,8 +39,7 @@ pub async fn breaks(size: Size) {
     let machine = Machine::start(&cluster, setup(OFFICE, None)).await;
     let officer = hall.windows(&machine.server()).await.remove(0).officer;
     machine.line.narrow(KILOBITS, DELAY);
-    let kinds: [(&str, fn(&Line)); 3] =
-        [("reset", Line::cut), ("silent", Line::silence), ("unplugged", Line::unplug)];
+    let kinds = [("reset", Line::cut as fn(&Line)), ("silent", Line::silence), ("unplugged", Line::unplug)];
     for (kind, hurt) in kinds {
         let (mut waits, mut reunions) = (Vec::new(), Vec::new());
         for n in 0..size.of(TRIES) {
