@@ -23,6 +23,15 @@ const GENERATIONS_MAX: u64 = 1_000;
 /// Bytes of the secret of a disk.
 const SECRET_BYTES: usize = 32;
 
+impl Machine {
+    /// Is `told` a place in the journal of the program with this pass? Copies of an admitted machine's disk have gone their own
+    /// ways, and each tells from where it stands.
+    pub fn follows(&self, pass: &Pass) -> bool {
+        !self.anew
+            && (self.stage != Stage::Admitted || (self.starts, self.start) == (pass.starts, pass.start))
+    }
+}
+
 impl Outpost {
     /// What a pass is worth.
     pub fn judge(&self, pass: &Pass) -> Verdict {

@@ -54,7 +54,7 @@ impl Work<'_> {
         if telling.entries.len() > ENTRIES_MAX || !telling.entries.windows(2).all(follows) {
             return Err(refuse(FIELD_INVALID).with("entries", format!("at most {ENTRIES_MAX}, without gaps")));
         }
-        if let Some(first) = telling.entries.first().filter(|_| machine.anew) {
+        if let Some(first) = telling.entries.first().filter(|_| !machine.follows(&telling.pass)) {
             // It may never have heard that its last telling arrived.
             let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
             if !telling.entries.iter().any(taken) {
@@ -62,7 +62,7 @@ impl Work<'_> {
                 (machine.told, machine.told_ms) =
                     (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
             }
-            machine.anew = false;
+            (machine.anew, machine.starts, machine.start) = (false, telling.pass.starts, telling.pass.start);
         }
         if let Some(first) = telling.entries.first().filter(|_| planted::is(Fault::IgnoreCursor)) {
             machine.told = machine.told.min(first.sequence.saturating_sub(1));

@@ -258,7 +258,10 @@ impl Taking<'_> {
         let renamed = || queue.bookings().filter(same).find(|own| own.booked_ms == told.booked_ms);
         let own = match (queue.booking(name), &told.state) {
             (Some(own), _) if same(&own) => own,
-            (_, BookingState::Booked) => return self.book(told),
+            (_, BookingState::Booked) => {
+                let twin = queue.bookings().filter(same).find(|own| own.state == BookingState::Booked);
+                return self.book(told, twin.filter(|_| self.repeated));
+            }
             (Some(_), _) => match renamed() {
                 Some(own) => own,
                 None => return Ok(()),
@@ -292,8 +295,9 @@ impl Taking<'_> {
         Ok(())
     }
 
-    /// A visit that the office has promised stands, whoever else was promised its slot or its code.
-    fn book(&mut self, told: &Booking) -> Result<(), Refusal> {
+    /// A visit that the office has promised stands, whoever else was promised its slot or its code. `twin`: what the same request
+    /// has made here, under a code that nobody was told.
+    fn book(&mut self, told: &Booking, twin: Option<&Booking>) -> Result<(), Refusal> {
         let queue = self.draft.queue;
         if queue.bookings.len() >= BOOKINGS_MAX + BOOKINGS_OVER {
             return Err(refuse(BOOKINGS_LIMIT).with("bookings", format!("at most {BOOKINGS_MAX}")));
@@ -309,8 +313,14 @@ impl Taking<'_> {
         if let Some(other) = queue.booking(&told.booking) {
             booking.booking = queue.free_name(told.booking.day, self.draft.at)?;
             self.doubt = Some(against(Why::NameTwice, other).with("new_code", booking.booking.code.as_str()));
-        } else if let Some(other) = queue.slot_holder(&told.service, told.slot_ms) {
+        } else if let Some(other) =
+            queue.slot_holder(&told.service, told.slot_ms).filter(|other| twin != Some(other))
+        {
             self.doubt = Some(against(Why::SlotTaken, other));
+        }
+        if let Some(twin) = twin {
+            let state = BookingState::Cancelled { at_ms: self.draft.at.now_ms };
+            self.draft.events.push(Event::BookingChanged(Arc::new(Booking { state, ..twin.clone() })));
         }
         self.draft.events.push(Event::BookingChanged(Arc::new(booking)));
         Ok(())

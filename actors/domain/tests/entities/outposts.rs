@@ -227,6 +227,19 @@ fn an_admission_ends_after_a_week_and_leaves_the_machine_in_charge_alone() {
 }
 
 #[test]
+fn each_copy_of_an_admitted_disk_tells_from_where_it_stands() {
+    let mut bench = Bench::new();
+    bench.give("admin", &Command::GiveUp).unwrap();
+    bench.give("admin", &Command::Admit { generation: 1 }).unwrap();
+    let one = Telling { pass: pass(1, 2, 20), ..bench.telling(1..=2) };
+    bench.world.now_ms += MINUTE_MS;
+    let other = Telling { pass: pass(1, 2, 21), ..bench.telling(1..=3) };
+    assert_eq!(bench.tell(one.clone()), Ok(vec![1, 2]));
+    assert_eq!(bench.tell(one), Ok(vec![]));
+    assert_eq!(bench.tell(other), Ok(vec![1, 2, 3]));
+}
+
+#[test]
 fn numbers_are_topped_up_and_go_with_their_generation() {
     let mut bench = Bench::new();
     for from in [0, 5_000] {

@@ -284,6 +284,18 @@ fn once_the_cluster_knows_of_the_break_its_codes_are_not_the_offices() {
 }
 
 #[test]
+fn a_booking_that_both_sides_made_stands_under_the_code_that_the_visitor_has() {
+    let mut apart = Apart::of(hall(false));
+    // A recovery of the cluster: its codes are others from now on.
+    apart.cluster.generation = 2;
+    let ours = apart.cross(|world| book(world, "2026-03-03T12:00"));
+    assert_eq!(apart.whys(), []);
+    let booked = queue(&apart.cluster).bookings().filter(|booking| booking.state == BookingState::Booked);
+    assert_eq!(booked.map(|booking| &booking.booking).collect::<Vec<_>>(), [&ours]);
+    assert_eq!(queue(&apart.cluster).bookings().count(), 2);
+}
+
+#[test]
 fn a_code_that_was_given_twice_keeps_both_slots() {
     let mut apart = Apart::of(hall(false));
     // Codes follow from request ids.

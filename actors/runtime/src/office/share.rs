@@ -124,7 +124,7 @@ impl Source<'_> {
             level: self.view().level()?,
             // This node's clock may be the one that is behind.
             now_ms: self.now_ms.max(self.snapshot.time_ms),
-            told: machine.filter(|machine| !machine.anew).map(|machine| machine.told),
+            told: machine.filter(|machine| machine.follows(&pass)).map(|machine| machine.told),
             keeping: root.keeping,
             blocks: if in_charge { root.blocks.clone() } else { Vec::new() },
             tasks_open: if in_charge { root.tasks_open } else { 0 },
