@@ -486,8 +486,17 @@ impl Ledger {
     fn hall(&self, held: &Held, found: &mut Breaches) {
         let done = || self.done.iter().filter_map(|id| self.requests.get(id));
         let mut given = BTreeSet::new();
+        // A ticket that a wrong clock dated on another day is in a task, and that day gives its number too.
+        let misdated = |id: &&RequestId| self.clock_wrong && self.tasks.get(id) == Some(&false);
+        let misdated: BTreeSet<_> = self
+            .done
+            .iter()
+            .filter(misdated)
+            .filter_map(|id| self.requests.get(id))
+            .map(|request| &request.mark)
+            .collect();
         for request in done().filter(|request| request.leaves == Leaves::Ticket && !self.is_void(request)) {
-            if !given.insert(request.mark.as_str()) {
+            if !given.insert(request.mark.as_str()) && !misdated.contains(&request.mark) {
                 found.add(Invariant::NumbersUnique, format!("two visitors hold {}", request.mark));
             }
         }

@@ -194,14 +194,17 @@ impl Taking<'_> {
         let mut later =
             later.take_while(|one| one.ticket.day == told.ticket.day && one.letter() == told.letter());
         let unheard = later.find(|one| {
-            twice && one.ticket != told.ticket && is_visit(one, told) && one.state == TicketState::Waiting
+            twice
+                && one.ticket != told.ticket
+                && is_visit(one, told)
+                && matches!(one.state, TicketState::Waiting | TicketState::Called { .. })
         });
         if let Some(unheard) = unheard {
             let state = TicketState::Closed { closed_ms: self.draft.at.now_ms, why: Closing::Left };
             self.draft.moved(
                 Ticket { state, counted_before: true, ..Ticket::clone(unheard) },
                 Move::Left,
-                "",
+                unheard.state.occupies().unwrap_or_default(),
             );
         }
         let mut revision = 0;
