@@ -46,7 +46,7 @@ build: setup ## build every program, for developing
 	cargo build --locked --workspace --bins
 
 dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-smev -p okno-state -p okno-office --bins
+	cargo build --locked --profile dist -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office --bins
 
 # Without assertions, which development builds have, and nothing but the programs that it starts. The small test beside it makes
 # cargo give the dependencies the features that tests need, so that `make test` does not compile them again.
@@ -87,8 +87,8 @@ bench-day: dist ## a large region's day in a quarter of an hour
 	python3 scripts/bench.py $(DIST) day
 
 dist-measure: setup ## build the same programs and those that measure them
-	cargo build --locked --profile dist -p okno-node -p okno-ops -p okno-connectors -p okno-signer -p okno-tests -p okno-runtime \
-		-p okno-smev -p okno-state -p okno-office --bins --example call_next
+	cargo build --locked --profile dist -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-e2e -p okno-bench -p okno-runtime \
+		-p okno-smev -p okno-emulator -p okno-office --bins --example call_next
 
 measure-operations: dist-measure ## what planned work, backups and restores cost: half an hour on a quiet machine
 	sh scripts/measure-operations.sh $(DIST)
@@ -136,7 +136,7 @@ $(AXE): | setup
 	rm -rf $(TOOLS)/axe-part
 
 record: setup $(BUF) ## keep what a release writes and answers, on its commit: make record NAME=<short hash>
-	cargo build --locked -p okno-node -p okno-tests --bins
+	cargo build --locked -p okno-node -p okno-e2e --bins
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
 deb: dist $(DEB) ## the Debian packages of a node and of an office's machine, in <target>/debian

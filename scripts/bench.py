@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures a development cluster on loopback, and stops what it started (docs/performance.md).
+"""Measures a development cluster on loopback, and stops what it started (docs/operator/performance.md).
 
 versus  Okno and etcd in turns: durable writes and linearizable reads, with processor time for every process
 growth  p99 and memory with ten times the cases on disk

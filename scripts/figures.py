@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Computes the figures of reports anew from an export of the journal, by the words of docs/reports.md and no code of Okno.
+"""Computes the figures of reports anew from an export of the journal, by the words of docs/administrator/reports.md and no code of Okno.
 
 usage: figures.py EXPORT FROM TO [DIMENSION ...]
 EXPORT: what `oknoctl report export` prints. FROM, TO: days such as 2026-11-21.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Measures what operating costs, for docs/operations.md: leadership handed over, a rolling restart, a member's machine
+# Measures what operating costs, for docs/operator/operations.md: leadership handed over, a rolling restart, a member's machine
 # replaced, mains lost to the notice at a workstation; then backup, verification and restore of CASES cases (1,000,000),
 # and a restore of 2,000 MB of files.
 # One JSON object each. Needs a quiet machine, Debian's nut-server, some 10 GB in TMPDIR and about half an hour.

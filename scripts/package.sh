@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes the Debian packages from programs that are there: package.sh BIN_DIR CARGO_DEB. BIN_DIR is the folder of the profile
-# `dist`, which node/Cargo.toml and node/office/Cargo.toml name. The packages land in $CARGO_TARGET_DIR/debian.
+# `dist`, which node/server/Cargo.toml and node/office/Cargo.toml name. The packages land in $CARGO_TARGET_DIR/debian.
 set -eu
 bin="$1"
 cargo_deb="$2"
@@ -11,7 +11,7 @@ mkdir -p "$paper/man" "$paper/completion"
 "$bin/oknoctl" paper "$paper"
 cp ops/packaging/okno-https.1 ops/packaging/okno-notify.1 ops/packaging/okno-phone.1 ops/packaging/okno-signer.1 ops/packaging/okno-smev.1 "$paper/man/"
 gzip -9n "$paper"/man/*.1
-"$cargo_deb" --no-build --manifest-path node/Cargo.toml
+"$cargo_deb" --no-build --manifest-path node/server/Cargo.toml
 
 paper="$bin/office-paper"
 rm -rf "$paper"

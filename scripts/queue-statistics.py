@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Counts a queue's statistics anew from an export of its journal, by the words of docs/queue.md and no code of Okno.
+"""Counts a queue's statistics anew from an export of its journal, by the words of docs/administrator/queue.md and no code of Okno.
 
 usage: queue-statistics.py EXPORT FROM TO OFFSET_MINUTES NORM_MINUTES
 EXPORT: `oknoctl -o json queue export --office …`, one event a line. Prints JSON like `oknoctl -o json queue statistics`.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Keeps what a release writes and answers, for later ones to be tested with (tests/tests/released.rs): its contracts in
+# Keeps what a release writes and answers, for later ones to be tested with (tests/e2e/tests/released.rs): its contracts in
 # proto/released/NAME.binpb, a small data directory and the answers on it in tests/data/released/NAME. Nothing of it is ever
 # changed. Usage, on the commit that is released: make record NAME=<its short hash>
 #
@@ -10,7 +10,7 @@ set -eu
 name=${1:?usage: record-release.sh NAME [young]}
 kind=${2:-}
 contracts=proto/released/$name.binpb
-into=tests/data/released/$name${kind:+-$kind}
+into=tests/e2e/data/released/$name${kind:+-$kind}
 [ ! -e "$into" ] || { echo "record-release.sh: $into is there already" >&2; exit 1; }
 if [ -z "${OKNO_BIN:-}" ] && [ ! -e "$contracts" ]; then
     "$BUF" build proto --exclude-source-info -o "$contracts"

@@ -8,7 +8,7 @@
 #
 # Rules group by job. Runbooks are linked where the package puts them, so that they can be read on any
 # node without a network; where your people read them elsewhere, put that address in place of
-# file:///usr/share/doc/okno/. Tested by rules_test.yml; every family named here is in docs/metrics.md (a test compares).
+# file:///usr/share/doc/okno/. Tested by rules_test.yml; every family named here is in docs/operator/metrics.md (a test compares).
 groups:
   - name: okno-cluster
     rules:

@@ -140,7 +140,7 @@ pub enum RefusalClass {
     PermissionDenied,
 }
 
-/// A rule said no. Reason codes are stable, SCREAMING_SNAKE_CASE, and listed in `docs/reasons.md`.
+/// A rule said no. Reason codes are stable, SCREAMING_SNAKE_CASE, and listed in `docs/client-developer/reasons.md`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     pub class: RefusalClass,

@@ -1,6 +1,6 @@
 //! Refusals: every reason code this crate gives, in one list, with its texts; and their construction.
 //!
-//! The codes are part of the public interface: stable, never given another meaning. `docs/reasons.md` is made
+//! The codes are part of the public interface: stable, never given another meaning. `docs/client-developer/reasons.md` is made
 //! from [`ALL`] and the catalogue's own list. A refusal is built from an entry of the list only, so the list is complete.
 
 use crate::entity::{Refusal, RefusalClass};
@@ -531,7 +531,7 @@ pub fn all() -> impl Iterator<Item = &'static Reason> {
     all.into_iter()
 }
 
-/// The list as Markdown, for `docs/reasons.md`.
+/// The list as Markdown, for `docs/client-developer/reasons.md`.
 pub fn markdown() -> String {
     let mut text = String::from("| Reason | Class | Meaning | Shown to people |\n|---|---|---|---|\n");
     for Reason { code, class, text_ru, text_en } in all() {

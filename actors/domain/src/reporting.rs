@@ -1,4 +1,4 @@
-//! What a region has said about reports (R-P1, `docs/reports.md`), and the reports that leave by mail: one entity, `reporting/all`.
+//! What a region has said about reports (R-P1, `docs/administrator/reports.md`), and the reports that leave by mail: one entity, `reporting/all`.
 //!
 //! The texts are read by `okno-reports` before they come here, and again whenever they are used. Figures are not here: every node
 //! computes them from its journal.

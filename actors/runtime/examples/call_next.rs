@@ -1,5 +1,5 @@
 //! What calling the next of 5,000 waiting visitors costs: the cell's time (authorise, decide, fold, encode), the bytes
-//! of its commit, and the whole way through shards and actors. Prints a table; used for `docs/performance.md`.
+//! of its commit, and the whole way through shards and actors. Prints a table; used for `docs/operator/performance.md`.
 //!
 //! `cargo run --release -p okno-runtime --example call_next`
 //!

@@ -1,5 +1,5 @@
 //! What the runtime costs: memory of resident idle cases, CPU of a command beside log and apply. Prints a table;
-//! used for `docs/performance.md`.
+//! used for `docs/operator/performance.md`.
 //!
 //! `cargo run --release -p okno-runtime --example footprint -- [cases] [commands]`
 

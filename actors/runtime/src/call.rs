@@ -1,4 +1,4 @@
-//! What the gateway is asked and what it answers, in types that keep the three honest outcomes apart (docs/rules.md).
+//! What the gateway is asked and what it answers, in types that keep the three honest outcomes apart (docs/contributor/rules.md).
 
 use crate::codec::Unwritable;
 use okno_domain::{
@@ -187,7 +187,7 @@ pub(crate) fn unwritable(why: Unwritable, level: u32) -> Refusal {
     }
 }
 
-/// Reason codes this crate refuses with, with their meaning, for `docs/reasons.md`.
+/// Reason codes this crate refuses with, with their meaning, for `docs/client-developer/reasons.md`.
 pub const REASONS: &[(&str, &str)] = &[
     ("REQUEST_ID_REUSED", "the request id was used before with another method or body"),
     ("REQUEST_ID_MALFORMED", "the request id is not a UUID of version 7"),

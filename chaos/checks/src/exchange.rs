@@ -1,6 +1,6 @@
 //! Checks channels and their requesters, commit by commit: a request is answered once, its message is in exactly one state
 //! until then, a delivery counts only with the newest token, bytes are kept as they came, a repeated letter is recognised
-//! (`docs/channels.md`). `within` checks requests within requests, `clocks` the clocks of deliveries.
+//! (`docs/client-developer/channels.md`). `within` checks requests within requests, `clocks` the clocks of deliveries.
 //!
 //! As in [`crate::hall`] the judge has types of its own and keeps its own copy of every message.
 

@@ -1,6 +1,6 @@
 //! Checks an office's queue, commit by commit: no visitor is lost or served twice, numbers and slots are given once, nobody
 //! waits beyond the fairness bound, visitors who were put off come back, and visitors of an unattended window go back to
-//! the queue (`docs/queue.md`). [`outside`] checks what outside queue systems do.
+//! the queue (`docs/administrator/queue.md`). [`outside`] checks what outside queue systems do.
 //!
 //! The checks have types of their own, as in [`crate::history`]; the simulator translates. The judge builds its own picture
 //! of every ticket from the events and compares it with the product's state only at the end.

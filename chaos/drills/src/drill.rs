@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 pub struct Drill {
     /// In kebab case; the name of its command and of its report.
     pub name: &'static str,
-    /// Numbers of faults, as `docs/drills.md` lists them.
+    /// Numbers of faults, as `docs/operator/drills.md` lists them.
     pub faults: &'static [u32],
     pub needs: &'static [Need],
     /// What is done to the cluster, in a sentence or two.

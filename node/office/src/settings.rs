@@ -1,6 +1,5 @@
 //! What an office's machine is told: a TOML file, and flags over it. Sections and errors are those of a node.
 
-use okno_certificates::files;
 use okno_client::TlsFiles;
 use okno_node::{
     identity::{Caller, Kind, check_cluster_name},
@@ -8,6 +7,7 @@ use okno_node::{
     settings::{LogSection, TlsSection, WebSection},
     tls::{Finding, Material},
 };
+use okno_pki::files;
 use okno_settings::{Wrong, section};
 use std::{net::SocketAddr, path::PathBuf};
 

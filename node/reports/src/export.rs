@@ -1,4 +1,4 @@
-//! The journal as lines of JSON, for whoever counts by themselves (`docs/reports.md`, `scripts/figures.py`).
+//! The journal as lines of JSON, for whoever counts by themselves (`docs/administrator/reports.md`, `scripts/figures.py`).
 //!
 //! Events are told as they were written, and nothing is computed. What may name an applicant is left out: people, notes, reasons, texts.
 

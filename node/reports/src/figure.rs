@@ -1,4 +1,4 @@
-//! The figures that a report can show: which facts each counts, and how. `docs/reports.md` says the same in words.
+//! The figures that a report can show: which facts each counts, and how. `docs/administrator/reports.md` says the same in words.
 
 use crate::FactKind;
 use okno_domain::time::{DAY_MS, MINUTE_MS};

@@ -1,4 +1,4 @@
-//! Figures from the journal: facts, reports, their files, and signs of trouble (`docs/reports.md`, ADR 0018).
+//! Figures from the journal: facts, reports, their files, and signs of trouble (`docs/administrator/reports.md`, ADR 0018).
 //!
 //! The way of a figure: [`extract`] turns the journal's events into [`fact`]s, [`store`] keeps them by day, [`compute`] sums them up as
 //! a [`definition`] says, in [`figure`]s and by [`dimension`]s, and [`files`] writes that for spreadsheets. [`plan`], [`schedule`] and

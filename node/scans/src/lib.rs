@@ -1,4 +1,4 @@
-//! Scans: what a file is, its pages as pictures, and pages of several files as one PDF (docs/scans.md).
+//! Scans: what a file is, its pages as pictures, and pages of several files as one PDF (docs/administrator/scans.md).
 //!
 //! Files come from anybody, and decoders are where programs break. So a node never looks into a file: a [`Worker`] starts a
 //! process for each job, with bounded memory, time and output, and streams plain bytes to it through a pipe. Nothing is written to a disk.

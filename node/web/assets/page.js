@@ -1,5 +1,5 @@
 // What pages do beyond links and forms: they go on when a node dies, keep what is typed, and show what changes.
-// Everything works on attributes that the pages carry; docs/pages.md lists them.
+// Everything works on attributes that the pages carry; docs/operator/pages.md lists them.
 'use strict';
 
 const $ = (selector, within = document) => within.querySelector(selector);

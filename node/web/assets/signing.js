@@ -1,5 +1,5 @@
 
-// ---- Signing by the CryptoPro browser plug-in (docs/signatures.md) ----
+// ---- Signing by the CryptoPro browser plug-in (docs/administrator/signatures.md) ----
 //
 // The plug-in's extension brings its own script. We load that as its makers' loader does, which is not ours to ship. The signature
 // becomes the file of the form's field, so that it goes the way of one that was chosen by hand.

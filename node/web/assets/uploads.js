@@ -1,5 +1,5 @@
 
-// ---- Uploads, behind the officer's work (docs/scans.md) ----
+// ---- Uploads, behind the officer's work (docs/administrator/scans.md) ----
 //
 // One file at a time and one piece at a time, each so small that whatever else the page sends waits a moment at most. Pages change
 // without a reload, so uploads go on. Nothing is kept in the browser: after a reload the same file, chosen again, goes on where it stopped.

@@ -1,4 +1,4 @@
-// Stands between the browser and the nodes: a page goes on at another node when its own does not answer (docs/pages.md).
+// Stands between the browser and the nodes: a page goes on at another node when its own does not answer (docs/operator/pages.md).
 //
 // Every request goes to the page's own node first. When that one fails, or stays silent for SILENT ms, the next one is asked as well,
 // and the first answer counts. That is safe for changes, too: each carries a request id, and the cluster does it once.

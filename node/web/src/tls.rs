@@ -1,6 +1,6 @@
 //! The certificate that browsers see. It is read again when its file has changed, so that a renewed one needs no restart.
 
-use okno_certificates::{files, pair};
+use okno_pki::{files, pair};
 use rustls::{
     ServerConfig,
     pki_types::CertificateDer,

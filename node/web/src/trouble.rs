@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 pub struct Trouble {
     pub l: Language,
     pub status: StatusCode,
-    /// Stable name, as in docs/reasons.md; empty: the page's own check.
+    /// Stable name, as in docs/client-developer/reasons.md; empty: the page's own check.
     pub reason: String,
     pub text: String,
     /// Name of a field in the form → what is wrong with it.

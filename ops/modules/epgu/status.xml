@@ -1,4 +1,4 @@
-{# A case's first status creates the order; later ones update it. Fields: docs/feeds.md. #}
+{# A case's first status creates the order; later ones update it. Fields: docs/administrator/feeds.md. #}
 {% set what = "CreateOrdersRequest" if fields.first else "UpdateOrdersRequest" %}
 {% set who = fields.applicant %}
 {% macro name() %}

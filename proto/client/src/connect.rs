@@ -6,7 +6,7 @@ use crate::{
     mistrust::{Mistrust, explain},
 };
 use hyper_util::rt::TokioIo;
-use okno_certificates::{Remark, Role, files, now, pair, provider, remarks};
+use okno_pki::{Remark, Role, files, now, pair, provider, remarks};
 use okno_proto::address::{Address, AddressError};
 use rustls::{ClientConfig, RootCertStore, sign::SingleCertAndKey};
 use rustls_pki_types::{CertificateDer, ServerName};

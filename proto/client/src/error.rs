@@ -1,4 +1,4 @@
-//! What a caller learns when a call does not succeed (docs/rules.md, "three honest outcomes"), and how it is read from a
+//! What a caller learns when a call does not succeed (docs/contributor/rules.md, "three honest outcomes"), and how it is read from a
 //! gRPC status.
 
 use crate::mistrust::Mistrust;

@@ -1,4 +1,4 @@
-//! Letters of an office's tickets (docs/queue.md): what each stands for, and which no window calls.
+//! Letters of an office's tickets (docs/administrator/queue.md): what each stands for, and which no window calls.
 
 use okno_proto::v1::{Service, ServiceGroup, VisitPurpose, Window};
 use std::collections::BTreeMap;

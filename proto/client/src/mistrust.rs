@@ -1,7 +1,7 @@
 //! Why certificates kept a connection from coming about, in words for whoever can mend it.
 
 use crate::connect::TlsFiles;
-use okno_certificates::{Validity, files, moment, now};
+use okno_pki::{Validity, files, moment, now};
 use rustls::{AlertDescription as Alert, CertificateError, Error as TlsError};
 use std::{error::Error, io, path::Path};
 

@@ -1,4 +1,4 @@
-//! What travels over a channel to the state's systems, as the desk and the connector both read it (docs/smev.md).
+//! What travels over a channel to the state's systems, as the desk and the connector both read it (docs/operator/smev.md).
 //!
 //! Both are JSON. A request is one object with the fields of its kind of data. An answer is an [`Answer`].
 

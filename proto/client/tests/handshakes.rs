@@ -1,9 +1,9 @@
 //! What a caller learns when a node refuses its certificate, or when it does not trust the node's.
 
-use okno_certificates::{
+use okno_client::{Class, Client, Context, Settings, TlsFiles, retry, v1};
+use okno_pki::{
     Authority, ClientVerifier, RevocationList, Revoked, Trust, Usage, Wanted, files, pair, provider,
 };
-use okno_client::{Class, Client, Context, Settings, TlsFiles, retry, v1};
 use rustls::{ServerConfig, sign::SingleCertAndKey};
 use std::{
     path::Path,
@@ -130,7 +130,7 @@ fn another_node_is_asked_before_a_certificate_is_given_up() {
 /// The manual's `oknoctl.toml` has every key.
 #[test]
 fn the_context_file_of_the_manual_is_read() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/certificates.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/operator/certificates.md");
     let page = std::fs::read_to_string(page).expect("the manual");
     let example =
         page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");

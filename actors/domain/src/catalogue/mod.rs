@@ -57,6 +57,6 @@ pub const CATALOGUE_EMPTY_LOAD: Reason = Reason {
     text_en: "The load has no service, authority or calendar",
 };
 
-/// Every reason of this module, for `docs/reasons.md`.
+/// Every reason of this module, for `docs/client-developer/reasons.md`.
 pub const REASONS: &[Reason] =
     &[CALENDAR_YEAR_MISSING, DATE_OUT_OF_RANGE, CATALOGUE_INVALID, CATALOGUE_EMPTY_LOAD];

@@ -1,5 +1,5 @@
 //! The file of a module (R-I4): its channel's settings, and what it adds to services. Pure: text in, settings or problems
-//! out. The format is described in `docs/channels.md`; an unknown key is an error.
+//! out. The format is described in `docs/client-developer/channels.md`; an unknown key is an error.
 
 use super::settings::{BreakerSettings, Inbound, Order, Rate, Retry, Settings, is_code};
 use crate::{
@@ -28,7 +28,7 @@ pub struct Module {
     pub processes: Vec<Arc<Process>>,
 }
 
-/// All that a module's file holds: a channel, kinds of data for one (`docs/requests.md`), or both.
+/// All that a module's file holds: a channel, kinds of data for one (`docs/administrator/requests.md`), or both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Contents {
     pub channel: Option<Module>,

@@ -1,4 +1,4 @@
-//! A feed tells an outside system what happens, through a channel (R-I9, R-I12; `docs/feeds.md`): `feed/statuses`, `feed/facts`.
+//! A feed tells an outside system what happens, through a channel (R-I9, R-I12; `docs/administrator/feeds.md`): `feed/statuses`, `feed/facts`.
 //!
 //! Cases and queues know nothing of it. The leader reads the journal behind the feed's cursor, makes messages of what it finds,
 //! and gives them here; one commit takes them and moves the cursor. What the feed has no room for stays in the journal.

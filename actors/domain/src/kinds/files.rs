@@ -281,7 +281,7 @@ impl Finder {
             self.text(format!("{at}.hint"), &field.hint);
         }
         let known = field.fill.is_empty() || fill::is_known(&field.fill);
-        self.must(known, format!("{at}.fill"), "one that docs/requests.md lists", &field.fill);
+        self.must(known, format!("{at}.fill"), "one that docs/administrator/requests.md lists", &field.fill);
         let given = !field.fixed || !field.fill.is_empty() || !field.default.is_empty();
         self.must(given, format!("{at}.fixed"), "a `fill` or a `default` beside it", "neither");
         if let (false, Err(fault)) = (field.default.is_empty(), field.holds.read(&field.default)) {

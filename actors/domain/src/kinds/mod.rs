@@ -1,4 +1,4 @@
-//! Kinds of data: what an officer can ask of authorities, as modules describe it (R-C5, R-I4; `docs/requests.md`).
+//! Kinds of data: what an officer can ask of authorities, as modules describe it (R-C5, R-I4; `docs/administrator/requests.md`).
 //!
 //! The catalogue keeps them, module by module. A kind's code belongs to one module. What a request looks like outside is the
 //! connector's business: here it is a JSON object of checked fields.

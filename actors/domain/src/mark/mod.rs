@@ -1,4 +1,4 @@
-//! The quality mark of a case (R-I11, `docs/marks.md`). One entity for each case that was rated, `mark/<case id>`: apart from
+//! The quality mark of a case (R-I11, `docs/administrator/ratings.md`). One entity for each case that was rated, `mark/<case id>`: apart from
 //! the case, so that nothing that officers read of it, its history included, changes by a mark.
 //!
 //! - [`rules`]: the region's file, which the catalogue keeps · `pass`: the way to the monitoring system

@@ -1,4 +1,4 @@
-//! Word to the applicant (R-C18, `docs/notices.md`): what a region says when, and the order that a connector gets for it.
+//! Word to the applicant (R-C18, `docs/administrator/notices.md`): what a region says when, and the order that a connector gets for it.
 //!
 //! - [`rules`]: the region's file, which the catalogue keeps · `crate::case::notices`: how a case acts on it
 //!

@@ -5,7 +5,7 @@
 //! - [`bookings`] · [`hindrances`] · [`board`] · [`statistics`] · [`outside`] · [`officers`]
 //! - `day`: timers, the day's end, the archive · `restored`: what a restore must not give out again
 //! - [`numbers`]: the office's case numbers · [`consultations`] · `alone`: while the office's machine keeps the hall · `retell`: what it did
-//! - [`Share`]: what is loaded for a reader · [`spoken`]: what a loudspeaker says. What a queue is made to do, with its bounds: `docs/queue.md`
+//! - [`Share`]: what is loaded for a reader · [`spoken`]: what a loudspeaker says. What a queue is made to do, with its bounds: `docs/administrator/queue.md`
 //!
 //! Invariants:
 //! - a ticket's number is unique within office and day; its sequence within the queue for ever;

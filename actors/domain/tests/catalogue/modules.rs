@@ -15,7 +15,7 @@ use okno_domain::{
 use std::{fs, path::Path, sync::Arc};
 
 fn documented() -> String {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/channels.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/client-developer/channels.md");
     let page = fs::read_to_string(page).expect("the page is there");
     let (_, rest) = page.split_once("```toml\n").expect("a file stands on it");
     rest.split_once("```").expect("to its end").0.to_owned()

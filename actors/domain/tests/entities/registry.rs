@@ -177,8 +177,8 @@ fn reasons_are_named_once() {
 /// The published pages hold what the code says; `UPDATE_GOLDENFILES=1` writes them anew.
 #[test]
 fn published_lists_are_complete() {
-    published("docs/reasons.md", "reasons of the domain", &refusal::markdown());
-    published("docs/case-states.md", "transition table", &table_markdown());
+    published("docs/client-developer/reasons.md", "reasons of the domain", &refusal::markdown());
+    published("docs/administrator/case-states.md", "transition table", &table_markdown());
 }
 
 fn published(page: &str, what: &str, text: &str) {

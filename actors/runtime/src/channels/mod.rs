@@ -1,5 +1,5 @@
 //! Channels on the leader: the clocks of deliveries, who is attached, and what nodes ask each other about both
-//! (`docs/channels.md`, ADR 0014).
+//! (`docs/client-developer/channels.md`, ADR 0014).
 //!
 //! - [`leases`]: the clocks, pure · [`presence`]: who is attached, pure · [`wire`]: what is asked between nodes
 //! - [`keeper`]: the task around them · [`reads`]: how services read channels without loading their backlog

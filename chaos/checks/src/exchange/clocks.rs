@@ -1,6 +1,6 @@
 //! The clocks of deliveries, judged when a leader says that one has run out: a delivery has its whole time to be
 //! acknowledged and then to be worked on, and its whole work time anew under a new leader. Only a lost connection or a
-//! connector's goodbye ends it sooner (`docs/channels.md`).
+//! connector's goodbye ends it sooner (`docs/client-developer/channels.md`).
 //!
 //! Every leader goes by what it heard itself. A leader that was paused or cut off, and deposed, may wrongly report that a
 //! clock ran out. That must end no delivery, which is checked when a lapse commits.

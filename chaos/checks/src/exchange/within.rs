@@ -1,5 +1,5 @@
 //! Requests within requests: a connector that holds a message asks other channels first, the message waits for all of them
-//! and then comes again with their answers (`docs/channels.md`). They are bounded in number, depth and time, so that no
+//! and then comes again with their answers (`docs/client-developer/channels.md`). They are bounded in number, depth and time, so that no
 //! wait is for ever.
 
 use super::{Digest, Exchange, Left, Message, Move, Said, Stand, Sub, Verdict, Wanted};

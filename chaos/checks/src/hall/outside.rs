@@ -1,5 +1,5 @@
 //! An outside queue system at an office (R-Q13): what it tells takes effect once and only by whom the office named, and
-//! what it is told is enough to know where every visitor is (`docs/queue.md`).
+//! what it is told is enough to know where every visitor is (`docs/administrator/queue.md`).
 
 use super::{Hall, Stand, Ticket, show};
 use crate::{

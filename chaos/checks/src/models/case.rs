@@ -303,7 +303,7 @@ const fn takes_documents(stage: Stage) -> bool {
     !matches!(stage, Stage::Issued | Stage::Withdrawn | Stage::Unclaimed | Stage::Archived)
 }
 
-/// The table of `docs/case-states.md`.
+/// The table of `docs/administrator/case-states.md`.
 pub const fn possible(from: Stage, step: &Step) -> bool {
     use Stage as F;
     match step {

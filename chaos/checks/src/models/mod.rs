@@ -1,4 +1,4 @@
-//! Small sequential models of the entities, written from the requirements and `docs/case-states.md` and from nothing of
+//! Small sequential models of the entities, written from the requirements and `docs/administrator/case-states.md` and from nothing of
 //! the domain's code: what may come of a call in a state, refusals included.
 //!
 //! They say as much as an observer can know. What depends on the calendar (a day that may have turned, a storage term

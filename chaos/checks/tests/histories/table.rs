@@ -1,4 +1,4 @@
-//! The model's table of steps is written by hand; `docs/case-states.md` is made from the domain. They must agree.
+//! The model's table of steps is written by hand; `docs/administrator/case-states.md` is made from the domain. They must agree.
 
 use okno_checks::{
     history::{Stage, Step},
@@ -41,7 +41,7 @@ fn steps() -> Vec<(&'static str, Step)> {
 
 #[test]
 fn the_model_has_the_documented_steps() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/case-states.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/administrator/case-states.md");
     let text = std::fs::read_to_string(path).expect("the page is there");
     let documented: BTreeSet<(String, String)> = text
         .lines()

@@ -113,7 +113,7 @@ pub fn find(name: &str) -> Option<&'static Drill> {
     ALL.iter().find(|drill| drill.name == name)
 }
 
-/// A fault of the list in `docs/drills.md` that no drill covers yet.
+/// A fault of the list in `docs/operator/drills.md` that no drill covers yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
 pub struct NotYet {
     pub fault: u32,
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
     use std::collections::{BTreeMap, BTreeSet};
 
-    /// How many faults `docs/drills.md` lists.
+    /// How many faults `docs/operator/drills.md` lists.
     const FAULTS: u32 = 54;
 
     #[test]
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn the_page_of_drills_names_each_fault_with_its_drills() {
-        let page = include_str!("../../../../docs/drills.md");
+        let page = include_str!("../../../../docs/operator/drills.md");
         let (list, figures) = page.split_once("## What the service felt").expect("two chapters");
         let rows: Vec<Vec<&str>> = list
             .lines()

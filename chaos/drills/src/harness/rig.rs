@@ -1,5 +1,5 @@
 //! The state beside a cluster: a trial authority, the signer, the emulator `okno-state` and the connector `okno-smev`, as processes
-//! of their own, with the shipped modules installed. docs/emulator.md says what the emulator answers and can be told.
+//! of their own, with the shipped modules installed. docs/client-developer/emulator.md says what the emulator answers and can be told.
 
 use crate::harness::cluster::{Cluster, READY_WITHIN, bare, binary_path, sibling};
 use crate::harness::plan::{self, path_value};

@@ -1,4 +1,4 @@
-//! What those do who work at the windows of one office, all for the same few visitors: everything that `docs/queue.md` lets a
+//! What those do who work at the windows of one office, all for the same few visitors: everything that `docs/administrator/queue.md` lets a
 //! window do, two at once with the same ticket as often as not. Their history is judged for an order, as the officers' is.
 
 use super::{fixtures, random::Random, workload::Workload};

@@ -1,6 +1,6 @@
 //! The people and machines of one hall: a kiosk, windows with their workstations, a reception that books, a head, and an
 //! outside queue system that registers visitors of its own ([`outside`]). They
-//! do what `docs/queue.md` lets them do, in an order that makes some sense, and sometimes what makes none; the workstations
+//! do what `docs/administrator/queue.md` lets them do, in an order that makes some sense, and sometimes what makes none; the workstations
 //! die and come back.
 //!
 //! What comes of it is judged from what is committed (`crate::services`), and from what they are told.

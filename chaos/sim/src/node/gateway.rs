@@ -94,7 +94,7 @@ impl Gateway {
 }
 
 impl Live {
-    /// What every call passes first, as `node/src/front.rs` has it.
+    /// What every call passes first, as `node/server/src/front.rs` has it.
     fn serving(&self) -> Result<(), ReadFailed> {
         let reason = match self.phase {
             Phase::Serving => return Ok(()),
@@ -434,7 +434,7 @@ impl Live {
     }
 }
 
-/// As `node/src/services/backend.rs` tells it.
+/// As `node/server/src/services/backend.rs` tells it.
 fn failed(error: ReadError) -> ReadFailed {
     let (reason, retry_after_ms) = match error {
         ReadError::TimedOut | ReadError::NotLeader => ("NO_LEADER", 200),

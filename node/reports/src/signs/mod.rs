@@ -1,4 +1,4 @@
-//! Signs of coming trouble (R-P4; docs/signs.md). Pure: a [`Hall`] is judged as it stands, a [`Watch`] is told the facts of the
+//! Signs of coming trouble (R-P4; docs/administrator/early-warnings.md). Pure: a [`Hall`] is judged as it stands, a [`Watch`] is told the facts of the
 //! last weeks and the cases that are open.
 //!
 //! A sign that is often wrong is soon not read. So each needs both: a change that chance does not explain, and one that is large

@@ -1,6 +1,6 @@
 //! Signs of trouble on replayed days: each comes with its trouble, and quiet days raise none.
 //!
-//! `OKNO_SIGNS_TIMES=20` with `--nocapture` plays twenty times as many days, and prints the figures of docs/signs.md.
+//! `OKNO_SIGNS_TIMES=20` with `--nocapture` plays twenty times as many days, and prints the figures of docs/administrator/early-warnings.md.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! Officers' signatures (R-C14, docs/signatures.md): who decided and signed what in a case, and the form by which anything is signed.
+//! Officers' signatures (R-C14, docs/administrator/signatures.md): who decided and signed what in a case, and the form by which anything is signed.
 //!
 //! The browser's plug-in only fills the form's field with a file (assets/signing.js), so every signature goes one way.
 

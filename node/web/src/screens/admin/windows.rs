@@ -98,7 +98,7 @@ fn named(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String>
             let authority = service.authority.as_ref().and_then(|authority| authority.short_name.as_ref());
             authority.map_or_else(String::new, |name| name.ru.clone())
         }
-        // Who names no service gets the letter of the purpose (docs/queue.md).
+        // Who names no service gets the letter of the purpose (docs/administrator/queue.md).
         letters::Of::Purpose(purpose) => words::purpose(l, *purpose).to_owned(),
     };
     let names = |of: Vec<letters::Of<'_>>| {

@@ -1,7 +1,7 @@
 //! The steps an officer can take now: the usual one stands open, the others wait behind their names.
 //!
 //! The table of `offered` only spares people buttons that the cluster would refuse; what is possible, the cluster decides
-//! (docs/case-states.md).
+//! (docs/administrator/case-states.md).
 
 use super::{WORKERS, catalogue::Catalogue, history};
 use crate::{

@@ -1,4 +1,4 @@
-//! Files in pages: the fields that upload them, links that download them, pictures of their pages (docs/scans.md).
+//! Files in pages: the fields that upload them, links that download them, pictures of their pages (docs/administrator/scans.md).
 //!
 //! A screen that takes files puts a [`field`] into a form with `enctype="multipart/form-data"`, routes it by [`receives`] to an address
 //! below `/files/` (where the worker is patient), and takes [`Brought`].

@@ -1,4 +1,4 @@
-//! An office that has a machine of its own (R-R8, R-R10; `docs/clerk-alone.md`).
+//! An office that has a machine of its own (R-R8, R-R10; `docs/clerk/offline.md`).
 //!
 //! - `notice` how the line is, above every page · `instead` what stands in place of a page that cannot be served
 //! - `tasks` what the office and the cluster decided differently · `machine` the machine's state, and giving it up

@@ -1,4 +1,4 @@
-//! Printed forms in pages (`docs/forms.md`).
+//! Printed forms in pages (`docs/administrator/forms.md`).
 //!
 //! - here: how a sheet is shown, a kept sheet, the sheet of a consultation
 //! - `case` what is and was printed for a case · `copy` paper copies of electronic documents (R-C8)

@@ -1,4 +1,4 @@
-//! What is published for anybody (R-I15, `docs/publication.md`): offices, services and the numbers of a month, as pages and as JSON.
+//! What is published for anybody (R-I15, `docs/administrator/publication.md`): offices, services and the numbers of a month, as pages and as JSON.
 //!
 //! - `shelf`: the cluster's answers, kept for a while · `limit`: how often one may ask · `pages` and `data`: the two forms
 //!

@@ -1,4 +1,4 @@
-//! Requests to authorities in pages (R-C5, R-I3; `docs/requests.md`).
+//! Requests to authorities in pages (R-C5, R-I3; `docs/administrator/requests.md`).
 //!
 //! - `case` the part of a case's page: what is needed, how requests stand · `form` the fields of one request
 //! - `answer` a request with what came · `money` charges and payments · here: sending, and how a request stands in words

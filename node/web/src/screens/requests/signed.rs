@@ -1,4 +1,4 @@
-//! A request that leaves with the officer's signature (docs/signatures.md): its text is shown, signed, and sent with it.
+//! A request that leaves with the officer's signature (docs/administrator/signatures.md): its text is shown, signed, and sent with it.
 
 use crate::{
     forms,

@@ -1,4 +1,4 @@
-//! Scans of documents: pages that are turned, moved and scanned again, signatures, and the officer's word (R-C3, docs/scans.md).
+//! Scans of documents: pages that are turned, moved and scanned again, signatures, and the officer's word (R-C3, docs/administrator/scans.md).
 //!
 //! Code map
 //! - `edit` what a form does to a scan · `view` the pages and files of one · `case` those of a case; `reception::scans` has those of a

@@ -1,0 +1,3 @@
+//! Code that all Okno programs share: manual pages and shell completion scripts.
+
+pub mod man_pages;

@@ -1,0 +1,185 @@
+//! What a setting is: one place says its name, type, default, bounds and meaning. Reading it from a file, checking it, and
+//! its row in `docs/operator/settings.md` follow from that.
+//!
+//! Each part of the program declares its own section of the file with [`section!`], and uses the struct that was read as it
+//! is. The node puts the sections together and reads the file (`node/server/src/settings/`).
+//!
+//! [`text`] reads the text files of all programs.
+
+mod bounds;
+pub mod text;
+mod value;
+
+pub use bounds::{Bounds, at_least, at_most, between};
+pub use bytesize::ByteSize;
+pub use text::{decode as decode_text, read_text};
+pub use value::{Bytes, Value, form};
+
+/// A row of the published page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Row {
+    /// Dotted path below the section.
+    pub key: String,
+    /// As it would stand in a file; empty: there is none.
+    pub default: String,
+    pub unit: &'static str,
+    /// Empty: any value of the type.
+    pub bounds: String,
+    pub about: String,
+}
+
+impl Row {
+    fn under(mut self, key: &str) -> Self {
+        self.key = if self.key.is_empty() { key.to_owned() } else { format!("{key}.{}", self.key) };
+        self
+    }
+}
+
+/// A setting whose value cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Wrong {
+    /// Dotted path.
+    pub key: String,
+    /// What was expected.
+    pub detail: String,
+}
+
+impl Wrong {
+    pub fn new(key: &str, detail: impl Into<String>) -> Self {
+        Self { key: key.to_owned(), detail: detail.into() }
+    }
+
+    /// The same, seen from the table that holds this one as `key`.
+    #[must_use]
+    pub fn under(self, key: &str) -> Self {
+        Self { key: format!("{key}.{}", self.key), ..self }
+    }
+}
+
+/// The unit of a row that stands for a table: its settings follow.
+pub const TABLE: &str = "table";
+
+/// The rows of one field: its own, if there are words for it, and those of the tables in it. `unit`, `bounds` and `about` are
+/// empty where the declaration says nothing.
+#[doc(hidden)]
+pub fn rows_of<T: Value>(
+    key: &str,
+    value: &T,
+    unit: &[&'static str],
+    bounds: &[Bounds<T>],
+    about: &[&str],
+) -> Vec<Row> {
+    let own = Row {
+        key: String::new(),
+        default: if T::UNIT == TABLE { String::new() } else { value.shown() },
+        unit: unit.first().copied().unwrap_or(T::UNIT),
+        bounds: bounds.first().map(ToString::to_string).unwrap_or_default(),
+        about: if about.is_empty() { T::about() } else { sentence(about) },
+    };
+    let own = (!own.about.is_empty()).then_some(own);
+    own.into_iter().chain(value.rows()).map(|row| row.under(key)).collect()
+}
+
+/// The lines of a doc comment as one text.
+#[doc(hidden)]
+pub fn sentence(lines: &[&str]) -> String {
+    lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ")
+}
+
+/// Declares a section of the settings file, or a table in one: a struct that `serde` reads, with its defaults, bounds and
+/// meanings.
+///
+/// ```
+/// use okno_settings::{Value, Wrong, at_least, between, section};
+/// use std::time::Duration;
+///
+/// section! {
+///     /// How tea is made.
+///     pub struct Tea {
+///         /// How long it draws.
+///         draws: Duration = Duration::from_secs(240), between(Duration::from_secs(60), Duration::from_secs(600));
+///         /// Sugar in a cup.
+///         sugar: u8 ["spoons"] = 0;
+///         /// Lemon in a cup.
+///         lemon: u8 ["slices"] = 1;
+///     }
+///     check = not_too_much;
+/// }
+///
+/// /// What the bounds of single settings cannot say.
+/// fn not_too_much(tea: &Tea) -> Result<(), Wrong> {
+///     if tea.sugar > 2 && tea.lemon > 2 {
+///         return Err(Wrong::new("lemon", "expected at most 2 with so much sugar"));
+///     }
+///     Ok(())
+/// }
+///
+/// assert_eq!(Tea::default().lemon, 1);
+/// let short = Tea { draws: Duration::from_secs(1), ..Tea::default() };
+/// assert_eq!(short.check().unwrap_err(), Wrong::new("draws", "expected 1m to 10m"));
+/// let sweet = Tea { sugar: 3, lemon: 3, ..Tea::default() };
+/// assert_eq!(sweet.check().unwrap_err().key, "lemon");
+/// assert_eq!(Tea::default().rows()[1].unit, "spoons");
+/// ```
+///
+/// A field is `name: Type ["unit"] = default, bounds;`, where unit and bounds may be left out. `check` may be too.
+#[macro_export]
+macro_rules! section {
+    (
+        $(#[doc = $about:literal])+
+        $vis:vis struct $name:ident {
+            $($(#[doc = $help:literal])* $field:ident: $type:ty $([$unit:literal])? = $default:expr $(, $bounds:expr)?;)+
+        }
+        $(check = $check:expr;)?
+    ) => {
+        $(#[doc = $about])+
+        #[derive(Debug, Clone, PartialEq, ::serde::Serialize, ::serde::Deserialize)]
+        #[serde(deny_unknown_fields, default)]
+        $vis struct $name {
+            $(
+                $(#[doc = $help])*
+                #[serde(with = "okno_settings::form", skip_serializing_if = "okno_settings::Value::is_absent")]
+                pub $field: $type,
+            )+
+        }
+
+        impl Default for $name {
+            fn default() -> Self {
+                Self { $($field: $default),+ }
+            }
+        }
+
+        impl $crate::Value for $name {
+            const UNIT: &'static str = $crate::TABLE;
+
+            fn read<'de, D: ::serde::Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+                ::serde::Deserialize::deserialize(input)
+            }
+
+            fn write<S: ::serde::Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
+                ::serde::Serialize::serialize(self, output)
+            }
+
+            fn about() -> String {
+                $crate::sentence(&[$($about),+])
+            }
+
+            fn rows(&self) -> Vec<$crate::Row> {
+                let mut rows = Vec::new();
+                $(rows.extend($crate::rows_of(
+                    stringify!($field), &self.$field, &[$($unit)?], &[$($bounds)?], &[$($help),*],
+                ));)+
+                rows
+            }
+
+            fn check(&self) -> Result<(), $crate::Wrong> {
+                $(
+                    $($bounds.check(&self.$field).map_err(|detail| $crate::Wrong::new(stringify!($field), detail))?;)?
+                    $crate::Value::check(&self.$field).map_err(|wrong| wrong.under(stringify!($field)))?;
+                )+
+                $($check(self)?;)?
+                Ok(())
+            }
+        }
+    };
+}

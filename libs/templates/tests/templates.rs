@@ -1,0 +1,155 @@
+//! Shipped templates, and what bad ones get.
+
+use okno_templates::{Error, Form, data, render_html, render_text, text_of};
+use serde_json::json;
+
+fn refused(source: &str) -> Error {
+    Form::Receipt.preview(source).map(|sheet| sheet.len()).expect_err(source)
+}
+
+#[test]
+fn every_shipped_form_prints_its_example() {
+    let words = [
+        "А015",
+        "Нужно донести: Согласие супруга",
+        "Получил(а): Примеров Пётр Образцович, паспорт",
+        "СНИЛС: 000-000-001 01",
+        "Оператор: МФЦ «На Тихой»",
+        "Срок: 9 рабочих дней",
+        "Всего дел: 3",
+        "Кому возвращаются: Управление",
+        "Серийный номер сертификата: 00 11",
+        "Не представлено согласие",
+        "Отсканируйте код",
+    ];
+    assert_eq!(Form::ALL.len(), words.len());
+    for (form, words) in Form::ALL.iter().zip(words) {
+        let sheet = form.preview(form.shipped()).unwrap_or_else(|error| panic!("{form:?}: {error}"));
+        assert!(text_of(&sheet).contains(words), "{form:?}: {}", text_of(&sheet));
+        assert_eq!(Form::parse(form.code()), Some(*form));
+        // For whoever wants to look at them.
+        let path = format!("{}/{}.html", env!("CARGO_TARGET_TMPDIR"), form.code());
+        std::fs::write(path, sheet).expect("a folder to write in");
+    }
+}
+
+#[test]
+fn a_name_that_is_markup_stays_text() {
+    let name = "<script>alert('{{ 1 }}')</script> & \"Ко\"";
+    let party = data::Party { name: name.into(), ..Default::default() };
+    let applicants = vec![data::Applicant { party, ..Default::default() }];
+    let case = data::Case { applicants, ..Default::default() };
+    for form in [Form::Receipt, Form::Issue, Form::Application, Form::Consent, Form::Refusal] {
+        let sheet = render_html(form.shipped(), &case).unwrap_or_else(|error| panic!("{form:?}: {error}"));
+        assert!(!sheet.contains("<script") && text_of(&sheet).contains(name), "{form:?}");
+    }
+    let joined = "{% set bold %}<b>{% endset %}{{ bold ~ name }}{{ bold | replace('b', name) }}";
+    assert!(!render_html(joined, &json!({ "name": "<i>" })).expect("renders").contains("<i>"));
+    for way_out in ["{{ note | safe }}", "{% autoescape false %}{{ note }}{% endautoescape %}"] {
+        assert!(refused(way_out).en.starts_with("there is no"));
+    }
+    assert_eq!(render_text("Дело {{ name }}", &json!({ "name": name })), Ok(format!("Дело {name}")));
+}
+
+#[test]
+fn for_an_organisation_its_head_consents() {
+    let party =
+        |name: &str, inn: &str| data::Party { name: name.into(), inn: inn.into(), ..Default::default() };
+    let (party, representative) = (party("ООО «Пример»", "0000000000"), party("Главный Иван", ""));
+    let applicants = vec![data::Applicant { party, representative, ..Default::default() }];
+    let sheet = render_html(Form::Consent.shipped(), &data::Case { applicants, ..Default::default() });
+    let text = text_of(&sheet.expect("renders"));
+    assert!(text.contains("Субъект данных: Главный Иван") && text.contains("Действует за: ООО"), "{text}");
+}
+
+#[test]
+fn what_would_never_end_or_fill_the_memory_is_refused() {
+    let doubled = |first: &str, next: &str| {
+        format!("{{% set a = {first} %}}{}{{{{ a }}}}", format!("{{% set a = {next} %}}").repeat(60))
+    };
+    let cases = [
+        ("{% for a in range(99999) %}{% for b in range(99999) %}{% endfor %}{% endfor %}".into(), "too much"),
+        ("{% macro a() %}{{ a() }}{% endmacro %}{{ a() }}".into(), "recursion"),
+        ("{% for a in documents recursive %}{{ loop(documents) }}{% endfor %}".into(), "recursion"),
+        ("{% for a in range(9999) %}{{ status_address | qr | length }}{% endfor %}".into(), "too much"),
+        (format!("{{% for a in range(999) %}}{}{{% endfor %}}", "ы".repeat(999)), "more than 1048576"),
+        (doubled("note", "a ~ a"), "too much"),
+        (doubled("'aa'", "a | replace('a', a)"), "too much"),
+        (doubled("'aa'", "a | join(a)"), "too much"),
+        (doubled("documents", "a + a"), "only a number"),
+        (doubled("documents", "a + 0 | default(a, true)"), "only a number"),
+        (doubled("1", "[a, a]"), "a list of your own"),
+        (doubled("1", "(a, a)"), "no tuples"),
+        (doubled("1", "a, a"), "no tuples"),
+        (doubled("1", "{'a': a}"), "a map"),
+        ("{{ 1 in [0] * 99999999 }}".into(), "no multiplying"),
+        ("{% set n = namespace() %}{% set n.n = n %}{{ n }}".into(), "namespace"),
+        (format!("{{{{ a{} }}}}", ".a".repeat(20_000)), "too long"),
+        (format!("{{% if 0 %}}{}{{% endif %}}", "{%elif 0%}".repeat(4_000)), "more than 2000"),
+        ("ы".repeat(30_000), "longer than"),
+        ("{% include 'template' %}".into(), "only \"style\""),
+    ];
+    for (source, words) in cases {
+        let error = refused(&source);
+        assert!(error.en.contains(words), "{}: {error}", source.chars().take(90).collect::<String>());
+    }
+    // The deepest that is allowed fits the stack.
+    let chain = format!("{{% if 0 %}}{}{{% else %}}end{{% endif %}}", "{%elif 0%}".repeat(1_990));
+    assert_eq!(render_text(&chain, &json!({})).as_deref(), Ok("end"));
+    let long = render_text("{% for a in range(999) %}0123456789{% endfor %}", &json!({}));
+    assert!(long.expect_err("too long").en.contains("8192"));
+}
+
+#[test]
+fn faults_name_their_line() {
+    for (fault, words) in [
+        ("{{ office.nmae }}", "nmae"),
+        ("{% if number %", "syntax"),
+        ("{{ number | money }}", "money"),
+        ("<SCRIPT>print()</SCRIPT>", "script"),
+        ("<link rel=stylesheet href=style.css>", "link"),
+        ("<meta http-equiv=Refresh content=1>", "refresh"),
+        ("{{ office.name | barcode }}", "Latin"),
+    ] {
+        let error = refused(&format!("<p>Один\n{{# {{{{ * #}}два {{{{ '}}}}*' }}}}\n{fault}"));
+        assert!(error.line == Some(3) && error.en.contains(words), "{fault}: {error}");
+        assert!(error.russian().starts_with("строка 3: "));
+    }
+}
+
+#[test]
+fn what_authors_need_is_in_the_language() {
+    let source = "{% for sign in name | upper | list %}[{{ sign }}]{% endfor %} {{ name[1:] }} \
+                  {{- ' да' if name in ['ян', 'ия'] }} {{ (count + 1) - 2 }} {{ absent | default('нет') }}";
+    let text = render_text(source, &json!({ "name": "ян", "count": 5 }));
+    assert_eq!(text.as_deref(), Ok("[Я][Н] н да 4 нет"));
+}
+
+#[test]
+fn the_longest_register_fits() {
+    let row = data::RegisterRow {
+        number: "10000000018".into(),
+        applicant: "ы".repeat(60),
+        address: "ы".repeat(150),
+        service: "ы".repeat(200),
+        note: "ы".repeat(100),
+        ..Default::default()
+    };
+    let register = data::Register { rows: vec![row; 500], ..Default::default() };
+    let sheet = render_html(Form::TransferRegister.shipped(), &register).expect("within the bounds");
+    assert_eq!(sheet.matches("<svg class=\"barcode\"").count(), 500);
+}
+
+/// Widths of bars and gaps by the table of ISO/IEC 15417: start B, "1", code C, 23, check symbol, stop.
+#[test]
+fn a_barcode_is_code_128() {
+    let sheet = render_html("{{ '123' | barcode }}", &json!({})).expect("renders");
+    let bars = sheet.split('M').skip(1).filter_map(|bar| {
+        let (at, rest) = bar.split_once(" 0h")?;
+        Some((at.parse::<u32>().ok()?, rest.split_once('v')?.0.parse::<u32>().ok()?))
+    });
+    let edges: Vec<u32> = bars.flat_map(|(at, width)| [at, at + width]).collect();
+    let widths: String = edges.windows(2).map(|pair| (pair[1] - pair[0]).to_string()).collect();
+    // (104 + 17 + 2 × 99 + 3 × 23) mod 103 = 79.
+    assert_eq!(widths, ["211214", "123221", "113141", "312131", "134111", "2331112"].concat());
+}

@@ -1,0 +1,140 @@
+//! Kinds of data as data: folders with settings, schemas and templates both ways (docs/administrator/modules.md).
+//!
+//! Nothing here knows one kind from another, and nothing talks to a network. All calls block: a fraction of a millisecond
+//! for a usual message.
+//!
+//! `module`: a folder's file · `kind`: what is done with one kind · `template`, `reading`: templates that write XML, and
+//! that read it · `tree`: XML as templates see it · `schemas`: installing and checking · `gar`: addresses · `cli`: commands
+
+pub mod cli;
+mod error;
+pub mod gar;
+mod kind;
+mod module;
+mod reading;
+pub mod schemas;
+mod template;
+mod tree;
+
+pub use error::Error;
+pub use kind::{About, Incoming, Kind};
+pub use module::Serves;
+pub use tree::XML_BYTES_MAX;
+
+use serde::Deserialize;
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// Modules in one folder.
+const MODULES_MAX: usize = 1_000;
+
+/// Where modules, schemas and addresses lie: the section `[kinds]` of a connector's file.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Setup {
+    /// A folder of folders, each with a `module.toml`.
+    pub modules: PathBuf,
+    /// Where the state's schemas are installed. Left out: only those that lie in a module are known.
+    pub schemas: Option<PathBuf>,
+    /// Where the address register is imported.
+    pub addresses: Option<PathBuf>,
+    /// For trials: what has no schema is sent unchecked. What has one is checked all the same.
+    #[serde(default)]
+    pub without_schemas: bool,
+    /// By the code of a module: values that take the place of those in its `[connector]`.
+    #[serde(default)]
+    pub settings: BTreeMap<String, toml::Table>,
+}
+
+impl Setup {
+    /// The same with relative paths taken from `folder`.
+    #[must_use]
+    pub fn beside(mut self, folder: &Path) -> Self {
+        self.modules = folder.join(&self.modules);
+        self.schemas = self.schemas.map(|path| folder.join(path));
+        self.addresses = self.addresses.map(|path| folder.join(path));
+        self
+    }
+}
+
+/// All kinds of all modules of a folder.
+#[derive(Debug)]
+pub struct Kinds {
+    kinds: BTreeMap<String, Kind>,
+}
+
+impl Kinds {
+    /// The modules of `folder`, with no schemas but their own.
+    pub fn load(folder: &Path) -> Result<Self, Error> {
+        Self::open(&Setup { modules: folder.to_owned(), ..Setup::default() })
+    }
+
+    /// Reads every module and compiles its templates. A broken module is an error; a schema that is not installed is none,
+    /// and is looked for again with each message that needs it.
+    pub fn open(setup: &Setup) -> Result<Self, Error> {
+        let mut folders = entries(&setup.modules)?;
+        folders.retain(|folder| folder.join(module::FILE).is_file());
+        if folders.is_empty() || folders.len() > MODULES_MAX {
+            let told = format!("expected 1 to {MODULES_MAX} folders with a {}", module::FILE);
+            return Err(Error::at(&setup.modules, told));
+        }
+        let addresses = Arc::new(gar::Register::at(setup.addresses.clone()));
+        let mut kinds = BTreeMap::<String, Kind>::new();
+        for folder in &folders {
+            for kind in module::read(folder, setup, &addresses)? {
+                if let Some(other) = kinds.get(kind.code()) {
+                    let told = format!("the kind {} is also in the module {}", kind.code(), other.module());
+                    return Err(Error::at(folder, told));
+                }
+                kinds.insert(kind.code().to_owned(), kind);
+            }
+        }
+        match setup.settings.keys().find(|code| kinds.values().all(|kind| kind.module() != *code)) {
+            Some(code) => {
+                Err(Error::at(&setup.modules, format!("settings name a module {code}, and there is none")))
+            }
+            None => Ok(Self { kinds }),
+        }
+    }
+
+    pub fn get(&self, code: &str) -> Option<&Kind> {
+        self.kinds.get(code)
+    }
+
+    /// In the order of their codes.
+    pub fn iter(&self) -> impl Iterator<Item = &Kind> {
+        self.kinds.values()
+    }
+
+    /// The kind that serves requests with this root element.
+    pub fn incoming(&self, namespace: &str, root: &str) -> Option<&Kind> {
+        self.iter()
+            .find(|kind| kind.serves().is_some() && kind.namespace() == namespace && kind.root() == root)
+    }
+}
+
+/// What lies in a folder, by name.
+fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
+    let listed = std::fs::read_dir(folder).and_then(|list| list.map(|entry| Ok(entry?.path())).collect());
+    let mut paths: Vec<PathBuf> = listed.map_err(|error| Error::at(folder, error))?;
+    paths.sort();
+    Ok(paths)
+}
+
+/// Writes a file so that a reader sees the old one or the new one, also after a loss of power.
+fn replace(
+    path: &Path,
+    write: impl FnOnce(&mut dyn std::io::Write) -> std::io::Result<()>,
+) -> Result<(), Error> {
+    let part = path.with_extension("part");
+    let written = std::fs::File::create(&part).and_then(|file| {
+        let mut out = std::io::BufWriter::new(file);
+        write(&mut out)?;
+        out.into_inner()?.sync_all()?;
+        std::fs::rename(&part, path)
+    });
+    written.map_err(|error| Error::at(path, error))
+}

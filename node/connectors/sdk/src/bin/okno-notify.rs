@@ -1,0 +1,50 @@
+//! `okno-notify`: works for one channel by sending its notices as mail or as text messages (`docs/administrator/notices.md`).
+
+use anyhow::{Context as _, Result, bail};
+use clap::Parser;
+use okno_connectors::{
+    Verdict,
+    notify::{Settings, load},
+    program,
+};
+use std::{path::PathBuf, process::ExitCode};
+
+/// Sends the notices of a channel to applicants: by mail, or as text messages through a gateway
+#[derive(Debug, Parser)]
+#[command(name = "okno-notify", version)]
+struct Arguments {
+    /// The connector's file
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// Check the file, the certificates and the secret, and end
+    #[arg(long)]
+    check: bool,
+    /// Send one trial message to this address or number (+79000000000), without the cluster, and end
+    #[arg(long = "try", value_name = "TO", conflicts_with = "check")]
+    trial: Option<String>,
+}
+
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    program::main(|| start(&arguments))
+}
+
+fn start(arguments: &Arguments) -> Result<()> {
+    let Settings { attachment, notifier } = load(&arguments.config)?;
+    if let Some(to) = &arguments.trial {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        return match runtime.context("starting the network")?.block_on(notifier.trial(to)) {
+            Verdict::Complete { summary, .. } => {
+                tracing::info!("taken: {summary}");
+                Ok(())
+            }
+            Verdict::Fail { reason, .. } => bail!("not now, a notice would be tried again: {reason}"),
+            Verdict::Reject { reason, .. } => bail!("rejected, a notice would have failed: {reason}"),
+            Verdict::Ask(_) | Verdict::Await | Verdict::Postpone(_) => {
+                bail!("it cannot be sent without the cluster")
+            }
+        };
+    }
+    program::look_over(&attachment.client.tls, arguments.check)?;
+    attachment.serve(concat!("okno-notify ", env!("CARGO_PKG_VERSION")), notifier, arguments.check)
+}

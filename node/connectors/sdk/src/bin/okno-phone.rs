@@ -1,0 +1,39 @@
+//! `okno-phone`: answers Asterisk's voice menu, or has Asterisk call applicants (`docs/administrator/telephone.md`).
+
+use anyhow::Result;
+use clap::Parser;
+use okno_connectors::{
+    phone::{Settings, load, menu},
+    program,
+};
+use std::{path::PathBuf, process::ExitCode};
+
+/// Runs beside Asterisk: tells its voice menu how cases stand, or has it call applicants
+#[derive(Debug, Parser)]
+#[command(name = "okno-phone", version)]
+struct Arguments {
+    /// The file, with [menu] or with [calls]
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// Check the file and the certificates, and end
+    #[arg(long)]
+    check: bool,
+}
+
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    program::main(|| start(&arguments))
+}
+
+fn start(Arguments { config, check }: &Arguments) -> Result<()> {
+    match load(config)? {
+        Settings::Menu { client, listen } => {
+            program::look_over(&client.tls, *check)?;
+            menu::serve(client, listen, *check)
+        }
+        Settings::Calls { attachment, dialler } => {
+            program::look_over(&attachment.client.tls, *check)?;
+            attachment.serve(concat!("okno-phone ", env!("CARGO_PKG_VERSION")), dialler, *check)
+        }
+    }
+}

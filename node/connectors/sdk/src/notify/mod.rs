@@ -1,0 +1,209 @@
+//! The connectors that bring word to applicants (R-C18, `docs/administrator/notices.md`): one process sends mail, or text messages.
+//!
+//! - `smtp`: mail through the region's server · `gateway`: text messages through an HTTP gateway that the file describes
+//!
+//! A message's body is an order, JSON: the address, the region's templates and the case's facts. The answer is JSON, too: what
+//! was sent, and what the other side said to it. No address and no text goes into the log.
+//!
+//! What concerns one notice and will never change is rejected. Everything else fails and is tried again: a wrong password or an
+//! empty account is mended in an hour, and nobody's notice is lost meanwhile.
+
+mod gateway;
+mod smtp;
+
+use crate::{
+    message::{Handler, Message, Verdict, Work},
+    program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS},
+};
+use anyhow::{Context as _, Result, bail};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use serde::Deserialize;
+use serde_json::json;
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+/// Bytes of a file with a password or a key.
+const SECRET_MAX: u64 = 4_096;
+/// Characters of a subject; what is longer is cut.
+const SUBJECT_MAX: usize = 250;
+/// Characters of what the other side said, where it stands in a reason.
+const SAID_MAX: usize = 200;
+/// The authorities that Debian and its kin trust.
+const SYSTEM_CA: &str = "/etc/ssl/certs/ca-certificates.crt";
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileV1 {
+    okno: OknoV1,
+    connector: ConnectorV1,
+    smtp: Option<smtp::SmtpV1>,
+    gateway: Option<gateway::GatewayV1>,
+}
+
+/// A whole connector.
+pub struct Settings {
+    pub attachment: Attachment,
+    pub notifier: Notifier,
+}
+
+/// See the module.
+pub struct Notifier(Way);
+
+enum Way {
+    Mail(Box<smtp::Smtp>),
+    Sms(Box<gateway::Gateway>),
+}
+
+/// Reads and checks a file, with the authorities and the secret that it names; says what is wrong and where.
+pub fn load(path: &Path) -> Result<Settings> {
+    let read = || {
+        let FileV1 { okno, connector, smtp, gateway } =
+            toml::from_str(&okno_client::text::read_text(path, FILE_MAX)?)?;
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let way = match (smtp, gateway) {
+            (Some(smtp), None) => Way::Mail(Box::new(smtp::Smtp::new(smtp, folder)?)),
+            (None, Some(gateway)) => Way::Sms(Box::new(gateway::Gateway::new(gateway, folder)?)),
+            _ => bail!("expected either [smtp] or [gateway]: one process works for one channel"),
+        };
+        Ok(Settings { attachment: Attachment::of(okno, connector, folder)?, notifier: Notifier(way) })
+    };
+    read().with_context(|| path.display().to_string())
+}
+
+/// What a case orders.
+#[derive(Deserialize)]
+struct Order {
+    to: String,
+    subject: String,
+    text: String,
+    facts: serde_json::Map<String, serde_json::Value>,
+    /// Of a report that goes by mail.
+    attachment: Option<Enclosure>,
+}
+
+#[derive(Deserialize)]
+struct Enclosure {
+    name: String,
+    media_type: String,
+    #[serde(rename = "base64", deserialize_with = "from_base64")]
+    content: Vec<u8>,
+}
+
+fn from_base64<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::Error> {
+    STANDARD.decode(String::deserialize(from)?).map_err(serde::de::Error::custom)
+}
+
+/// A notice as it leaves.
+struct Letter {
+    id: String,
+    to: String,
+    /// One line.
+    subject: String,
+    text: String,
+    attachment: Option<Enclosure>,
+}
+
+/// The other side has taken it.
+struct Taken {
+    /// One line.
+    summary: String,
+    /// All it said.
+    reply: String,
+}
+
+impl Order {
+    fn fill(self, id: String) -> Result<Letter, okno_templates::Error> {
+        let subject = okno_templates::render_text(&self.subject, &self.facts)?;
+        let text = okno_templates::render_text(&self.text, &self.facts)?;
+        let text = text.trim().chars().filter(|letter| !letter.is_control() || matches!(letter, '\n' | '\t'));
+        Ok(Letter {
+            id,
+            to: self.to,
+            subject: line(&subject, SUBJECT_MAX),
+            text: text.collect(),
+            attachment: self.attachment,
+        })
+    }
+}
+
+impl Notifier {
+    /// Sends a few fixed words, to see whether the settings are right.
+    pub async fn trial(&self, to: &str) -> Verdict {
+        self.send(Letter {
+            id: format!("{}.trial", okno_client::new_request_id()),
+            to: to.to_owned(),
+            subject: "МФЦ: проверка уведомлений".to_owned(),
+            text: "МФЦ: проверка уведомлений".to_owned(),
+            attachment: None,
+        })
+        .await
+    }
+
+    async fn send(&self, letter: Letter) -> Verdict {
+        let sent = match &self.0 {
+            Way::Mail(smtp) => smtp.send(&letter).await,
+            Way::Sms(gateway) => gateway.send(&letter).await,
+        };
+        match sent {
+            Ok(Taken { summary, reply }) => {
+                let answer = json!({ "subject": letter.subject, "text": letter.text, "reply": reply });
+                Verdict::complete(summary, answer.to_string())
+            }
+            Err(verdict) => {
+                tracing::info!(id = letter.id, "a notice was not taken; its case says why");
+                verdict
+            }
+        }
+    }
+}
+
+impl Handler for Notifier {
+    async fn handle(&self, message: Message, _work: Work) -> Verdict {
+        let own = match self.0 {
+            Way::Mail(_) => "mail",
+            Way::Sms(_) => "sms",
+        };
+        if message.kind != own {
+            return Verdict::reject(format!("this connector sends {own}, not {}", message.kind));
+        }
+        let Ok(order) = serde_json::from_slice::<Order>(&message.body) else {
+            return Verdict::reject("the body is no order of a notice");
+        };
+        match tokio::task::spawn_blocking(move || order.fill(message.id)).await {
+            Ok(Ok(letter)) if letter.text.is_empty() => Verdict::reject("the template gives no text"),
+            Ok(Ok(letter)) => self.send(letter).await,
+            Ok(Err(error)) => Verdict::reject(format!("the template cannot be filled: {error}")),
+            Err(_) => Verdict::fail("the template was not filled"),
+        }
+    }
+}
+
+/// One line of at most so many characters: nothing in it ends a header or begins another.
+fn line(text: &str, most: usize) -> String {
+    let words = text.split(|letter: char| letter.is_whitespace() || letter.is_control());
+    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").chars().take(most).collect()
+}
+
+/// What a file holds, without the end of its line.
+fn secret(key: &str, path: &Path) -> Result<String> {
+    let text = okno_client::text::read_text(path, SECRET_MAX);
+    let text = text.with_context(|| format!("{key}: {}", path.display()))?;
+    let secret = text.trim_end_matches(['\r', '\n']);
+    if secret.is_empty() || secret.contains(char::is_control) {
+        bail!("{key}: {}: expected one line", path.display());
+    }
+    Ok(secret.to_owned())
+}
+
+fn time(key: &str, ms: u64) -> Result<Duration> {
+    if !(1..=TIME_MAX_MS).contains(&ms) {
+        bail!("{key}: expected 1 to {TIME_MAX_MS}");
+    }
+    Ok(Duration::from_millis(ms))
+}
+
+fn authorities(named: Option<PathBuf>, folder: &Path) -> PathBuf {
+    named.map_or_else(|| SYSTEM_CA.into(), |path| folder.join(path))
+}

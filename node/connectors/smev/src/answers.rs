@@ -1,0 +1,144 @@
+//! What a message from SMEV means for a request of ours: an answer, a refusal, a provider's status, or SMEV's own.
+
+use crate::{
+    Connector, Later,
+    fault::{Fault, Reaction},
+    ids,
+    take::{Came, TEXT_MAX, UNREADABLE, as_signed, content},
+    xml::{self, Wrong},
+};
+use okno_client::{
+    state::{Answer, Outcome},
+    v1::{self, AnswerEffect as Effect, message_note::Said},
+};
+use okno_data_kinds::Kind;
+use roxmltree::Node;
+
+/// Of SMEV's statuses, those after which no answer comes.
+const FINAL: &[&str] = &[
+    "requestIsRejectedBySmev",
+    "responseIsRejectedBySmev",
+    "cancelled",
+    "messageIsArchived",
+    "doesNotExist",
+];
+
+fn said(outcome: Outcome, summary: String) -> Answer {
+    Answer { outcome, summary, ..Answer::default() }
+}
+
+impl Connector {
+    /// When this has succeeded, the cluster has the message. The inner error: an attachment is forged.
+    pub(crate) async fn answer(&self, came: Came<'_, '_>) -> Result<Result<(), Wrong>, Later> {
+        let (outside_id, answer_id) = (came.signed.original(), came.id.to_owned());
+        let find = v1::FindMessage { outside_id: outside_id.clone(), answer_id: answer_id.clone() };
+        let found = self.notes.say(Said::Find(find)).await?;
+        if found.duplicate {
+            return Ok(Ok(()));
+        }
+        let asked = !found.message_id.is_empty();
+        let read = self.meaning(came, &found.kind);
+        let unreadable = asked && read.is_err();
+        let (mut effect, mut answer) =
+            read.unwrap_or_else(|why| (Effect::Reject, said(Outcome::Refused, why)));
+        // That a message which has ended was delivered or queued is news to nobody.
+        if effect == Effect::Progress && came.signed.status().is_some() && (found.ended || !asked) {
+            return Ok(Ok(()));
+        }
+        let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
+        if refused && self.kinds.get(&found.kind).is_some_and(Kind::is_feed) {
+            effect = Effect::Bury;
+        }
+        answer.attachments = match self.unpack(came.signed, came.parts).await? {
+            Ok(attachments) => attachments,
+            Err(forged) => return Ok(Err(forged)),
+        };
+        answer.summary = xml::line(&answer.summary, TEXT_MAX);
+        answer.signed_by = self.signed_by(came).await?;
+        answer.test = asked && ids::is_test(&outside_id);
+        (answer.message_id, answer.answer_id) = (outside_id.clone(), answer_id.clone());
+        self.tell_of_lost(came, &answer).await?;
+        if unreadable {
+            // The officer learns it from the request's end, the operator from here.
+            self.park(&format!("unreadable:{answer_id}"), UNREADABLE, answer.clone(), came.reply).await?;
+        }
+        let text = answer.summary.clone();
+        let kept = self.keep(answer, Some(came.reply), &[]).await?;
+        let note = v1::AnswerCame {
+            outside_id,
+            answer_id,
+            effect: effect.into(),
+            text,
+            body: Some(kept.body),
+            files: kept.files,
+        };
+        self.notes.say(Said::Answer(note)).await?;
+        Ok(Ok(()))
+    }
+
+    /// `kind`: of the request; empty if there is none. An error: why it cannot be read.
+    fn meaning(&self, came: Came<'_, '_>, kind: &str) -> Result<(Effect, Answer), String> {
+        if let Some(status) = came.signed.status() {
+            return Ok(of_smev(status));
+        }
+        let provided = came.signed.provided().ok_or("В сообщении нет ответа")?;
+        if let Some(status) = xml::child(provided, "RequestStatus") {
+            return Ok(self.of_provider(status, kind));
+        }
+        if xml::child(provided, "RequestRejected").is_some() {
+            return Ok(rejected(provided));
+        }
+        let content = content(came.signed).ok_or("В сообщении нет ответа")?;
+        if kind.is_empty() {
+            return Err(format!("Ответ {} на запрос, которого мы не отправляли", content.tag_name().name()));
+        }
+        let kind =
+            self.kinds.get(kind).ok_or_else(|| format!("Модуль вида сведений {kind} не установлен"))?;
+        let answer = as_signed(content, |node| kind.answer_node(node)).map_err(|error| error.in_russian())?;
+        Ok((if answer.outcome == Outcome::Refused { Effect::Reject } else { Effect::Complete }, answer))
+    }
+
+    fn of_provider(&self, status: Node<'_, '_>, kind: &str) -> (Effect, Answer) {
+        let code = xml::text_of(status, "StatusCode");
+        let codes = self.smev.status.iter().find(|codes| kind.starts_with(&codes.kinds));
+        let effect = match codes.zip(code.parse::<i64>().ok()) {
+            Some((codes, code)) if codes.again.contains(&code) => Effect::Again,
+            Some((codes, code)) if codes.rejected.contains(&code) => Effect::Reject,
+            Some((codes, code)) if codes.operator.contains(&code) => Effect::Bury,
+            _ => Effect::Progress,
+        };
+        let outcome = if effect == Effect::Progress { Outcome::Data } else { Outcome::Refused };
+        (effect, said(outcome, format!("{} (код {code})", xml::text_of(status, "StatusDescription"))))
+    }
+}
+
+fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
+    let (category, fault) = (xml::text_of(status, "StatusCategory"), Fault::of_status(status));
+    if !FINAL.contains(&category.as_str()) {
+        return (Effect::Progress, said(Outcome::Data, format!("Запрос в СМЭВ ({category}) {}", fault.text)));
+    }
+    let effect = match fault.reaction() {
+        // SMEV has taken this id, and would call the same bytes a repeat.
+        Some(Reaction::Repeat | Reaction::Anew) => Effect::Again,
+        Some(Reaction::Taken | Reaction::Ignore) => Effect::Progress,
+        Some(Reaction::Operator) => Effect::Bury,
+        Some(Reaction::Reject) | None => Effect::Reject,
+    };
+    (effect, said(Outcome::Refused, format!("{} ({category})", fault.told())))
+}
+
+/// That the authority knows nothing is an answer.
+fn rejected(provided: Node<'_, '_>) -> (Effect, Answer) {
+    let reasons: Vec<(String, String)> = xml::children(provided, "RequestRejected")
+        .map(|one| {
+            (xml::text_of(one, "RejectionReasonCode"), xml::text_of(one, "RejectionReasonDescription"))
+        })
+        .collect();
+    if reasons.iter().all(|(code, _)| code == "NO_DATA") {
+        let told: Vec<&str> = reasons.iter().map(|(_, description)| description.as_str()).collect();
+        return (Effect::Complete, said(Outcome::NoData, format!("Сведений нет. {}", told.join("; "))));
+    }
+    let told: Vec<String> =
+        reasons.iter().map(|(code, description)| format!("{description} ({code})")).collect();
+    (Effect::Reject, said(Outcome::Refused, format!("Ведомство отказало: {}", told.join("; "))))
+}

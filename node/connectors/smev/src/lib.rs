@@ -1,0 +1,138 @@
+//! The connector to SMEV 3 (docs/operator/smev.md). It keeps nothing itself: ids, envelopes and the right to poll are the channel's.
+//!
+//! - Pure: [`xml`] bounded reading · [`canonical`] what is digested · [`dsig`] signatures · [`ids`] · [`envelope`] what we send ·
+//!   [`received`] what comes · [`fault`] the table of faults · [`mtom`]
+//! - Ways out: `http`, `ftp`, `soap` (one signed call), `keep` (bodies and files for the cluster)
+//! - Work: `send` (a request leaves) · `poll` (the queues) · `take` (what they bring) · `answers` · `provide` · `attachments`
+//!
+//! Invariants:
+//! - nothing is sent before the cluster has its id and bytes;
+//! - nothing is acknowledged before the cluster has its bytes;
+//! - only the element whose signature was checked is read.
+
+mod answers;
+mod attachments;
+pub mod canonical;
+pub mod dsig;
+pub mod envelope;
+pub mod fault;
+mod ftp;
+mod http;
+pub mod ids;
+mod keep;
+pub mod mtom;
+mod poll;
+mod provide;
+pub mod received;
+mod send;
+pub mod settings;
+mod soap;
+mod take;
+pub mod xml;
+
+use okno_client::{Client, v1};
+use okno_connectors::{Setup, notes::Notes};
+use okno_data_kinds::Kinds;
+use okno_signing::Signer;
+use settings::{Ftp, Smev};
+use std::{sync::Arc, time::Duration};
+use tokio_util::sync::CancellationToken;
+
+/// Bytes from which on work on a message is not done on a network thread.
+const HEAVY_BYTES: usize = 128 * 1024;
+/// Between two looks whether the channel takes notes yet.
+const READY_PAUSE: Duration = Duration::from_secs(1);
+/// Looks for each line in the log.
+const READY_LOOKS: u32 = 60;
+
+/// All that the tasks of the connector share.
+pub struct Connector {
+    client: Client,
+    channel: String,
+    notes: Notes,
+    signer: Signer,
+    key: String,
+    kinds: Kinds,
+    smev: Smev,
+    ftp: Option<Ftp>,
+    http: http::Http,
+}
+
+/// It cannot be done now, and may later. For people, in Russian; it names no contents.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{0}")]
+struct Later(String);
+
+impl From<okno_client::CallError> for Later {
+    fn from(error: okno_client::CallError) -> Self {
+        Self(format!("Кластер не выполнил вызов: {}", error.reason()))
+    }
+}
+
+impl From<okno_connectors::notes::Unnoted> for Later {
+    fn from(error: okno_connectors::notes::Unnoted) -> Self {
+        Self(format!("Канал не принял запись: {error}"))
+    }
+}
+
+impl From<okno_signing::Error> for Later {
+    fn from(error: okno_signing::Error) -> Self {
+        Self(format!("Средство подписи недоступно: {error}"))
+    }
+}
+
+/// Work whose time grows with `bytes`: heartbeats must go on meanwhile.
+fn heavy<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
+    if bytes < HEAVY_BYTES { work() } else { tokio::task::block_in_place(work) }
+}
+
+impl Connector {
+    /// Reads the modules. Needs a runtime with several threads.
+    pub fn new(client: Client, channel: &str, own: settings::Own) -> anyhow::Result<Self> {
+        Ok(Self {
+            notes: Notes::new(client.clone(), channel.to_owned()),
+            client,
+            channel: channel.to_owned(),
+            signer: Signer::new(own.signer.socket),
+            key: own.signer.key,
+            kinds: Kinds::open(&own.kinds)?,
+            http: http::Http::new(&own.smev)?,
+            smev: own.smev,
+            ftp: own.ftp,
+        })
+    }
+
+    /// Asks the signer whether our key signs and its certificate holds; says whose it is. Sends nothing to SMEV.
+    pub async fn check(&self) -> anyhow::Result<String> {
+        let probe = b"okno-smev --check";
+        let certificate = self.signer.certificate(&self.key).await?;
+        let signature = self.signer.sign_raw(&self.key, probe).await?;
+        Ok(self.signer.verify_raw(&certificate, probe, &signature).await?.subject)
+    }
+
+    /// Sends and polls until `stop`.
+    pub async fn run(self, setup: Setup, stop: CancellationToken) {
+        if stop.run_until_cancelled(self.ready()).await.is_none() {
+            return;
+        }
+        let connector = Arc::new(self);
+        let sender = send::Sender(connector.clone());
+        tokio::join!(
+            okno_connectors::run(connector.client.clone(), setup, sender, stop.clone()),
+            poll::run(connector, stop)
+        );
+    }
+
+    /// Waits until the channel is there, names us, and the cluster's feature level allows notes.
+    async fn ready(&self) {
+        let probe = v1::message_note::Said::Find(v1::FindMessage::default());
+        let mut looks = 0_u32;
+        while let Err(error) = self.notes.say(probe.clone()).await {
+            if looks.is_multiple_of(READY_LOOKS) {
+                tracing::warn!(channel = self.channel, %error, "the channel does not take this connector yet");
+            }
+            looks = looks.wrapping_add(1);
+            tokio::time::sleep(READY_PAUSE).await;
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! `okno-smev`: works for one channel by way of SMEV 3. Its file is described in `okno_smev::settings`.
+
+use anyhow::Result;
+use clap::Parser;
+use okno_connectors::program;
+use okno_smev::{Connector, settings};
+use std::{io::Write, path::PathBuf, process::ExitCode};
+
+/// Carries the requests of a channel to SMEV 3 and the answers back, and answers what SMEV asks of us
+#[derive(Debug, Parser)]
+#[command(name = "okno-smev", version)]
+struct Arguments {
+    /// The connector's file
+    #[arg(long, value_name = "FILE", global = true, default_value = "/etc/okno/smev.toml")]
+    config: PathBuf,
+    /// Check the file, the modules, the certificates and the signer, and end
+    #[arg(long)]
+    check: bool,
+    #[command(subcommand)]
+    command: Option<okno_data_kinds::cli::Command>,
+}
+
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    program::main(|| start(arguments))
+}
+
+fn start(Arguments { config, check, command }: Arguments) -> Result<()> {
+    if let Some(command) = command {
+        return Ok(command.run(&settings::kinds(&config)?, &mut std::io::stdout())?);
+    }
+    let (attachment, own) = settings::load(&config)?;
+    program::look_over(&attachment.client.tls, check)?;
+    attachment.serve_by(concat!("okno-smev ", env!("CARGO_PKG_VERSION")), async |client, setup, stop| {
+        let connector = Connector::new(client, &setup.channel, own)?;
+        if check {
+            writeln!(std::io::stdout(), "ready; signs as {}", connector.check().await?)?;
+        } else {
+            connector.run(setup, stop).await;
+        }
+        Ok(())
+    })
+}

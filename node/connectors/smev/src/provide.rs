@@ -1,0 +1,206 @@
+//! Requests that come to us: how a case gets on (R-I9), and results from other centres. Request and response become a letter
+//! before the response leaves; the request is acknowledged last.
+
+use crate::{
+    Connector, Later,
+    envelope::Response,
+    fault::Reaction,
+    ids,
+    soap::Receipt,
+    take::{Came, LINE_MAX, UNREADABLE, as_signed, content, fingerprint, patiently},
+    xml::{self, Wrong},
+};
+use bytes::Bytes;
+use jiff::Timestamp;
+use okno_client::{
+    state::{Answer, Outcome},
+    v1::{self, message_note::Said},
+};
+use okno_data_kinds::{About, Error, Kind, Serves};
+
+/// Why a letter is parked whose response SMEV refused.
+const RESPONSE_REFUSED: &str = "RESPONSE_REFUSED";
+
+/// What we make of a request.
+struct Served {
+    answer: Answer,
+    response: Response,
+    /// Without body and id.
+    letter: v1::LetterCame,
+}
+
+impl Connector {
+    /// When this has succeeded, the request is kept and answered. The inner error: an attachment is forged.
+    pub(crate) async fn provide(&self, came: Came<'_, '_>) -> Result<Result<(), Wrong>, Later> {
+        let id = ids::of_response(came.id, Timestamp::now());
+        let envelope = match patiently(|| self.prepare(came, &id)).await? {
+            Ok(Some(envelope)) => envelope,
+            done => return Ok(done.map(|_| ())),
+        };
+        let refused = patiently(|| async {
+            match self.send("SendResponse", &id, envelope.clone()).await? {
+                Receipt::Taken => Ok(None),
+                Receipt::Fault(fault, _) if fault.name.is_empty() => Err(Later(fault.told())),
+                Receipt::Fault(fault, _)
+                    if matches!(fault.reaction(), Some(Reaction::Repeat | Reaction::Anew)) =>
+                {
+                    Err(Later(fault.told()))
+                }
+                Receipt::Fault(fault, _) => Ok(Some(fault)),
+            }
+        });
+        if let Some(fault) = refused.await? {
+            let summary = format!("Наш ответ на запрос не отправлен. {}", fault.told());
+            let answer = Answer {
+                outcome: Outcome::Refused,
+                summary,
+                message_id: came.id.to_owned(),
+                ..Answer::default()
+            };
+            let known_as = format!("unanswered:{}", came.id);
+            patiently(|| self.park(&known_as, RESPONSE_REFUSED, answer.clone(), came.reply)).await?;
+        }
+        Ok(Ok(()))
+    }
+
+    /// The response to send, once the cluster has it; `None`: the request wants none.
+    async fn prepare(&self, came: Came<'_, '_>, id: &str) -> Result<Result<Option<Bytes>, Wrong>, Later> {
+        let attachments = match self.unpack(came.signed, came.parts).await? {
+            Ok(attachments) => attachments,
+            Err(forged) => return Ok(Err(forged)),
+        };
+        let test =
+            came.signed.provided().is_some_and(|provided| xml::child(provided, "TestMessage").is_some());
+        let about = About { id: id.to_owned(), now: Timestamp::now(), test };
+        let Served { mut answer, response, mut letter } = match self.serve(came, &about).await? {
+            Ok(served) => served,
+            Err(error) => {
+                let code = if error.is_setup() { "FAILURE" } else { "UNKNOWN_REQUEST_DESCRIPTION" };
+                Served {
+                    answer: Answer {
+                        outcome: Outcome::Refused,
+                        summary: error.in_russian(),
+                        ..Answer::default()
+                    },
+                    // What is wrong with our modules is not the asker's business.
+                    response: Response::Rejected(code, "Запрос не удалось обработать".to_owned()),
+                    letter: v1::LetterCame {
+                        kind: "smev.refused".into(),
+                        parked: UNREADABLE.into(),
+                        ..Default::default()
+                    },
+                }
+            }
+        };
+        if test {
+            // It must change no case.
+            (letter.about, letter.settled) = (String::new(), true);
+        }
+        // A broadcast names nobody to answer.
+        let envelope = match xml::text_of(came.signed.element, "ReplyTo").as_str() {
+            "" => None,
+            to => Some(
+                self.seal(&self.smev.writer().response(id, to, &response))
+                    .await?
+                    .map_err(|why| Later(why.0))?,
+            ),
+        };
+        let sent = envelope.as_deref().unwrap_or_default();
+        (answer.message_id, answer.answer_id) = (came.id.to_owned(), id.to_owned());
+        (answer.signed_by, answer.test, answer.attachments) =
+            (self.signed_by(came).await?, test, attachments);
+        self.tell_of_lost(came, &answer).await?;
+        letter.subject = xml::line(&answer.summary, LINE_MAX);
+        let kept = self.keep(answer, Some(came.reply), sent).await?;
+        let letter =
+            v1::LetterCame { outside_id: came.id.to_owned(), body: kept.body, files: kept.files, ..letter };
+        if self.bring(letter.clone()).await? && envelope.is_some() {
+            // The response that was kept may never have left. This one is kept, too, and troubles nobody.
+            let outside_id = format!("{}:{}", came.id, fingerprint(sent));
+            let again = v1::LetterCame {
+                outside_id,
+                about: String::new(),
+                parked: String::new(),
+                settled: true,
+                ..letter
+            };
+            self.bring(again).await?;
+        }
+        Ok(Ok(envelope))
+    }
+
+    /// True: it has come before. A question changes nothing, and is answered also when there is no room to keep it.
+    async fn bring(&self, letter: v1::LetterCame) -> Result<bool, Later> {
+        let (id, settled) = (letter.outside_id.clone(), letter.settled && letter.parked.is_empty());
+        match self.notes.say(Said::Letter(letter)).await {
+            Err(refused) if settled && refused.0 == "CHANNEL_FULL" => {
+                tracing::warn!(
+                    id,
+                    "a request is answered and not kept: half of the channel's inbound.depth is taken"
+                );
+                Ok(false)
+            }
+            noted => Ok(noted?.duplicate),
+        }
+    }
+
+    async fn serve(&self, came: Came<'_, '_>, about: &About) -> Result<Result<Served, Error>, Later> {
+        let read = || {
+            let content =
+                content(came.signed).ok_or_else(|| Error::Unreadable("в запросе нет содержимого".into()))?;
+            let (namespace, root) =
+                (content.tag_name().namespace().unwrap_or_default(), content.tag_name().name());
+            let unknown = || Error::Unreadable(format!("вид сведений {root} ({namespace}) не установлен"));
+            let kind: &Kind = self.kinds.incoming(namespace, root).ok_or_else(unknown)?;
+            Ok((kind, as_signed(content, |node| kind.read_node(node))?))
+        };
+        let (kind, incoming) = match read() {
+            Ok(read) => read,
+            Err(error) => return Ok(Err(error)),
+        };
+        let number = incoming.fields["number"].as_str().unwrap_or_default().to_owned();
+        let find = v1::FindCaseByNumberRequest { channel: self.channel.clone(), number };
+        let case_id = self.client.call(find).await?.response.case_id;
+        let asks_progress = kind.serves() == Some(Serves::Progress);
+        let response = if !asks_progress {
+            kind.respond(&incoming.fields, about).map(Response::Content)
+        } else if case_id.is_empty() {
+            Ok(Response::Rejected("NO_DATA", "Заявление с таким номером не найдено".to_owned()))
+        } else {
+            let case = self
+                .client
+                .call(v1::GetCaseRequest { read: None, case_id: case_id.clone() })
+                .await?
+                .response
+                .case;
+            kind.respond(&progress(&case.unwrap_or_default()), about).map(Response::Content)
+        };
+        let mut answer = incoming.answer;
+        if answer.summary.is_empty() {
+            answer.summary = format!("Запрос {} из СМЭВ", kind.code());
+        }
+        let letter = v1::LetterCame {
+            // However often the portal asks, the case keeps its room for letters.
+            about: if asks_progress { String::new() } else { case_id },
+            kind: kind.code().to_owned(),
+            settled: asks_progress,
+            ..Default::default()
+        };
+        Ok(response.map(|response| Served { answer, response, letter }))
+    }
+}
+
+/// What a template is told of a case: nothing about the applicant.
+fn progress(case: &v1::Case) -> serde_json::Value {
+    let state =
+        case.state().as_str_name().trim_start_matches("CASE_STATE_").to_ascii_lowercase().replace('_', "-");
+    let mut fields = serde_json::json!({ "number": case.number, "state": state, "office": case.office });
+    let since = case.steps.iter().rev().find(|step| step.from != step.to).and_then(|step| step.time);
+    if let Some(at) = since.and_then(|at| Timestamp::from_second(at.seconds).ok()) {
+        fields["at"] = at.to_string().into();
+    }
+    if let Some(deadline) = &case.deadline {
+        fields["deadline"] = deadline.date.clone().into();
+    }
+    fields
+}

@@ -1,0 +1,224 @@
+//! A request leaves: it is made and signed, the channel keeps its id and bytes, then it is sent. A delivery that names such
+//! bytes sends them again as they are.
+
+use crate::{
+    Connector, Later, dsig,
+    envelope::Request,
+    fault::Reaction,
+    heavy, ids,
+    soap::Receipt,
+    xml::{self, Wrong},
+};
+use bytes::Bytes;
+use jiff::{SignedDuration, Timestamp};
+use okno_client::{
+    state::{Answer, EXTRAS, Extras, Outcome, Raw},
+    v1::{self, message_note::Said},
+};
+use okno_connectors::{Handler, Message, Verdict, Work, message::BODY_BYTES_MAX};
+use okno_data_kinds::{About, Kind};
+use std::sync::Arc;
+
+/// The connector as a handler of the channel's messages.
+pub struct Sender(pub Arc<Connector>);
+
+/// Why a request does not leave.
+pub enum Stop {
+    Later(Later),
+    /// It never will, as it is.
+    Reject(String),
+    /// Not before an operator has mended something.
+    Operator(String),
+}
+
+impl<T: Into<Later>> From<T> for Stop {
+    fn from(later: T) -> Self {
+        Self::Later(later.into())
+    }
+}
+
+fn of_kind(error: okno_data_kinds::Error) -> Stop {
+    if error.is_setup() { Stop::Operator(error.in_russian()) } else { Stop::Reject(error.in_russian()) }
+}
+
+fn malformed(why: impl std::fmt::Display) -> Stop {
+    Stop::Reject(format!("Запрос заполнен неверно: {why}"))
+}
+
+fn postponed(reason: String) -> v1::PostponeMessage {
+    v1::PostponeMessage { reason, ..Default::default() }
+}
+
+impl Handler for Sender {
+    async fn handle(&self, message: Message, work: Work) -> Verdict {
+        let is_feed = self.0.kinds.get(&message.kind).is_some_and(Kind::is_feed);
+        let verdict = match self.0.carry(&message, &work).await {
+            Ok(verdict) => verdict,
+            Err(Stop::Later(later)) => Verdict::Postpone(postponed(later.0)),
+            Err(Stop::Reject(reason)) => Verdict::Reject { reason, body: None },
+            Err(Stop::Operator(reason)) => {
+                Verdict::Postpone(v1::PostponeMessage { dead: true, ..postponed(reason) })
+            }
+        };
+        match verdict {
+            // No officer reads what comes of a feed.
+            Verdict::Reject { reason, body } if is_feed => {
+                Verdict::Postpone(v1::PostponeMessage { dead: true, anew: true, body, ..postponed(reason) })
+            }
+            verdict => verdict,
+        }
+    }
+}
+
+impl Connector {
+    async fn carry(&self, message: &Message, work: &Work) -> Result<Verdict, Stop> {
+        let (id, envelope) = match self.left_before(message, work).await? {
+            Some(left) => left,
+            None => {
+                let kind = self.kinds.get(&message.kind);
+                let kind = kind.ok_or_else(|| {
+                    Stop::Operator(format!("Модуль вида сведений {} не установлен", message.kind))
+                })?;
+                let mut fields: serde_json::Value =
+                    serde_json::from_slice(&message.body).map_err(malformed)?;
+                let extras = fields.as_object_mut().and_then(|fields| fields.remove(EXTRAS));
+                let extras =
+                    extras.map(serde_json::from_value).transpose().map_err(malformed)?.unwrap_or_default();
+                if kind.is_local() {
+                    let answer =
+                        tokio::task::block_in_place(|| kind.answer_here(&fields)).map_err(of_kind)?;
+                    let body = serde_json::to_vec(&answer).map_err(malformed)?;
+                    return Ok(Verdict::complete(answer.summary, body));
+                }
+                let (id, envelope) = self.make((message, work), kind, &fields, &extras).await?;
+                self.leaves((message, work), &id, &envelope).await?;
+                (id, envelope)
+            }
+        };
+        let Receipt::Fault(fault, bytes) = self.send("SendRequest", &id, envelope).await? else {
+            return Ok(Verdict::Await);
+        };
+        tracing::warn!(request = message.id, id, fault = fault.name, "SMEV does not take a request");
+        let reason = fault.told();
+        let body = Some(bytes).filter(|bytes| bytes.len() <= BODY_BYTES_MAX / 4);
+        // A fault that has no name is a server's or a proxy's own trouble.
+        let unknown = if fault.name.is_empty() { Reaction::Repeat } else { Reaction::Operator };
+        let (anew, dead) = match fault.reaction().unwrap_or(unknown) {
+            Reaction::Taken => return Ok(Verdict::Await),
+            Reaction::Repeat => (false, false),
+            Reaction::Anew => (true, false),
+            Reaction::Operator | Reaction::Ignore => (true, true),
+            Reaction::Reject => {
+                let text = body.map(|body| String::from_utf8_lossy(&body).into_owned()).unwrap_or_default();
+                let received = Raw { size: text.len() as u64, text, ..Raw::default() };
+                let answer = Answer {
+                    outcome: Outcome::Refused,
+                    summary: reason.clone(),
+                    message_id: id,
+                    received,
+                    ..Answer::default()
+                };
+                return Ok(Verdict::Reject {
+                    reason,
+                    body: serde_json::to_vec(&answer).ok().map(Bytes::from),
+                });
+            }
+        };
+        Ok(Verdict::Postpone(v1::PostponeMessage { anew, dead, body, ..postponed(reason) }))
+    }
+
+    /// Id and bytes, if the message may have left before and we can read them.
+    async fn left_before(&self, message: &Message, work: &Work) -> Result<Option<(String, Bytes)>, Later> {
+        let Some((id, body)) = work.left.clone() else { return Ok(None) };
+        let request = v1::FetchBodyRequest {
+            channel: self.channel.clone(),
+            message_id: message.id.clone(),
+            token: work.token.clone(),
+            body: Some(body),
+        };
+        let body = self.client.call(request).await?.response.body;
+        let Ok(elsewhere) = serde_json::from_slice::<Raw>(&body) else { return Ok(Some((id, body))) };
+        match elsewhere.bytes(&self.client).await {
+            Ok(bytes) => Ok(Some((id, bytes.into()))),
+            // A connector with another certificate has uploaded it. The id stays.
+            Err(error) if error.reason() == "FILE_UNKNOWN" => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn make(
+        &self,
+        (message, work): (&Message, &Work),
+        kind: &Kind,
+        fields: &serde_json::Value,
+        extras: &Extras,
+    ) -> Result<(String, Bytes), Stop> {
+        let (now, test) = (Timestamp::now(), self.smev.test || extras.test);
+        let id = work.left.as_ref().map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone());
+        let (content, personal_signature) = if extras.content.is_empty() && extras.signature.is_empty() {
+            (kind.request(fields, &About { id: id.clone(), now, test }).map_err(of_kind)?, String::new())
+        } else {
+            self.ready_made(kind, extras).await?
+        };
+        let attachments = self.enclose((message, work), &extras.attachments).await?;
+        let span = self
+            .smev
+            .end_of_life_ms
+            .and_then(|span| i64::try_from(span).ok())
+            .map(SignedDuration::from_millis);
+        let request = Request {
+            id: &id,
+            content: &content,
+            personal_signature: &personal_signature,
+            attachments: &attachments,
+            end_of_life: span.and_then(|span| now.checked_add(span).ok()),
+            test,
+        };
+        let weight = if attachments.is_empty() { 0 } else { usize::MAX };
+        let unsigned = heavy(weight, || self.smev.writer().request(&request));
+        let envelope = self.seal(&unsigned).await?.map_err(malformed)?;
+        Ok((id, envelope))
+    }
+
+    /// The content that an officer has signed, and the signature: each is one element, whatever the request holds around it.
+    async fn ready_made(&self, kind: &Kind, extras: &Extras) -> Result<(String, String), Stop> {
+        let element =
+            |text: &str| Ok::<_, Wrong>(text[xml::parse(text.as_bytes())?.root_element().range()].to_owned());
+        let content = element(&extras.content).map_err(malformed)?;
+        kind.check(&content).map_err(of_kind)?;
+        if extras.signature.is_empty() {
+            return Ok((content, String::new()));
+        }
+        let signature = element(&extras.signature).map_err(malformed)?;
+        let both = format!("<both><signature>{signature}</signature>{content}</both>");
+        let both = xml::parse(both.as_bytes()).map_err(malformed)?;
+        let both = both.root_element();
+        let refused = |why: Wrong| Stop::Reject(format!("Подпись сотрудника не принята: {why}"));
+        let (holder, signed) =
+            both.first_element_child().zip(both.last_element_child()).ok_or_else(|| malformed("content"))?;
+        dsig::claim(holder, signed).map_err(refused)?.verify(&self.signer).await?.map_err(refused)?;
+        Ok((content, signature))
+    }
+
+    /// When this has succeeded the message is ours to send, and its id outlives us.
+    async fn leaves(
+        &self,
+        (message, work): (&Message, &Work),
+        id: &str,
+        envelope: &Bytes,
+    ) -> Result<(), Stop> {
+        let (mut body, mut file) = (envelope.clone(), String::new());
+        if envelope.len() > BODY_BYTES_MAX {
+            let refused =
+                |reason| Stop::Reject(format!("Запрос с вложениями не удаётся сохранить: {reason}"));
+            file = self.upload(envelope).await?.map_err(refused)?;
+            let elsewhere = Raw { file: file.clone(), size: envelope.len() as u64, ..Raw::default() };
+            body = serde_json::to_vec(&elsewhere).map_err(malformed)?.into();
+        }
+        let (message_id, token) = (message.id.clone(), work.token.clone());
+        self.notes
+            .say(Said::Leaves(v1::MessageLeaves { message_id, token, outside_id: id.to_owned(), body, file }))
+            .await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,219 @@
+//! The connector's file. `ops/packaging/smev.toml` has every key with its meaning; an unknown key is an error, and paths
+//! are relative to the file.
+
+use crate::envelope::Writer;
+use anyhow::{Context as _, Result, anyhow, ensure};
+use okno_connectors::program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS};
+use okno_pki::files;
+use serde::Deserialize;
+use std::{
+    ops::RangeInclusive,
+    path::{Path, PathBuf},
+};
+
+const FORMAT: u32 = 1;
+const MIB: u64 = 1024 * 1024;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileV1 {
+    format: u32,
+    okno: OknoV1,
+    connector: ConnectorV1,
+    signer: SignerSocket,
+    kinds: okno_data_kinds::Setup,
+    smev: Smev,
+    ftp: Option<Ftp>,
+}
+
+/// What is this connector's own.
+#[derive(Debug)]
+pub struct Own {
+    pub signer: SignerSocket,
+    pub kinds: okno_data_kinds::Setup,
+    pub smev: Smev,
+    pub ftp: Option<Ftp>,
+}
+
+/// `[signer]`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SignerSocket {
+    pub socket: PathBuf,
+    /// The system's key, as the signer names it.
+    #[serde(default = "system")]
+    pub key: String,
+}
+
+fn system() -> String {
+    "system".to_owned()
+}
+
+/// `[smev]`. Times are milliseconds, sizes bytes.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Smev {
+    pub url: String,
+    /// The authority of an `https` address.
+    pub ca: Option<PathBuf>,
+    /// Files with the certificates by which SMEV signs.
+    pub certificates: Vec<PathBuf>,
+    /// Those, as DER.
+    #[serde(skip)]
+    pub pinned: Vec<Vec<u8>>,
+    pub version: String,
+    pub node_id: String,
+    /// Every request is a test message.
+    pub test: bool,
+    /// Requests to us are fetched and answered.
+    pub provider: bool,
+    /// The queue of statuses is polled; `None`: from version 1.2 on.
+    pub statuses: Option<bool>,
+    /// Calls that empty the queue of answers at once.
+    pub pollers: u64,
+    /// Messages taken from one queue at most, so that a backlog leaves room for officers.
+    pub answers_a_second: u32,
+    pub poll_ms: u64,
+    pub lease_ms: u64,
+    pub connect_ms: u64,
+    pub answer_ms: u64,
+    pub end_of_life_ms: Option<u64>,
+    /// A larger answer is not read.
+    pub answer_bytes_max: u64,
+    /// Of an answer that is not read, so much is kept; also the bound of a message's attachments together.
+    pub kept_bytes_max: u64,
+    pub status: Vec<StatusCodes>,
+}
+
+impl Default for Smev {
+    fn default() -> Self {
+        let gmp = StatusCodes {
+            kinds: "gmp.".into(),
+            again: vec![1],
+            rejected: vec![11],
+            operator: vec![13, 21, 23, 27, 30, 31],
+        };
+        Self {
+            url: String::new(),
+            ca: None,
+            certificates: Vec::new(),
+            pinned: Vec::new(),
+            version: "1.3".into(),
+            node_id: String::new(),
+            test: false,
+            provider: true,
+            statuses: None,
+            pollers: 32,
+            answers_a_second: 250,
+            poll_ms: 3_000,
+            lease_ms: 30_000,
+            connect_ms: 5_000,
+            answer_ms: 60_000,
+            end_of_life_ms: None,
+            answer_bytes_max: 16 * MIB,
+            kept_bytes_max: 128 * MIB,
+            status: vec![gmp],
+        }
+    }
+}
+
+impl Smev {
+    pub fn writer(&self) -> Writer<'_> {
+        Writer { version: &self.version, node_id: &self.node_id }
+    }
+}
+
+/// `[[smev.status]]`: codes of a provider's `RequestStatus` after which no answer comes. Every other code is progress.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct StatusCodes {
+    /// The codes of the kinds begin so.
+    pub kinds: String,
+    pub again: Vec<i64>,
+    pub rejected: Vec<i64>,
+    pub operator: Vec<i64>,
+}
+
+/// `[ftp]`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Ftp {
+    /// Host and port.
+    pub address: String,
+    pub user: String,
+    pub password: String,
+    /// All files of a message go this way when together they have more bytes.
+    pub from_bytes: u64,
+}
+
+impl Default for Ftp {
+    fn default() -> Self {
+        // The login is the same for all who upload, and published.
+        Self {
+            address: String::new(),
+            user: "anonymous".into(),
+            password: "smev".into(),
+            from_bytes: 5 * MIB,
+        }
+    }
+}
+
+fn read<T>(path: &Path, parse: impl FnOnce(&str, &Path) -> Result<T>) -> Result<T> {
+    let text = okno_client::text::read_text(path, FILE_MAX).with_context(|| path.display().to_string())?;
+    parse(&text, path.parent().unwrap_or(Path::new(""))).with_context(|| path.display().to_string())
+}
+
+/// Those of a PEM or DER file.
+pub(crate) fn certificates(path: &Path) -> Result<Vec<rustls::pki_types::CertificateDer<'static>>> {
+    let bytes = files::read(path).with_context(|| path.display().to_string())?;
+    files::certificates(&bytes).map_err(|error| anyhow!("{}: {error}", path.display()))
+}
+
+/// Reads and checks a file; says what is wrong and where.
+pub fn load(path: &Path) -> Result<(Attachment, Own)> {
+    read(path, parse)
+}
+
+/// Only `[kinds]`: schemas are installed before there are certificates.
+pub fn kinds(path: &Path) -> Result<okno_data_kinds::Setup> {
+    #[derive(Deserialize)]
+    struct Part {
+        kinds: okno_data_kinds::Setup,
+    }
+    read(path, |text, folder| Ok(toml::from_str::<Part>(text)?.kinds.beside(folder)))
+}
+
+fn parse(text: &str, folder: &Path) -> Result<(Attachment, Own)> {
+    let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = toml::from_str(text)?;
+    ensure!(format == FORMAT, "format: expected {FORMAT}");
+    let bounds: [(&str, u64, RangeInclusive<u64>); 9] = [
+        ("answers_a_second", smev.answers_a_second.into(), 1..=100_000),
+        ("pollers", smev.pollers, 1..=64),
+        ("poll_ms", smev.poll_ms, 10..=TIME_MAX_MS),
+        ("lease_ms", smev.lease_ms, 1_000..=TIME_MAX_MS),
+        ("connect_ms", smev.connect_ms, 10..=TIME_MAX_MS),
+        ("answer_ms", smev.answer_ms, 10..=TIME_MAX_MS),
+        ("end_of_life_ms", smev.end_of_life_ms.unwrap_or(1_000), 1_000..=366 * 24 * TIME_MAX_MS),
+        ("answer_bytes_max", smev.answer_bytes_max, MIB / 16..=256 * MIB),
+        ("kept_bytes_max", smev.kept_bytes_max, smev.answer_bytes_max..=1024 * MIB),
+    ];
+    for (key, value, bounds) in bounds {
+        ensure!(bounds.contains(&value), "smev.{key}: expected {} to {}", bounds.start(), bounds.end());
+    }
+    let is_version = matches!(smev.version.as_bytes(), [b'1'..=b'9', b'.', b'0'..=b'9']);
+    ensure!(is_version, "smev.version: expected one like 1.3");
+    ensure!(
+        !smev.certificates.is_empty(),
+        "smev.certificates: expected the files of the certificates by which SMEV signs"
+    );
+    for path in &smev.certificates {
+        smev.pinned.extend(certificates(&folder.join(path))?.iter().map(|certificate| certificate.to_vec()));
+    }
+    if let Some(ftp) = &ftp {
+        let port = ftp.address.rsplit_once(':').map(|(_, port)| port.parse::<u16>());
+        ensure!(matches!(port, Some(Ok(_))), "ftp.address: expected HOST:PORT");
+    }
+    smev.ca = smev.ca.map(|path| folder.join(path));
+    signer.socket = folder.join(signer.socket);
+    Ok((Attachment::of(okno, connector, folder)?, Own { signer, kinds: kinds.beside(folder), smev, ftp }))
+}

@@ -1,0 +1,228 @@
+//! One message from a queue: fetch, verify, give its bytes and its meaning to the cluster, acknowledge. In this order.
+
+use crate::{
+    Connector, Later, canonical, dsig,
+    envelope::Queue,
+    heavy,
+    http::Reply,
+    mtom::Parts,
+    received::{self, Signed},
+    soap,
+    xml::{self, Wrong},
+};
+use okno_client::{
+    state::{Answer, Outcome},
+    v1::{self, message_note::Said},
+};
+use roxmltree::Node;
+use sha2::{Digest, Sha256};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Why a message is parked. The channel adds `ANSWER_UNASKED`.
+pub const TOO_LARGE: &str = "ANSWER_TOO_LARGE";
+pub const MALFORMED: &str = "ANSWER_MALFORMED";
+pub const SIGNATURE: &str = "ANSWER_SIGNATURE";
+pub const UNREADABLE: &str = "ANSWER_UNREADABLE";
+/// Characters of a letter's subject, and of a summary.
+pub const LINE_MAX: usize = 300;
+pub const TEXT_MAX: usize = 2_000;
+/// A message is held so long for a signer or a cluster that is away; after that SMEV brings it again.
+const PATIENCE: Duration = Duration::from_secs(600);
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+/// A message that SMEV has signed.
+#[derive(Clone, Copy)]
+pub struct Came<'a, 'i> {
+    pub reply: &'a Reply,
+    pub parts: &'a Parts,
+    pub signed: Signed<'a, 'i>,
+    /// By which it is known again.
+    pub id: &'a str,
+    /// Who signed for SMEV.
+    pub by: &'a str,
+}
+
+/// Tries again, with growing pauses, until it succeeds or patience ends.
+pub async fn patiently<T, F: Future<Output = Result<T, Later>>>(step: impl Fn() -> F) -> Result<T, Later> {
+    let (until, mut pause) = (Instant::now() + PATIENCE, PAUSE_MIN);
+    loop {
+        match step().await {
+            Err(why) if Instant::now() < until => {
+                if pause == PAUSE_MIN {
+                    tracing::warn!(%why, "a message from SMEV waits");
+                }
+                sleep(pause).await;
+                pause = (pause * 2).min(PAUSE_MAX);
+            }
+            done => return done,
+        }
+    }
+}
+
+pub fn fingerprint(bytes: &[u8]) -> String {
+    hex::encode(heavy(bytes.len(), || Sha256::digest(bytes)))
+}
+
+impl Connector {
+    /// False: the queue is empty. `came` is called as soon as it is known not to be.
+    pub(crate) async fn take(&self, queue: Queue, came: impl FnOnce()) -> Result<bool, Later> {
+        let reply = &self.call(&self.smev.writer().get(queue, jiff::Timestamp::now())).await?;
+        let unread = async |why: &Wrong| {
+            // Without an id it is no message but a proxy's page: there is nothing to keep or to acknowledge.
+            if reply.glimpse.id.is_empty() && reply.glimpse.original.is_empty() {
+                return Err(soap::strange(reply, why));
+            }
+            let reason = if reply.oversized.is_some() { TOO_LARGE } else { MALFORMED };
+            self.turn_away(reply, (&reply.glimpse.id, &reply.glimpse.original), reason, why).await
+        };
+        let parts = match soap::parts(reply) {
+            Ok(parts) => parts,
+            Err(why) => return unread(&why).await,
+        };
+        let document = match heavy(parts.envelope.len(), || xml::parse(&parts.envelope)) {
+            Ok(document) => document,
+            Err(why) => return unread(&why).await,
+        };
+        let found = match received::body(&document, queue.operation()) {
+            Ok(Err(fault)) => return Err(Later(fault.told())),
+            Ok(Ok(answer)) => Signed::of_queue(answer, queue),
+            Err(why) => Err(why),
+        };
+        let signed = match found {
+            Ok(Some(signed)) => signed,
+            Ok(None) => return Ok(false),
+            Err(why) => return unread(&why).await,
+        };
+        came();
+        let (id, original) = (signed.id(), signed.original());
+        let by = match patiently(|| self.verify(signed)).await? {
+            Ok(verified) => verified.name,
+            Err(why) => return self.turn_away(reply, (&id, &original), SIGNATURE, &why).await,
+        };
+        // A status has no id, and is known again by what it says.
+        let known_as = match id.as_str() {
+            "" => fingerprint(canonical::transform(signed.element).unwrap_or_default().as_bytes()),
+            id => id.to_ascii_lowercase(),
+        };
+        let message = Came { reply, parts: &parts, signed, id: &known_as, by: &by };
+        let taken = match queue {
+            Queue::Requests => self.provide(message).await?,
+            Queue::Responses | Queue::Statuses => patiently(|| self.answer(message)).await?,
+        };
+        match taken {
+            Ok(()) => self.settle(&id, true).await,
+            Err(why) => self.turn_away(reply, (&id, &original), SIGNATURE, &why).await,
+        }
+    }
+
+    async fn settle(&self, id: &str, accepted: bool) -> Result<bool, Later> {
+        if !id.is_empty() {
+            patiently(|| self.acknowledge(id, accepted)).await?;
+        }
+        Ok(true)
+    }
+
+    /// Parks a message that proves nothing, and acknowledges it as refused. The request that it names goes on waiting.
+    async fn turn_away(
+        &self,
+        reply: &Reply,
+        (id, original): (&str, &str),
+        reason: &str,
+        why: &Wrong,
+    ) -> Result<bool, Later> {
+        tracing::warn!(id, original, reason, %why, "a message from SMEV is refused");
+        let summary = xml::line(&format!("Сообщение из СМЭВ не принято: {why}"), LINE_MAX);
+        let answer = Answer {
+            outcome: Outcome::Refused,
+            summary: summary.clone(),
+            message_id: original.to_owned(),
+            answer_id: id.to_owned(),
+            ..Answer::default()
+        };
+        // Never under the bare id that it claims: the true message may still come.
+        let known_as = if reason == TOO_LARGE && !id.is_empty() {
+            // Each delivery differs by its time, and one copy is enough.
+            format!("refused:{id}:{TOO_LARGE}")
+        } else {
+            format!("refused:{id}:{}", fingerprint(&reply.body))
+        };
+        patiently(|| self.park(&known_as, reason, answer.clone(), reply)).await?;
+        if !original.is_empty() {
+            let effect = v1::AnswerEffect::Progress.into();
+            let (outside_id, answer_id) = (original.to_owned(), format!("{known_as}:told"));
+            let told = Said::Answer(v1::AnswerCame {
+                outside_id,
+                answer_id,
+                effect,
+                text: summary,
+                ..Default::default()
+            });
+            patiently(|| async { Ok(self.notes.say(told.clone()).await?) }).await?;
+        }
+        // What cannot be acknowledged comes again, and must not be asked for without a pause.
+        Ok(self.settle(id, false).await? && !id.is_empty())
+    }
+
+    pub(crate) async fn park(
+        &self,
+        known_as: &str,
+        reason: &str,
+        answer: Answer,
+        reply: &Reply,
+    ) -> Result<(), Later> {
+        let find = v1::FindMessage { outside_id: String::new(), answer_id: known_as.to_owned() };
+        if self.notes.say(Said::Find(find)).await?.duplicate {
+            return Ok(());
+        }
+        let subject = xml::line(&answer.summary, LINE_MAX);
+        let kept = self.keep(answer, Some(reply), &[]).await?;
+        let letter = v1::LetterCame {
+            outside_id: known_as.to_owned(),
+            kind: "smev.refused".to_owned(),
+            subject,
+            body: kept.body,
+            files: kept.files,
+            parked: reason.to_owned(),
+            ..Default::default()
+        };
+        self.notes.say(Said::Letter(letter)).await?;
+        Ok(())
+    }
+
+    /// Its sender, if their own signature came along and holds; else SMEV, which vouches for them.
+    pub(crate) async fn signed_by(&self, came: Came<'_, '_>) -> Result<String, Later> {
+        let own =
+            xml::child(came.signed.element, "SenderInformationSystemSignature").zip(came.signed.provided());
+        let claim = own.and_then(|(holder, provided)| {
+            heavy(provided.range().len(), || dsig::claim(holder, provided)).ok()
+        });
+        let Some(claim) = claim else { return Ok(came.by.to_owned()) };
+        Ok(match claim.verify(&self.signer).await {
+            Ok(Ok(verified)) => verified.name,
+            // Also when the list of some other authority is not at hand: SMEV's signature was judged a moment ago.
+            Ok(Err(_)) | Err(_) => came.by.to_owned(),
+        })
+    }
+}
+
+/// Lets a kind read an element as it was signed: without comments, which anybody may add.
+pub fn as_signed<T>(
+    content: Node<'_, '_>,
+    read: impl FnOnce(Node<'_, '_>) -> Result<T, okno_data_kinds::Error>,
+) -> Result<T, okno_data_kinds::Error> {
+    heavy(content.range().len(), || {
+        if content.descendants().all(|node| node.is_element() || node.is_text()) {
+            return read(content);
+        }
+        let unreadable = |why: Wrong| okno_data_kinds::Error::Unreadable(why.0);
+        let signed = canonical::transform(content).map_err(unreadable)?;
+        read(xml::parse(signed.as_bytes()).map_err(unreadable)?.root_element())
+    })
+}
+
+/// The one element of a message's `MessagePrimaryContent`.
+pub fn content<'a, 'i>(signed: Signed<'a, 'i>) -> Option<Node<'a, 'i>> {
+    xml::child(signed.provided()?, "MessagePrimaryContent")?.first_element_child()
+}

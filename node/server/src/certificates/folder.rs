@@ -1,0 +1,322 @@
+//! The folder of a region's own authorities: their keys, what they issued, and to whom.
+//!
+//! ```text
+//! authorities/   keys and certificates of both authorities: never leaves this folder
+//! issued.json    every certificate that was issued, so that it can be revoked
+//! lists/         the revocation lists
+//! nodes/<id>/    what lies in /etc/okno/tls of that node
+//! callers/<kind>-<id>/   what that caller gets
+//! ```
+//!
+//! Invariants: a certificate stands in `issued.json` before its file is written; a file is written over only by a renewal; one
+//! process at a time works in the folder.
+
+use crate::identity::{Caller, Kind, check_cluster_name};
+use anyhow::{Context, Result, anyhow, bail};
+use okno_pki::{Authority, Revoked, Usage, Wanted, files};
+use rustls::pki_types::ServerName;
+use serde::{Deserialize, Serialize};
+use std::{
+    fs::{self, DirBuilder, File},
+    os::unix::fs::DirBuilderExt,
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+
+/// Long enough that a region seldom needs new ones, which is work at every device.
+pub const AUTHORITY_VALID: Duration = Duration::from_secs(3_653 * 24 * 3_600);
+/// Of the lists that a new folder begins with.
+const FIRST_LISTS: Duration = Duration::from_secs(60 * 24 * 3_600);
+const INDEX: &str = "issued.json";
+
+/// Which of the two authorities.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Side {
+    Clients,
+    Peers,
+}
+
+impl Side {
+    const BOTH: [Self; 2] = [Self::Clients, Self::Peers];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Clients => "clients",
+            Self::Peers => "peers",
+        }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Index {
+    cluster: String,
+    certificates: Vec<Entry>,
+}
+
+/// A certificate that was issued. Moments are seconds since the Unix epoch.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Entry {
+    pub authority: Side,
+    /// `<kind>/<id>`.
+    pub holder: String,
+    #[serde(with = "hex")]
+    pub serial: Vec<u8>,
+    /// Names and addresses it is dialled by.
+    pub hosts: Vec<String>,
+    pub ends: i64,
+    pub revoked: Option<i64>,
+}
+
+pub struct Folder {
+    root: PathBuf,
+    index: Index,
+    /// Of the folder itself; holds it for this process.
+    _lock: File,
+}
+
+impl Folder {
+    /// Makes the folder with its authorities. It must be empty or absent.
+    pub fn create(root: &Path, cluster: &str) -> Result<()> {
+        check_cluster_name(cluster).map_err(|detail| anyhow!("--cluster: {detail}"))?;
+        if fs::read_dir(root).is_ok_and(|mut entries| entries.next().is_some()) {
+            bail!("{} is not empty: nothing is written over", root.display());
+        }
+        make_folder(&root.join("authorities"))?;
+        let folder = Self {
+            root: root.to_owned(),
+            index: Index { cluster: cluster.to_owned(), certificates: Vec::new() },
+            _lock: lock(root)?,
+        };
+        for side in Side::BOTH {
+            let name = format!("Okno {cluster} CA for {}", side.name());
+            let authority = Authority::create(&organisation(cluster), &name, AUTHORITY_VALID)?;
+            let [certificate, key] = folder.authority_files(side);
+            write(&certificate, authority.certificate(), false)?;
+            write(&key, &authority.key(), true)?;
+        }
+        folder.write_lists(FIRST_LISTS)?;
+        // Last: a folder with it is whole.
+        folder.save()
+    }
+
+    pub fn open(root: &Path) -> Result<Self> {
+        let path = root.join(INDEX);
+        let read = || {
+            fs::read(&path).with_context(|| format!("{}: `okno certificates init` makes it", path.display()))
+        };
+        read()?;
+        let lock = lock(root)?;
+        // Read again, now that nobody else changes it.
+        let index = serde_json::from_slice(&read()?).with_context(|| path.display().to_string())?;
+        Ok(Self { root: root.to_owned(), index, _lock: lock })
+    }
+
+    /// Everything that was issued, in its order.
+    pub fn issued(&self) -> &[Entry] {
+        &self.index.certificates
+    }
+
+    /// Issues both certificates of a new node; returns its folder.
+    pub fn node(&mut self, id: u64, hosts: &[String], valid: Duration) -> Result<PathBuf> {
+        for host in hosts {
+            let good = ServerName::try_from(host.as_str()).is_ok() && host.is_ascii();
+            if !good {
+                bail!("{host:?}: expected a host name or an address, without a port, and in ASCII (xn--…)");
+            }
+        }
+        let holder = self.holder(&format!("peer/{id}"))?;
+        self.begin(&holder)?;
+        self.issue(&holder, hosts, valid)
+    }
+
+    /// Issues a new caller's certificate; returns its folder.
+    pub fn caller(&mut self, caller: &str, valid: Duration) -> Result<PathBuf> {
+        let holder = self.holder(caller)?;
+        if holder.kind == Kind::Peer {
+            bail!("{caller}: `okno certificates node` issues those of nodes");
+        }
+        self.begin(&holder)?;
+        self.issue(&holder, &[], valid)
+    }
+
+    /// Issues new certificates in place of somebody's last ones; returns the folder.
+    pub fn renew(&mut self, holder: &str, valid: Duration) -> Result<PathBuf> {
+        let holder = self.holder(holder)?;
+        let hosts = match self.last(&holder.principal) {
+            Some(last) => last.hosts.clone(),
+            None => bail!("{} has no certificate to renew", holder.principal),
+        };
+        self.issue(&holder, &hosts, valid)
+    }
+
+    /// Whose latest certificate ends within this time; those that were revoked are not renewed by the way.
+    pub fn ending(&self, within: Duration) -> Vec<String> {
+        let until = okno_pki::now().saturating_add_unsigned(within.as_secs());
+        let last = |one: &&Entry| self.last(&one.holder).is_some_and(|last| last.serial == one.serial);
+        let issued = self.issued().iter().filter(last);
+        issued.filter(|one| one.ends < until && one.revoked.is_none()).map(|one| one.holder.clone()).collect()
+    }
+
+    /// Notes that somebody's certificates are revoked, or the one with this serial number; returns how many. The lists have to
+    /// be written after it.
+    pub fn revoke(&mut self, holder: &str, serial: Option<&str>) -> Result<usize> {
+        let holder = self.holder(holder)?;
+        let now = okno_pki::now();
+        let wanted = serial.map(|serial| serial.replace(':', "").to_lowercase());
+        let mut count = 0;
+        for one in self.index.certificates.iter_mut().filter(|one| *one.holder == *holder.principal) {
+            let meant = wanted.as_ref().is_none_or(|wanted| *wanted == hex::encode(&one.serial));
+            if meant && one.revoked.is_none() {
+                one.revoked = Some(now);
+                count += 1;
+            }
+        }
+        if count == 0 {
+            bail!("{} has no such certificate that is not revoked yet", holder.principal);
+        }
+        self.save()?;
+        Ok(count)
+    }
+
+    /// Writes both revocation lists, current for this time, beside the nodes' certificates too; returns the files.
+    pub fn write_lists(&self, current: Duration) -> Result<Vec<PathBuf>> {
+        let lists = self.root.join("lists");
+        make_folder(&lists)?;
+        let mut written = Vec::new();
+        for side in Side::BOTH {
+            let of_it = self.issued().iter().filter(|one| one.authority == side);
+            let revoked: Vec<Revoked> = of_it
+                .filter_map(|one| {
+                    let at = SystemTime::UNIX_EPOCH + Duration::from_secs(one.revoked?.unsigned_abs());
+                    Some(Revoked { serial: one.serial.clone(), at })
+                })
+                .collect();
+            let text = self.authority(side)?.revocation_list(&revoked, current)?;
+            let name = format!("{}.crl", side.name());
+            write(&lists.join(&name), &text, false)?;
+            written.push(lists.join(&name));
+            for node in fs::read_dir(self.root.join("nodes")).into_iter().flatten().flatten() {
+                write(&node.path().join(&name), &text, false)?;
+            }
+        }
+        Ok(written)
+    }
+
+    fn holder(&self, text: &str) -> Result<Caller> {
+        let cluster = &self.index.cluster;
+        Caller::parse(&format!("okno://{cluster}/{text}")).map_err(|error| {
+            let kinds: Vec<&str> = Kind::ALL.iter().map(|kind| kind.name()).collect();
+            anyhow!("{text:?}: {error}; kinds are {}", kinds.join(", "))
+        })
+    }
+
+    fn last(&self, holder: &str) -> Option<&Entry> {
+        self.issued().iter().rev().find(|one| one.holder == holder)
+    }
+
+    /// Where a holder's files lie.
+    fn place(&self, holder: &Caller) -> PathBuf {
+        match holder.node_id() {
+            Some(id) => self.root.join("nodes").join(id.to_string()),
+            None => self.root.join("callers").join(format!("{}-{}", holder.kind.name(), holder.id)),
+        }
+    }
+
+    fn begin(&self, holder: &Caller) -> Result<()> {
+        let place = self.place(holder);
+        if place.exists() || self.last(&holder.principal).is_some() {
+            let name = &holder.principal;
+            bail!(
+                "{name} has certificates in {}: `okno certificates renew {name}` issues new ones",
+                place.display()
+            );
+        }
+        Ok(())
+    }
+
+    fn issue(&mut self, holder: &Caller, hosts: &[String], valid: Duration) -> Result<PathBuf> {
+        let place = self.place(holder);
+        make_folder(&place)?;
+        let parts: &[(Side, Usage, &str, &str)] = match holder.kind {
+            Kind::Peer => &[
+                (Side::Clients, Usage::Server, "server.pem", "server.key"),
+                (Side::Peers, Usage::Peer, "peer.pem", "peer.key"),
+            ],
+            _ => &[(Side::Clients, Usage::Client, "cert.pem", "key.pem")],
+        };
+        for (side, usage, certificate, key) in parts {
+            let wanted = Wanted {
+                organisation: &organisation(&self.index.cluster),
+                name: &holder.principal,
+                usage: *usage,
+                uri: &holder.to_string(),
+                hosts,
+                valid,
+            };
+            let issued = self.authority(*side)?.issue(&wanted)?;
+            let ends = issued.ends.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+            self.index.certificates.push(Entry {
+                authority: *side,
+                holder: holder.principal.to_string(),
+                serial: issued.serial,
+                hosts: hosts.to_vec(),
+                ends: i64::try_from(ends.as_secs()).unwrap_or(i64::MAX),
+                revoked: None,
+            });
+            self.save()?;
+            write(&place.join(key), &issued.key, true)?;
+            write(&place.join(certificate), &issued.certificate, false)?;
+        }
+        let copy = |from: PathBuf, to: &str| -> Result<()> {
+            let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
+            write(&place.join(to), &text, false)
+        };
+        if holder.kind == Kind::Peer {
+            for side in Side::BOTH {
+                copy(self.authority_files(side)[0].clone(), &format!("{}-ca.pem", side.name()))?;
+                let list = format!("{}.crl", side.name());
+                copy(self.root.join("lists").join(&list), &list)?;
+            }
+        } else {
+            copy(self.authority_files(Side::Clients)[0].clone(), "ca.pem")?;
+        }
+        Ok(place)
+    }
+
+    fn authority_files(&self, side: Side) -> [PathBuf; 2] {
+        ["pem", "key"].map(|end| self.root.join("authorities").join(format!("{}.{end}", side.name())))
+    }
+
+    fn authority(&self, side: Side) -> Result<Authority> {
+        let [certificate, key] = self.authority_files(side);
+        let read = |path: &Path| fs::read_to_string(path).with_context(|| path.display().to_string());
+        Authority::open(&read(&certificate)?, &read(&key)?).with_context(|| key.display().to_string())
+    }
+
+    fn save(&self) -> Result<()> {
+        let text = serde_json::to_string_pretty(&self.index).context("encoding what was issued")?;
+        write(&self.root.join(INDEX), &text, true)
+    }
+}
+
+fn organisation(cluster: &str) -> String {
+    format!("Okno {cluster}")
+}
+
+fn lock(root: &Path) -> Result<File> {
+    let folder = File::open(root).with_context(|| root.display().to_string())?;
+    folder.try_lock().with_context(|| format!("{} is in use by another command", root.display()))?;
+    Ok(folder)
+}
+
+/// Keys lie in all of them: for their owner only.
+fn make_folder(path: &Path) -> Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path).with_context(|| path.display().to_string())
+}
+
+fn write(path: &Path, text: &str, secret: bool) -> Result<()> {
+    files::write(path, text, secret).with_context(|| path.display().to_string())
+}

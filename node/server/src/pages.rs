@@ -1,0 +1,230 @@
+//! The pages that this node serves (crate `okno-web`), and their way to the node's services.
+//!
+//! They are a client like any other, with the identity `web/<node>`, and everything they call passes the front. Only the
+//! connection is not TLS over TCP but lies in this process's memory, so that no key for it lies on a disk. The bounds for
+//! connections of clients do not apply to it: hundreds of pages share it, and it ends with the node.
+//!
+//! Pages have threads of their own. Those of the network carry raft's traffic as well.
+
+use crate::{
+    front::{FrontLayer, FrontState},
+    identity::{Caller, Kind},
+    observability::alarms::{Alarms, kinds},
+    services::ClientServices,
+    settings::{Settings, WebSection},
+    tls::{ConnectionInfo, Finding},
+};
+use anyhow::{Context as _, Result};
+use hyper_util::rt::TokioIo;
+use okno_pki::{Role, now, remarks};
+use std::{
+    io,
+    net::{Ipv4Addr, SocketAddr},
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+    time::Duration,
+};
+use tokio::{
+    io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf, duplex},
+    net::TcpListener,
+    sync::{mpsc, oneshot},
+};
+use tokio_stream::wrappers::ReceiverStream;
+use tokio_util::sync::CancellationToken;
+use tonic::transport::{Endpoint, Server, server::Connected};
+
+/// Bytes that either side may be ahead.
+const BUFFER_BYTES: usize = 256 * 1024;
+const WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+const CERTIFICATE_LOOK_EVERY: Duration = Duration::from_secs(60);
+/// Threads that render.
+const THREADS: usize = 2;
+/// A page rather says that the cluster does not answer than let somebody wait longer.
+const CALL_WITHIN: Duration = Duration::from_secs(12);
+
+/// When what ends.
+pub struct Stops {
+    /// No new pages; requests under way end.
+    pub pages: CancellationToken,
+    /// The services behind them.
+    pub services: CancellationToken,
+}
+
+/// The thread of the pages, as long as it runs.
+pub struct Pages(oneshot::Receiver<()>);
+
+impl Pages {
+    /// Returns when the last request has ended, or after this time.
+    pub async fn drained(self, within: Duration) {
+        if tokio::time::timeout(within, self.0).await.is_err() {
+            tracing::warn!("pages did not end in time");
+        }
+    }
+}
+
+/// What can be said of the files before the node starts.
+pub fn check_files(web: &WebSection) -> Vec<Finding> {
+    let esia = crate::esia::certificates(&web.esia).err().map(Finding::fault);
+    esia.into_iter().chain(check_certificate(web)).collect()
+}
+
+fn check_certificate(web: &WebSection) -> Vec<Finding> {
+    let Some(files) = of_web(web).tls else { return Vec::new() };
+    let chain = match files.chain() {
+        Ok(chain) => chain,
+        Err(detail) => return vec![Finding::fault(format!("web.certificate: {detail}"))],
+    };
+    let remarks = |hosts: &[String]| remarks(&chain, Role::Server { hosts }, now());
+    let found = remarks(&[]);
+    // The addresses are those of all nodes: the certificate has to be for one of them.
+    let hosts: Vec<String> = web.hosts().map(str::to_owned).collect();
+    let own = hosts.iter().any(|host| remarks(std::slice::from_ref(host)).len() == found.len());
+    let found = if own { found } else { remarks(&hosts) };
+    found.into_iter().map(|remark| Finding::of("web.certificate", &web.certificate, remark)).collect()
+}
+
+/// Keeps the alarm about the certificate that browsers see.
+pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: CancellationToken) {
+    if web.listen.is_none() {
+        return;
+    }
+    let mut look = tokio::time::interval(CERTIFICATE_LOOK_EVERY);
+    loop {
+        tokio::select! {
+            () = stop.cancelled() => return,
+            _ = look.tick() => {}
+        }
+        let web = web.clone();
+        let found = tokio::task::spawn_blocking(move || check_files(&web)).await;
+        // Reading files does not panic; if it did, the log has it.
+        let first = found.unwrap_or_default().into_iter().next();
+        alarms.set(kinds::TLS_PAGES_CERTIFICATE, first.map(|finding| finding.text));
+    }
+}
+
+/// What a server of pages is told of the section.
+pub fn of_web(web: &WebSection) -> okno_web::Settings {
+    let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
+    okno_web::Settings {
+        addresses: web.addresses.clone(),
+        domain: web.domain.clone(),
+        proxies: web.proxy_addresses(),
+        esia: web.esia.is_on(),
+        office: None,
+        tls: (!web.certificate.as_os_str().is_empty()).then(files),
+    }
+}
+
+/// Begins to serve pages.
+pub fn start(
+    settings: &Settings,
+    socket: TcpListener,
+    services: ClientServices,
+    front: Arc<FrontState>,
+    stop: Stops,
+) -> Result<Pages> {
+    let client = client(settings, services, front, stop.services);
+    let (ended, ends) = oneshot::channel();
+    let socket = socket.into_std().context("handing the pages' socket over")?;
+    let web = of_web(&settings.web);
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(THREADS)
+        .thread_name("pages")
+        .enable_all()
+        .build()
+        .context("starting the threads of the pages")?;
+    std::thread::Builder::new()
+        .name("pages-main".to_owned())
+        .spawn(move || {
+            let served = runtime.block_on(async move {
+                let socket = TcpListener::from_std(socket)?;
+                okno_web::serve(web, client, socket, stop.pages.cancelled_owned()).await
+            });
+            if let Err(error) = served {
+                tracing::error!(%error, "pages are not served any more");
+            }
+            let _ = ended.send(());
+        })
+        .context("starting the thread of the pages")?;
+    Ok(Pages(ends))
+}
+
+/// A client whose connections end at the node's own services.
+fn client(
+    settings: &Settings,
+    services: ClientServices,
+    front: Arc<FrontState>,
+    stop: CancellationToken,
+) -> okno_client::Client {
+    let identity = Caller::of(&settings.cluster.name, Kind::Web, &settings.node.id.to_string());
+    let remote = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    let info = Arc::new(ConnectionInfo { remote, caller: Ok(identity) });
+    let (opened, incoming) = mpsc::channel::<io::Result<Inside>>(4);
+    let server = Server::builder()
+        .layer(FrontLayer(front))
+        .initial_stream_window_size(WINDOW_BYTES)
+        .initial_connection_window_size(WINDOW_BYTES)
+        .serve_with_incoming_shutdown(services, ReceiverStream::new(incoming), stop.cancelled_owned());
+    tokio::spawn(async move {
+        if let Err(error) = server.await {
+            tracing::error!(%error, "the services for pages ended");
+        }
+    });
+    let connector = tower::service_fn(move |_: http::Uri| {
+        let (opened, info) = (opened.clone(), info.clone());
+        async move {
+            let (near, far) = duplex(BUFFER_BYTES);
+            opened.send(Ok(Inside { stream: far, info })).await.map_err(io::Error::other)?;
+            Ok::<_, io::Error>(TokioIo::new(near))
+        }
+    });
+    let channel = Endpoint::from_static("http://in-process")
+        .initial_stream_window_size(WINDOW_BYTES)
+        .initial_connection_window_size(WINDOW_BYTES)
+        .connect_with_connector_lazy(connector);
+    let mut client = okno_client::Settings::new(Vec::new(), okno_client::TlsFiles::default());
+    client.deadline = CALL_WITHIN;
+    okno_client::Client::over(channel, client)
+}
+
+/// The server's end of such a connection.
+struct Inside {
+    stream: DuplexStream,
+    info: Arc<ConnectionInfo>,
+}
+
+impl Connected for Inside {
+    type ConnectInfo = Arc<ConnectionInfo>;
+    fn connect_info(&self) -> Self::ConnectInfo {
+        self.info.clone()
+    }
+}
+
+impl AsyncRead for Inside {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for Inside {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}

@@ -1,0 +1,141 @@
+//! The certificates that callers of this node have shown: whose end soon, and who still uses an old one.
+//!
+//! A node knows only whom it has met since it was started; connections end after an hour, so it has soon met everybody who
+//! calls it. `oknoctl certificate list` puts together what all nodes know.
+
+use okno_pki::{Validity, moment, serial_of};
+use parking_lot::Mutex;
+use rustls::pki_types::CertificateDer;
+use std::{collections::BTreeMap, sync::Arc};
+
+/// Certificates remembered: those of a region's people and devices with some renewals, a few megabytes. Beyond it the one
+/// that was not seen for longest is forgotten.
+const MET_MAX: usize = 16_384;
+/// Seconds without a call after which a certificate raises no alarm: it was replaced, or its holder is gone.
+const IN_USE_SECONDS: i64 = 24 * 3_600;
+
+/// A certificate, and when it was used; moments are seconds since the Unix epoch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Met {
+    /// `<kind>/<id>`.
+    pub caller: Arc<str>,
+    /// In hexadecimal digits.
+    pub serial: Arc<str>,
+    pub validity: Validity,
+    pub first_seen: i64,
+    pub last_seen: i64,
+}
+
+/// Invariant: at most [`MET_MAX`] certificates, each once.
+#[derive(Debug, Default)]
+pub struct Callers(Mutex<BTreeMap<Name, Met>>);
+
+/// Caller and serial number.
+type Name = (Arc<str>, Arc<str>);
+
+impl Callers {
+    /// A connection of `caller` was accepted.
+    pub fn meet(&self, caller: &Arc<str>, certificate: &CertificateDer<'_>, now: i64) {
+        let Some(validity) = Validity::of(certificate) else { return };
+        let serial: Arc<str> = serial_of(certificate).into();
+        let mut met = self.0.lock();
+        let key = (caller.clone(), serial.clone());
+        if let Some(known) = met.get_mut(&key) {
+            known.last_seen = now;
+            return;
+        }
+        if met.len() >= MET_MAX
+            && let Some(oldest) = met.iter().min_by_key(|(_, met)| met.last_seen).map(|(key, _)| key.clone())
+        {
+            met.remove(&oldest);
+        }
+        met.insert(key, Met { caller: caller.clone(), serial, validity, first_seen: now, last_seen: now });
+    }
+
+    /// All of them, by caller.
+    pub fn list(&self) -> Vec<Met> {
+        self.0.lock().values().cloned().collect()
+    }
+
+    /// Why the alarm stands, if any certificate in use ends soon. One that was not used any more once its holder had a later
+    /// one does not count.
+    pub fn ending(&self, now: i64) -> Option<String> {
+        let met = self.0.lock();
+        let renewed = |old: &Met| {
+            let of_same = met.range((old.caller.clone(), "".into())..).map(|(_, other)| other);
+            of_same
+                .take_while(|other| other.caller == old.caller)
+                .any(|other| other.validity.ends > old.validity.ends && other.first_seen > old.last_seen)
+        };
+        let mut ending: Vec<&Met> = met
+            .values()
+            .filter(|one| one.validity.ends_soon(now) && now - one.last_seen < IN_USE_SECONDS)
+            .filter(|one| !renewed(one))
+            .collect();
+        ending.sort_by_key(|one| one.validity.ends);
+        let first = ending.first()?;
+        let more = match ending.len() - 1 {
+            0 => String::new(),
+            more => format!(", and {more} more after it"),
+        };
+        let ends = moment(first.validity.ends);
+        Some(format!("the certificate of {} ends on {ends}{more}: oknoctl certificate list", first.caller))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use okno_pki::{Authority, Usage, Wanted, files};
+    use std::time::Duration;
+
+    const DAY: i64 = 24 * 3_600;
+
+    /// A certificate that lasts this many days from now.
+    fn certificate(days: u64) -> CertificateDer<'static> {
+        let authority = Authority::create("Sample", "Sample CA", Duration::from_secs(3_600)).expect("made");
+        let wanted = Wanted {
+            organisation: "Sample",
+            name: "sample",
+            usage: Usage::Client,
+            uri: "okno://sample/kiosk/k1",
+            hosts: &[],
+            valid: Duration::from_secs(days * DAY.unsigned_abs()),
+        };
+        let issued = authority.issue(&wanted).expect("issued");
+        files::certificates(issued.certificate.as_bytes()).expect("PEM").remove(0)
+    }
+
+    #[test]
+    fn an_alarm_stands_while_a_certificate_that_ends_soon_is_in_use() {
+        let (callers, now) = (Callers::default(), okno_pki::now());
+        let (kiosk, other): (Arc<str>, Arc<str>) = ("kiosk/k1".into(), "kiosk/k10".into());
+        let (old, new) = (certificate(365), certificate(730));
+        callers.meet(&kiosk, &old, now);
+        assert_eq!(callers.ending(now), None);
+
+        let late = now + 360 * DAY;
+        callers.meet(&kiosk, &old, late);
+        callers.meet(&other, &old, late);
+        let told = callers.ending(late).expect("it ends in five days");
+        assert!(told.contains("kiosk/k1 ends on") && told.contains("and 1 more"), "{told}");
+        callers.meet(&kiosk, &new, late + 60);
+        assert!(callers.ending(late + 60).expect("the other one").contains("kiosk/k10 ends on"));
+        // Somebody has put the old one back, or there is a second device.
+        callers.meet(&kiosk, &old, late + 120);
+        assert!(callers.ending(late + 120).expect("both").contains("and 1 more"));
+        assert_eq!(callers.ending(late + 120 + IN_USE_SECONDS), None, "nobody uses them any more");
+        assert_eq!(callers.list().len(), 3);
+    }
+
+    #[test]
+    fn what_is_remembered_is_bounded() {
+        let (callers, one) = (Callers::default(), certificate(1));
+        for (n, at) in (0..=MET_MAX).zip(0..) {
+            callers.meet(&format!("kiosk/k{n}").into(), &one, at);
+        }
+        let known = callers.list();
+        assert_eq!(known.len(), MET_MAX);
+        assert!(known.iter().all(|met| *met.caller != *"kiosk/k0"), "the one seen first is forgotten");
+    }
+}

@@ -1,0 +1,69 @@
+//! Whose certificate was refused: TLS tells the listener only that a handshake failed.
+
+use crate::identity;
+use okno_pki::serial_of;
+use rustls::{
+    DigitallySignedStruct, DistinguishedName, Error, SignatureScheme,
+    client::danger::HandshakeSignatureValid,
+    pki_types::{CertificateDer, UnixTime},
+    server::danger::{ClientCertVerified, ClientCertVerifier},
+};
+use std::{cell::RefCell, future::Future};
+
+tokio::task_local! {
+    static REFUSED: RefCell<Option<String>>;
+}
+
+/// Runs a handshake; beside what it comes to is whom a refused certificate claims to be.
+pub async fn noting<T>(handshake: impl Future<Output = T>) -> (T, Option<String>) {
+    let noted = async {
+        let outcome = handshake.await;
+        (outcome, REFUSED.with(RefCell::take))
+    };
+    REFUSED.scope(RefCell::default(), noted).await
+}
+
+/// A verifier that notes whom it refuses.
+#[derive(Debug)]
+pub struct Noted<V>(pub V);
+
+impl<V: ClientCertVerifier> ClientCertVerifier for Noted<V> {
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.0.root_hint_subjects()
+    }
+
+    fn verify_client_cert(
+        &self,
+        leaf: &CertificateDer<'_>,
+        chain: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.0.verify_client_cert(leaf, chain, now).inspect_err(|_| {
+            let claimed = format!("{} serial {}", identity::claimed(leaf), serial_of(leaf));
+            // Open connections are judged outside of a handshake.
+            let _ = REFUSED.try_with(|refused| refused.replace(Some(claimed)));
+        })
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.0.verify_tls12_signature(message, certificate, signed)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.0.verify_tls13_signature(message, certificate, signed)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.supported_verify_schemes()
+    }
+}

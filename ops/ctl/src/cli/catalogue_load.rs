@@ -1,0 +1,322 @@
+//! `oknoctl catalogue load`: which files are read, what they would change, and asking before a region's own terms go back to the
+//! shipped ones, or windows would no longer call what they called.
+
+use super::{Failure, Format, Session, catalogue_letters as letters, output};
+use clap::Args;
+use okno_client::{
+    CallError,
+    catalogue::{Line, Record, compare, of_authority, of_calendar, of_file, of_service, records},
+    v1::{CatalogueFile, GetCalendarRequest, ListServicesRequest, LoadCatalogueRequest, Service},
+};
+use okno_ops::embedded;
+use okno_settings::read_text;
+use serde_json::json;
+use std::path::{Path, PathBuf};
+
+/// What the cluster takes in one load.
+const FILE_MAX: u64 = 1 << 20;
+/// Records and keys that a question shows: enough to know what it is about.
+const RECORDS_SHOWN: usize = 20;
+const LINES_SHOWN: usize = 5;
+
+#[derive(Debug, Args)]
+pub struct LoadArgs {
+    dir: Option<PathBuf>,
+    /// The same as DIR
+    #[arg(long = "dir", value_name = "DIR", conflicts_with = "dir")]
+    dir_flag: Option<PathBuf>,
+    /// Only show what would change
+    #[arg(long)]
+    dry_run: bool,
+}
+
+pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
+    let own = args.dir.or(args.dir_flag);
+    let files = match &own {
+        Some(dir) => {
+            let Found { files, passed } = files(dir)?;
+            if !passed.is_empty() {
+                eprintln!("passed over, no .toml files: {}", passed.join(", "));
+            }
+            files
+        }
+        None => embedded::catalogue_files(),
+    };
+    let request = ListServicesRequest { read: session.read(), page_size: 0, page_token: String::new() };
+    let services = every_page!(session, request, services).services;
+    let misfits = letters::misfits(session, &services, &letters::after(&services, &files)).await?;
+    if args.dry_run {
+        let changes = changes(session, &files, &services).await?;
+        match session.format {
+            Format::Json => {
+                let (changes, letters) = (as_json(&changes), letters::as_json(&misfits));
+                let told = json!({"dry_run": true, "changes": changes, "letters": letters});
+                output::line(&format!("{told:#}"));
+            }
+            Format::Table if changes.is_empty() => output::line("nothing would change"),
+            Format::Table => output::line(&shown(&changes, usize::MAX, usize::MAX)),
+        }
+        if session.format == Format::Table && !misfits.is_empty() {
+            output::line(&letters::shown(&misfits));
+        }
+        return Ok(());
+    }
+    if misfits.iter().any(|misfit| misfit.is_new) {
+        session.ask(&format!(
+            "Services get other letters, and windows that name theirs call no others:\n{}",
+            letters::shown(&misfits)
+        ))?;
+    }
+    if own.is_none() && !session.yes {
+        let mut lost = changes(session, &files, &services).await?;
+        lost.retain(Change::loses);
+        if !lost.is_empty() {
+            session.consent(&format!(
+                "These records are not as any release shipped them. They would go back to the shipped ones:\n{}\nA folder \
+                 of your own is loaded with `catalogue load DIR`.",
+                shown(&lost, RECORDS_SHOWN, LINES_SHOWN)
+            ))?;
+        }
+    }
+    let response = session.call(LoadCatalogueRequest { meta: session.meta(), files }).await?;
+    output::print(session.format, &response, |r| {
+        let misfits =
+            if misfits.is_empty() { String::new() } else { format!("\n{}", letters::shown(&misfits)) };
+        format!(
+            "catalogue version {}: {} records put, {} were there already{}{misfits}",
+            r.version,
+            r.changed,
+            r.unchanged,
+            output::hindered(r.hindered_bookings, "OFFICE")
+        )
+    });
+    Ok(())
+}
+
+struct Found {
+    files: Vec<CatalogueFile>,
+    /// Paths of what is no catalogue file.
+    passed: Vec<String>,
+}
+
+/// Every `.toml` below a folder, by path, or the one file that was named. Hidden files and folders are those of editors and
+/// systems.
+fn files(dir: &Path) -> Result<Found, Failure> {
+    let usage = |path: &Path, cause: String| Failure::Usage(format!("{}: {cause}", path.display()));
+    let mut found = Found { files: Vec::new(), passed: Vec::new() };
+    let mut walk = walkdir::WalkDir::new(dir).follow_links(true).sort_by_file_name().into_iter();
+    while let Some(entry) = walk.next() {
+        let entry = match entry {
+            Ok(entry) => entry,
+            // Editors mark open files with hidden links that lead nowhere.
+            Err(error) if error.path().is_some_and(is_hidden) => continue,
+            Err(error) => return Err(usage(dir, error.to_string())),
+        };
+        let path = entry.path();
+        // Of a file that was named itself nothing is left.
+        let within = path.strip_prefix(dir).ok().filter(|rest| !rest.as_os_str().is_empty());
+        let name = within.or(path.file_name().map(Path::new)).unwrap_or(path).display().to_string();
+        let hidden = entry.depth() > 0 && is_hidden(path);
+        if entry.file_type().is_dir() {
+            if hidden {
+                found.passed.push(format!("{name}/"));
+                walk.skip_current_dir();
+            }
+            continue;
+        }
+        let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
+        if hidden || !is_toml {
+            found.passed.push(name);
+            continue;
+        }
+        let text = read_text(path, FILE_MAX).map_err(|error| usage(path, error.to_string()))?;
+        found.files.push(CatalogueFile { path: name.replace('\\', "/"), text });
+    }
+    if found.files.is_empty() {
+        let passed = match found.passed.is_empty() {
+            true => "it is empty".to_owned(),
+            false => format!("only {}", found.passed.join(", ")),
+        };
+        return Err(usage(dir, format!("holds no .toml file: {passed}")));
+    }
+    Ok(found)
+}
+
+fn is_hidden(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
+}
+
+/// A record that a load would put in place of another, or beside those that are there.
+struct Change {
+    /// `service mvd.passport`.
+    name: String,
+    /// `None`: it is new.
+    lines: Option<Vec<Line>>,
+    /// The present one is as a release shipped it.
+    shipped: bool,
+}
+
+impl Change {
+    /// Something that no shipped file has.
+    fn loses(&self) -> bool {
+        self.lines.is_some() && !self.shipped
+    }
+}
+
+/// What the files would change, record by record. Files that cannot be read are left to the cluster, which tells every mistake.
+async fn changes(
+    session: &Session,
+    files: &[CatalogueFile],
+    services: &[Service],
+) -> Result<Vec<Change>, Failure> {
+    let former: Vec<(&str, Record)> = embedded::FORMER
+        .iter()
+        .flat_map(|text| records(text).unwrap_or_default())
+        .map(|(kind, table)| (kind, of_file(kind, &table)))
+        .collect();
+    let mut changes = Vec::new();
+    for (kind, table) in files.iter().flat_map(|file| records(&file.text).unwrap_or_default()) {
+        let file = of_file(kind, &table);
+        let now = present(session, kind, &file, services).await?;
+        let lines = now.as_ref().map(|now| compare(now, &file));
+        if lines.as_ref().is_some_and(Vec::is_empty) {
+            continue;
+        }
+        let value = |key: &str| file.get(key).cloned().unwrap_or_default();
+        let name = match kind {
+            "calendar" => format!("calendar {} {}", value("year"), value("region")).trim_end().to_owned(),
+            _ => format!("{kind} {}", value("code")),
+        };
+        let shipped = now.is_some_and(|now| {
+            former.iter().any(|(of, record)| *of == kind && compare(&now, record).is_empty())
+        });
+        changes.push(Change { name, lines, shipped });
+    }
+    Ok(changes)
+}
+
+/// What the cluster has in the place of a record.
+async fn present(
+    session: &Session,
+    kind: &str,
+    file: &Record,
+    services: &[Service],
+) -> Result<Option<Record>, Failure> {
+    let value = |key: &str| file.get(key).cloned().unwrap_or_default();
+    let code = value("code");
+    Ok(match kind {
+        "service" => services.iter().find(|service| service.code == code).map(of_service),
+        "authority" => {
+            // The contract tells of authorities by their services.
+            let mut known = services.iter().filter_map(|service| service.authority.as_ref());
+            known.find(|authority| authority.code == code).map(of_authority)
+        }
+        _ => {
+            let year = value("year").parse().unwrap_or_default();
+            let request = GetCalendarRequest { read: session.read(), year, region: value("region") };
+            match session.call(request).await {
+                Ok(found) => found.calendar.as_ref().map(of_calendar),
+                Err(Failure::Call(CallError::Refused(_))) => None,
+                Err(failure) => return Err(failure),
+            }
+        }
+    })
+}
+
+fn shown(changes: &[Change], records: usize, lines: usize) -> String {
+    let mut text = String::new();
+    for change in changes.iter().take(records) {
+        text.push_str(&format!("  {}{}\n", change.name, if change.lines.is_none() { ": new" } else { "" }));
+        let all = change.lines.as_deref().unwrap_or_default();
+        for (key, now, then) in all.iter().take(lines) {
+            text.push_str(&format!("    {key}: {now:?} → {then:?}\n"));
+        }
+        if all.len() > lines {
+            text.push_str(&format!("    and {} more\n", all.len() - lines));
+        }
+    }
+    if changes.len() > records {
+        text.push_str(&format!("  and {} more records\n", changes.len() - records));
+    }
+    text.trim_end().to_owned()
+}
+
+fn as_json(changes: &[Change]) -> Vec<serde_json::Value> {
+    let lines = |lines: &[Line]| -> Vec<_> {
+        lines.iter().map(|(key, now, then)| json!({"key": key, "now": now, "then": then})).collect()
+    };
+    changes
+        .iter()
+        .map(|change| {
+            json!({"record": change.name, "new": change.lines.is_none(),
+                "differences": lines(change.lines.as_deref().unwrap_or_default())})
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    fn folder(names: &[&str]) -> tempfile::TempDir {
+        let dir = tempfile::tempdir().expect("temporary folder");
+        for name in names {
+            let path = dir.path().join(name);
+            fs::create_dir_all(path.parent().expect("a folder")).expect("made");
+            fs::write(path, "\u{feff}format = 1\r\n").expect("written");
+        }
+        dir
+    }
+
+    #[test]
+    fn every_toml_is_read_and_the_rest_is_told() {
+        let dir = folder(&[
+            "a.toml",
+            "b.TOML",
+            "in/c.Toml",
+            "in/d.toml~",
+            "e.toml.bak",
+            "f.orig",
+            "._a.toml",
+            ".git/config",
+            ".#a.toml",
+            "notes.txt",
+        ]);
+        let found = files(dir.path()).expect("three files");
+        let paths: Vec<_> = found.files.iter().map(|file| file.path.as_str()).collect();
+        assert_eq!(paths, ["a.toml", "b.TOML", "in/c.Toml"]);
+        assert!(found.files.iter().all(|file| file.text == "format = 1\r\n"), "without its mark");
+        let mut passed = found.passed;
+        passed.sort();
+        assert_eq!(
+            passed,
+            [".#a.toml", "._a.toml", ".git/", "e.toml.bak", "f.orig", "in/d.toml~", "notes.txt"]
+        );
+        let one = files(&dir.path().join("b.TOML")).expect("one file");
+        assert_eq!((one.files.len(), one.files[0].path.as_str()), (1, "b.TOML"));
+    }
+
+    #[test]
+    fn a_folder_without_a_catalogue_says_what_it_holds() {
+        let told = |dir: &Path| files(dir).err().expect("nothing to load").to_string();
+        assert!(told(folder(&[]).path()).contains("it is empty"));
+        assert!(told(folder(&["a.toml.txt"]).path()).contains("only a.toml.txt"));
+        assert!(told(Path::new("/nonexistent")).contains("/nonexistent"));
+        let broken = folder(&["a.toml"]);
+        fs::write(broken.path().join("a.toml"), b"name = \"\xef\xf0\xe8\"").expect("written");
+        let told = told(broken.path());
+        assert!(told.contains("a.toml") && told.contains("Windows-1251"), "{told}");
+    }
+
+    #[test]
+    fn only_what_nobody_shipped_is_lost() {
+        let change = |lines: Option<Vec<Line>>, shipped| Change { name: "service x".into(), lines, shipped };
+        let line = || Some(vec![("execution.days".to_owned(), "7".to_owned(), "5".to_owned())]);
+        assert!(
+            !change(None, false).loses() && !change(line(), true).loses() && change(line(), false).loses()
+        );
+        let text = shown(&[change(line(), false), change(None, false)], 1, 5);
+        assert_eq!(text, "  service x\n    execution.days: \"7\" → \"5\"\n  and 1 more records");
+    }
+}

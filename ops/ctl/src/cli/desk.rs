@@ -1,0 +1,316 @@
+//! Requests to authorities by kinds of data (`oknoctl ask`, `docs/administrator/requests.md`).
+
+use super::{
+    Failure, Session, bodies, cases,
+    forms::Out,
+    output::{self, facts, moment, table},
+};
+use clap::Subcommand;
+use okno_client::{money::roubles, v1};
+use sha2::{Digest as _, Sha256};
+use std::path::PathBuf;
+
+#[derive(Debug, Subcommand)]
+pub enum AskCommand {
+    /// The kinds of data that modules have brought, with their fields
+    Kinds,
+    /// What a case needs and what else it can ask, with what it fills in
+    Propose {
+        /// Its id, or the number on the receipt
+        case: String,
+    },
+    /// Send requests; fields that are not named are filled in from the case
+    Send {
+        /// Its id, or the number on the receipt
+        case: String,
+        /// Each kind with its fields behind it, e.g. gmp.charges-by-uin uin=18810000000000000001 fns.egrul
+        #[arg(value_name = "KIND|FIELD=VALUE", required_unless_present = "needed")]
+        words: Vec<String>,
+        /// All that are needed, filled in and not asked yet
+        #[arg(long, conflicts_with_all = ["words", "dry_run"])]
+        needed: bool,
+        /// Whom they are about: the place among the case's applicants, from 1
+        #[arg(long, default_value_t = 0, hide_default_value = true, conflicts_with = "needed")]
+        applicant: u32,
+        /// Each leaves when the one before is answered
+        #[arg(long)]
+        in_order: bool,
+        /// Check the fields and send nothing
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Send an earlier request again, or ask for the next page of its answer
+    Again {
+        /// Its id, or the number on the receipt
+        case: String,
+        number: u32,
+        /// Its next page
+        #[arg(long)]
+        next_page: bool,
+    },
+    /// How the requests of a case stand
+    List {
+        /// Its id, or the number on the receipt
+        case: String,
+    },
+    /// A request with its answer; the reading is recorded
+    Show {
+        /// Its id, or the number on the receipt
+        case: String,
+        number: u32,
+        /// The number is that of a letter that came unasked
+        #[arg(long)]
+        letter: bool,
+        /// Save one of its messages or attachments, by its number in the list
+        #[arg(long, value_name = "N", requires = "out")]
+        file: Option<usize>,
+        /// Into this new file
+        #[arg(long, value_name = "FILE", requires = "file")]
+        out: Option<PathBuf>,
+    },
+    /// Make the payment document for a charge in an answer, and keep it with the case
+    Payment {
+        /// Its id, or the number on the receipt
+        case: String,
+        /// Of the request whose answer has the charge
+        number: u32,
+        uin: String,
+        #[command(flatten)]
+        out: Out,
+    },
+}
+
+pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> {
+    let (format, read) = (session.format, session.read());
+    match command {
+        AskCommand::Kinds => {
+            output::print(format, &session.call(v1::ListDataKindsRequest { read }).await?, kinds)
+        }
+        AskCommand::Propose { case } => {
+            let case_id = cases::by_id(session, case).await?;
+            output::print(
+                format,
+                &session.call(v1::ProposeRequestsRequest { read, case_id }).await?,
+                proposals,
+            );
+        }
+        AskCommand::Send { case, words, needed, applicant, in_order, dry_run } => {
+            let mut requests = requests(&words, applicant)?;
+            let case_id = cases::by_id(session, case).await?;
+            if dry_run {
+                return check(session, &case_id, requests).await;
+            }
+            if needed {
+                let all = session.call(v1::ProposeRequestsRequest { read, case_id: case_id.clone() }).await?;
+                let due =
+                    all.proposals.iter().filter(|one| !one.reason.is_empty() && one.ready && one.asked == 0);
+                requests.extend(due.filter_map(|one| {
+                    let kind = one.kind.as_ref()?.code.clone();
+                    Some(v1::KindRequest { kind, applicant: one.applicant, ..Default::default() })
+                }));
+                if requests.is_empty() {
+                    output::print(format, &v1::AskKindsResponse::default(), |_| {
+                        "nothing is left to send".to_owned()
+                    });
+                    return Ok(());
+                }
+            }
+            ask(session, case_id, requests, in_order).await?;
+        }
+        AskCommand::Again { case, number, next_page } => {
+            let request = v1::KindRequest { again: number, next_page, ..Default::default() };
+            ask(session, cases::by_id(session, case).await?, vec![request], false).await?;
+        }
+        AskCommand::List { case } => {
+            let case_id = cases::by_id(session, case).await?;
+            output::print(format, &session.call(v1::ListKindRequestsRequest { read, case_id }).await?, list);
+        }
+        AskCommand::Show { case, number, letter, file, out } => {
+            let case_id = cases::by_id(session, case).await?;
+            let response = session.call(v1::GetAnswerRequest { read, case_id, number, letter }).await?;
+            let Some(place) = file else {
+                output::print(format, &response, answer);
+                return Ok(());
+            };
+            let mut file = response.files.into_iter().nth(place.wrapping_sub(1)).ok_or_else(|| {
+                Failure::Usage(format!("--file {place}: the request has no such file; see it without --file"))
+            })?;
+            if !file.file.is_empty() {
+                file.content = session.client.download_file(&file.file).await?.1.into();
+            } else if file.content.is_empty() {
+                return Err(Failure::Usage(format!(
+                    "--file {place}: it was not kept: {}",
+                    plain(&file.fault)
+                )));
+            }
+            let sha256 = Sha256::digest(&file.content);
+            bodies::show(format, file, |file| &mut file.content, &sha256, out)?;
+        }
+        AskCommand::Payment { case, number, uin, out } => {
+            let case_id = cases::by_id(session, case).await?;
+            let request = v1::PrintPaymentDocumentRequest { meta: session.meta(), case_id, number, uin };
+            out.give(session, session.call(request).await?, |response| &mut response.sheet)?;
+        }
+    }
+    Ok(())
+}
+
+fn requests(words: &[String], applicant: u32) -> Result<Vec<v1::KindRequest>, Failure> {
+    let mut requests: Vec<v1::KindRequest> = Vec::new();
+    for word in words {
+        match (word.split_once('='), requests.last_mut()) {
+            (None, _) => {
+                requests.push(v1::KindRequest { kind: word.clone(), applicant, ..Default::default() })
+            }
+            (Some((name, value)), Some(last)) => drop(last.values.insert(name.to_owned(), value.to_owned())),
+            (Some(_), None) => {
+                return Err(Failure::Usage(format!("{word:?}: expected a kind before its fields")));
+            }
+        }
+    }
+    Ok(requests)
+}
+
+async fn check(session: &Session, case_id: &str, requests: Vec<v1::KindRequest>) -> Result<(), Failure> {
+    let mut good = true;
+    for request in requests {
+        let kind = request.kind.clone();
+        let request = v1::CheckRequestRequest {
+            read: session.read(),
+            case_id: case_id.to_owned(),
+            request: Some(request),
+        };
+        let checked = session.call(request).await?;
+        good &= checked.faults.is_empty();
+        output::print(session.format, &checked, |checked| {
+            let faults = checked.faults.iter().map(|(name, fault)| (name.as_str(), plain(fault)));
+            format!("{kind}\n{}{}", rows(&checked.fields), facts(faults))
+        });
+    }
+    if good { Ok(()) } else { Err(Failure::Broken("a request cannot be sent as it is".to_owned())) }
+}
+
+async fn ask(
+    session: &Session,
+    case_id: String,
+    requests: Vec<v1::KindRequest>,
+    sequential: bool,
+) -> Result<(), Failure> {
+    let response =
+        session.call(v1::AskKindsRequest { meta: session.meta(), case_id, requests, sequential }).await?;
+    output::print(session.format, &response, |sent| {
+        let numbers: Vec<_> = sent.requests.iter().map(u32::to_string).collect();
+        format!("ask {}, requests {}; case is {}", sent.asking, numbers.join(", "), sent.state)
+    });
+    Ok(())
+}
+
+/// What authorities say must not steer a terminal.
+fn plain(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
+
+fn rows(rows: &[v1::AnswerRow]) -> String {
+    let labels: Vec<_> = rows.iter().map(|row| plain(&row.label)).collect();
+    facts(labels.iter().zip(rows).map(|(label, row)| (label.as_str(), plain(&row.value))))
+}
+
+fn kinds(response: &v1::ListDataKindsResponse) -> String {
+    let all = response.kinds.iter().map(|kind| {
+        let fields =
+            kind.fields.iter().map(|one| format!("{}{}", one.name, if one.required { "" } else { "?" }));
+        let fields =
+            if kind.desk { fields.collect::<Vec<_>>().join(" ") } else { "(not at the desk)".to_owned() };
+        [kind.code.clone(), kind.module.clone(), kind.channel.clone(), kind.title.clone(), fields]
+    });
+    table(["KIND", "MODULE", "CHANNEL", "TITLE", "FIELDS"], all)
+}
+
+fn proposals(response: &v1::ProposeRequestsResponse) -> String {
+    let all = response.proposals.iter().map(|one| {
+        let stands = match (one.asked, one.ready) {
+            (0, true) => "ready".to_owned(),
+            (0, false) => "needs fields".to_owned(),
+            (number, _) => format!("asked: {number}"),
+        };
+        let values: Vec<_> = one.values.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let kind = one.kind.as_ref().map(|kind| kind.code.clone()).unwrap_or_default();
+        [kind, one.applicant.to_string(), stands, one.reason.clone(), values.join("\n")]
+    });
+    let by_hand = facts(response.by_hand.iter().map(|name| ("to be asked by hand", name.clone())));
+    format!("{}\n{by_hand}", table(["KIND", "APPLICANT", "STANDS", "NEEDED", "FILLED IN"], all))
+        .trim_end()
+        .to_owned()
+}
+
+fn list(response: &v1::ListKindRequestsResponse) -> String {
+    let all = response.requests.iter().map(|one| {
+        [
+            format!("{}{}", if one.letter { "letter " } else { "" }, one.number),
+            one.kind.clone(),
+            format!("{} {}", one.state, one.held),
+            moment(one.ended_at.as_ref().or(one.asked_at.as_ref())),
+            plain(&one.summary),
+        ]
+    });
+    table(["REQUEST", "KIND", "STATE", "SINCE", "TOLD"], all)
+}
+
+fn answer(response: &v1::GetAnswerResponse) -> String {
+    let (request, answer) =
+        (response.request.clone().unwrap_or_default(), response.answer.clone().unwrap_or_default());
+    let said = |is: bool, words: &str| if is { words.to_owned() } else { String::new() };
+    let mut parts = vec![
+        facts([
+            ("kind", format!("{} ({})", request.kind, request.title)),
+            ("state", format!("{} {}", request.state, request.held)),
+            ("outcome", answer.outcome.clone()),
+            ("told", plain(if answer.summary.is_empty() { &request.summary } else { &answer.summary })),
+            ("signed by", plain(&answer.signed_by)),
+            ("test", said(answer.test, "it answers a test message")),
+            ("more", said(answer.more, "there is a next page")),
+            ("cut", said(answer.cut || answer.left_out > 0, "only the message itself has all of it")),
+            ("forgotten", said(response.forgotten, "its year is over")),
+        ]),
+        rows(&response.asked),
+    ];
+    parts.extend(
+        answer.sections.iter().map(|section| format!("{}\n{}", plain(&section.title), rows(&section.rows))),
+    );
+    let parties = |payer: &Option<v1::StatePayer>, payee: &Option<v1::StatePayee>| {
+        let (payer, payee) = (payer.clone().unwrap_or_default(), payee.clone().unwrap_or_default());
+        (
+            plain(&format!("{} {}", payer.name, payer.id)),
+            plain(&format!("{} {} {}", payee.name, payee.inn, payee.account)),
+        )
+    };
+    parts.extend(answer.charges.iter().map(|one| {
+        let (payer, payee) = parties(&one.payer, &one.payee);
+        facts([
+            ("charge", plain(&format!("{} of {}, {}", one.uin, one.date, one.standing))),
+            ("amount", format!("{}, to pay {}", roubles(one.amount), roubles(one.to_pay))),
+            ("purpose", plain(&one.purpose)),
+            ("payer", payer),
+            ("payee", payee),
+        ])
+    }));
+    parts.extend(answer.payments.iter().map(|one| {
+        let (payer, payee) = parties(&one.payer, &one.payee);
+        facts([
+            ("payment", plain(&format!("{} of {}{}", one.id, one.date, said(one.annulled, ", annulled")))),
+            ("charge", plain(&one.uin)),
+            ("amount", roubles(one.amount)),
+            ("purpose", plain(&one.purpose)),
+            ("payer", payer),
+            ("payee", payee),
+        ])
+    }));
+    if !response.files.is_empty() {
+        let files = response.files.iter().zip(1..).map(|(one, place): (_, u32)| {
+            [place.to_string(), one.role.clone(), plain(&one.name), one.size.to_string(), plain(&one.fault)]
+        });
+        parts.push(table(["FILE", "IS", "NAME", "BYTES", "FAULT"], files));
+    }
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n\n")
+}

@@ -1,0 +1,147 @@
+//! `oknoctl recover`: a cluster of one from the data directory of the only member that is left. Offline.
+
+use super::{Failure, Format, restore::raise_first};
+use clap::Args;
+use okno_ops::backup::{files::named, verify::Copy};
+use okno_proto::address::Address;
+use okno_storage::{
+    error::StorageError,
+    files,
+    recover::{Survivor, SurvivorReport, recovered_generation},
+    rocks::RocksOptions,
+};
+use serde_json::json;
+use std::{error::Error, path::PathBuf};
+use uuid::Uuid;
+
+#[derive(Debug, Args)]
+pub struct RecoverArgs {
+    /// Data directory of the survivor; its node must be stopped
+    #[arg(long, value_name = "DIR")]
+    data_dir: PathBuf,
+    /// Id of the cluster that is given up. Without it nothing is changed: the command says what it would do
+    #[arg(long, value_name = "UUID")]
+    confirm: Option<Uuid>,
+    /// The address other nodes will reach it at, if it is to change
+    #[arg(long, value_name = "HOST:PORT", value_parser = Address::for_others)]
+    peer_address: Option<Address>,
+}
+
+/// Damaged data refuse; a directory that cannot be used is usage; a disk that fails leaves all as it was.
+fn failure(error: &StorageError) -> Failure {
+    let mut text = error.to_string();
+    let mut source = error.source();
+    while let Some(cause) = source {
+        text.push_str(": ");
+        text.push_str(&cause.to_string());
+        source = cause.source();
+    }
+    match error {
+        StorageError::Directory { .. } => Failure::Usage(text),
+        _ => Failure::Broken(format!("oknoctl: {text}")),
+    }
+}
+
+/// The files that the survivor's data name and its disk does not have. `None`: that cannot be told, which must not hide the id of
+/// a cluster that was just made.
+fn missing(args: &RecoverArgs, survivor: &Survivor) -> Option<Vec<String>> {
+    let mut missing = Vec::new();
+    let look =
+        |id: &files::Id| missing.extend((!files::lies_in(&args.data_dir, id)).then(|| hex::encode(id)));
+    Copy::open(&args.data_dir.join(&survivor.record().live_directory))
+        .and_then(|data| Ok(named::each(&data.view(), look)?))
+        .inspect_err(|error| eprintln!("oknoctl: which files are missing cannot be told: {error}"))
+        .ok()?;
+    Some(missing)
+}
+
+fn say_missing(missing: Option<&[String]>) {
+    let Some(missing) = missing else { return };
+    for id in missing {
+        println!("missing file         {id}");
+    }
+    match missing.len() {
+        0 => println!("every scan and form that the data name is here"),
+        count => println!(
+            "{count} scans and forms that the data name are not here: `oknoctl restore-files` brings them from a backup once \
+             the node runs"
+        ),
+    }
+}
+
+/// Looks, and with `--confirm` recovers.
+pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
+    let mut survivor = Survivor::open(&args.data_dir, &RocksOptions::default()).map_err(|e| failure(&e))?;
+    let report = survivor.look().map_err(|e| failure(&e))?;
+    let Some(confirmed) = args.confirm else {
+        say(&report, missing(args, &survivor).as_deref(), format);
+        return Ok(());
+    };
+    if confirmed != report.cluster {
+        return Err(Failure::Usage(format!(
+            "--confirm names cluster {confirmed}, the data are of cluster {}: nothing was changed",
+            report.cluster
+        )));
+    }
+    let made = survivor
+        .recover(Uuid::new_v4(), Uuid::new_v4(), args.peer_address.clone().map(String::from))
+        .map_err(|e| failure(&e))?;
+    let (identity, missing) = (&made.identity, missing(args, &survivor));
+    match format {
+        Format::Json => println!(
+            "{}",
+            json!({
+                "cluster": identity.cluster.to_string(), "generation": identity.later.generation, "node_id": identity.node_id,
+                "last_index": made.index, "last_term": made.term, "replicated_time_ms": made.time_ms,
+                "level": made.level, "former_cluster": report.cluster.to_string(), "given_up": report.given_up,
+                "missing_files": missing,
+            })
+        ),
+        Format::Table => {
+            println!(
+                "node {} is a cluster of its own now\n\
+             cluster id           {} (generation {}); set cluster.id in the settings, if it stands there\n\
+             last index recovered {} (term {}), replicated time {} ms\n\
+             given up             nodes {:?}: they never come back under these ids; remove their data\n\
+             kept                 {}: remove it when all is well",
+                identity.node_id,
+                identity.cluster,
+                identity.later.generation,
+                made.index,
+                made.term,
+                made.time_ms,
+                report.given_up,
+                args.data_dir.join(format!("before-recovery-{}", made.index)).display(),
+            );
+            say_missing(missing.as_deref());
+            if let Some(advice) = raise_first(made.level) {
+                println!("{advice}");
+            }
+        }
+    }
+    Ok(())
+}
+
+fn say(report: &SurvivorReport, missing: Option<&[String]>, format: Format) {
+    let SurvivorReport { cluster, node_id, generation, applied, log_last, log_last_term, given_up } = report;
+    match format {
+        Format::Json => println!(
+            "{}",
+            json!({
+                "dry_run": true, "cluster": cluster.to_string(), "generation": generation, "node_id": node_id,
+                "applied": applied, "last_index": log_last, "last_term": log_last_term, "given_up": given_up,
+                "missing_files": missing,
+            })
+        ),
+        Format::Table => println!(
+            "nothing was changed. It would make a cluster of node {node_id} alone, with a new cluster id, generation {}\n\
+             last index that would be recovered {log_last} (term {log_last_term}); applied here so far {applied}\n\
+             what nodes {given_up:?} hold beyond that is given up, and these ids for ever\n\
+             to do it: --confirm {cluster}",
+            recovered_generation(*generation, *node_id),
+        ),
+    }
+    if format == Format::Table {
+        say_missing(missing);
+    }
+}

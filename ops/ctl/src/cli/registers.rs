@@ -1,0 +1,346 @@
+//! `oknoctl register` and `oknoctl guide`.
+
+use super::{Failure, Session, output};
+use clap::Subcommand;
+use okno_client::v1::{self, ArticleKind, ColumnKind, ColumnSource};
+use okno_settings::read_text;
+use serde::Deserialize;
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+/// Far more than a definition or a guide may be, in any encoding.
+const FILE_MAX: u64 = 256 * 1024;
+
+#[derive(Debug, Subcommand)]
+pub enum RegisterCommand {
+    /// Define a register, or change it, from a file in TOML; docs/administrator/registers.md has an example
+    Put { file: PathBuf },
+    /// All registers, with the codes of their columns
+    List,
+    /// Entries of a register, the newest first
+    Entries {
+        register: String,
+        /// Beginnings of words, all of which an entry must have
+        #[arg(long, default_value = "")]
+        search: String,
+        /// Only what anybody may see
+        #[arg(long)]
+        public: bool,
+        /// At most so many
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+        limit: u32,
+    },
+    /// One entry, with every form that it had
+    Show { register: String, number: u64 },
+    /// Write an entry by hand
+    Add {
+        register: String,
+        #[arg(required = true, value_name = "COLUMN=TEXT", value_parser = value)]
+        values: Vec<(String, String)>,
+        /// Whose officers look after it; an officer must name one
+        #[arg(long, default_value = "")]
+        office: String,
+    },
+    /// Put an entry right; columns that are not named stay
+    Correct {
+        register: String,
+        number: u64,
+        #[arg(required = true, value_name = "COLUMN=TEXT", value_parser = value)]
+        values: Vec<(String, String)>,
+        #[arg(long)]
+        reason: String,
+    },
+    /// Strike an entry out, for good
+    Strike {
+        register: String,
+        number: u64,
+        #[arg(long)]
+        reason: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum GuideCommand {
+    /// Replace a guide by a text file, in which "# Схема: …", "# Проверить: …" or "# Вопрос: …" begins each article
+    Put {
+        file: PathBuf,
+        /// Without it: what holds for all services
+        #[arg(long, default_value = "")]
+        service: String,
+    },
+    /// Take a guide away
+    Remove {
+        /// Without it: what holds for all services
+        #[arg(long, default_value = "")]
+        service: String,
+    },
+    /// The text of a guide, as `put` takes it
+    Show {
+        /// Without it: what holds for all services
+        #[arg(long, default_value = "")]
+        service: String,
+    },
+    /// Articles with all these words; without any, all articles
+    Find { words: Vec<String> },
+}
+
+fn value(text: &str) -> Result<(String, String), String> {
+    let (column, text) = text.split_once('=').ok_or("expected COLUMN=TEXT")?;
+    Ok((column.trim().to_owned(), text.to_owned()))
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Defined {
+    code: String,
+    name: String,
+    #[serde(default)]
+    public: bool,
+    #[serde(default)]
+    closed: bool,
+    #[serde(default)]
+    services: Vec<String>,
+    column: Vec<Column>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Column {
+    code: String,
+    name: String,
+    kind: String,
+    source: String,
+    required: bool,
+    publish_personal: bool,
+}
+
+/// The number of an enum's value as people write it; 0 for an empty text. `name`: of the value with a number.
+pub(super) fn named(text: &str, prefix: &str, name: fn(i32) -> Option<&'static str>) -> Result<i32, String> {
+    let known: Vec<_> =
+        (1..).map_while(|number| Some((number, output::plain(name(number)?, prefix)))).collect();
+    let text = text.trim().to_lowercase().replace('_', "-");
+    match known.iter().find(|(_, known)| *known == text) {
+        Some((number, _)) => Ok(*number),
+        None if text.is_empty() => Ok(0),
+        None => {
+            let known: Vec<_> = known.into_iter().map(|(_, known)| known).collect();
+            Err(format!("{text:?}: expected one of {}", known.join(", ")))
+        }
+    }
+}
+
+fn definition(text: &str) -> Result<v1::Register, String> {
+    let Defined { code, name, public, closed, services, column } =
+        toml::from_str(text).map_err(|error| error.to_string())?;
+    let columns = column.into_iter().map(|column| {
+        Ok(v1::RegisterColumn {
+            kind: named(&column.kind, "COLUMN_KIND_", |n| Some(ColumnKind::try_from(n).ok()?.as_str_name()))?,
+            source: named(&column.source, "COLUMN_SOURCE_", |n| {
+                Some(ColumnSource::try_from(n).ok()?.as_str_name())
+            })?,
+            code: column.code,
+            name: column.name,
+            required: column.required,
+            publish_personal: column.publish_personal,
+        })
+    });
+    let columns = columns.collect::<Result<_, String>>()?;
+    Ok(v1::Register { code, name, public, closed, columns, services, revision: 0, entries: 0 })
+}
+
+fn faulty(path: &Path, cause: impl std::fmt::Display) -> Failure {
+    Failure::Usage(format!("{}: {cause}", path.display()))
+}
+
+/// Values in the order of the columns.
+fn values(register: Option<&v1::Register>, values: &BTreeMap<String, String>) -> String {
+    let columns = register.iter().flat_map(|register| &register.columns);
+    let told = columns.filter_map(|column| Some(format!("{}: {}", column.name, values.get(&column.code)?)));
+    told.collect::<Vec<_>>().join("\n")
+}
+
+fn entries(register: Option<&v1::Register>, entries: &[v1::RegisterEntry], next: &str) -> String {
+    let rows = entries.iter().map(|entry| {
+        let state = if entry.struck { "struck out" } else { "" };
+        [entry.number.to_string(), values(register, &entry.values), state.to_owned()]
+    });
+    let more = if next.is_empty() { "" } else { "\nthere may be more: raise --limit" };
+    output::table(["NUMBER", "VALUES", "STATE"], rows) + more
+}
+
+pub async fn register(session: &Session, command: RegisterCommand) -> Result<(), Failure> {
+    let (format, meta, read) = (session.format, session.meta(), session.read());
+    match command {
+        RegisterCommand::Put { file } => {
+            let text = read_text(&file, FILE_MAX).map_err(|error| faulty(&file, error))?;
+            let register = definition(&text).map_err(|cause| faulty(&file, cause))?;
+            let done = format!("register {} is as the file says", register.code);
+            let response = session.call(v1::PutRegisterRequest { meta, register: Some(register) }).await?;
+            output::print(format, &response, |_| done);
+        }
+        RegisterCommand::List => {
+            output::print(format, &session.call(v1::ListRegistersRequest { read }).await?, |r| {
+                let rows = r.registers.iter().map(|one| {
+                    let open = if one.public { "public" } else { "internal" };
+                    let columns: Vec<_> = one
+                        .columns
+                        .iter()
+                        .map(|column| format!("{}: {}", column.code, column.name))
+                        .collect();
+                    let state = format!("{open}{}", if one.closed { ", closed" } else { "" });
+                    [
+                        one.code.clone(),
+                        one.name.clone(),
+                        state,
+                        one.entries.to_string(),
+                        columns.join("\n"),
+                        one.services.join("\n"),
+                    ]
+                });
+                output::table(["CODE", "NAME", "STATE", "ENTRIES", "COLUMNS", "FED BY"], rows)
+            });
+        }
+        RegisterCommand::Entries { register, search, public: true, limit } => {
+            let request = v1::ListPublicEntriesRequest {
+                read,
+                register,
+                search,
+                page_size: 200,
+                page_token: String::new(),
+            };
+            let response = every_page!(session, request, entries, at_most limit);
+            output::print(format, &response, |r| {
+                entries(r.register.as_ref(), &r.entries, &r.next_page_token)
+            });
+        }
+        RegisterCommand::Entries { register, search, public: false, limit } => {
+            let request = v1::ListRegisterEntriesRequest {
+                read,
+                register,
+                search,
+                page_size: 200,
+                page_token: String::new(),
+            };
+            let response = every_page!(session, request, entries, at_most limit);
+            output::print(format, &response, |r| {
+                entries(r.register.as_ref(), &r.entries, &r.next_page_token)
+            });
+        }
+        RegisterCommand::Show { register, number } => {
+            output::print(
+                format,
+                &session.call(v1::GetRegisterEntryRequest { read, register, number }).await?,
+                |r| {
+                    let rows = r.changes.iter().map(|change| {
+                        let by = change
+                            .actor
+                            .as_ref()
+                            .map(|actor| format!("{}/{}", actor.kind, actor.id))
+                            .unwrap_or_default();
+                        let values = values(r.register.as_ref(), &change.values);
+                        [
+                            output::moment(change.time.as_ref()),
+                            by,
+                            change.kind.clone(),
+                            change.reason.clone(),
+                            values,
+                        ]
+                    });
+                    output::table(["TIME", "BY", "WHAT", "REASON", "VALUES"], rows)
+                },
+            );
+        }
+        RegisterCommand::Add { register, values, office } => {
+            let request =
+                v1::AddRegisterEntryRequest { meta, register, office, values: values.into_iter().collect() };
+            output::print(format, &session.call(request).await?, |r| match r.number {
+                0 => "the entry is kept; its number is on its way".to_owned(),
+                number => format!("entry {number}"),
+            });
+        }
+        RegisterCommand::Correct { register, number, values, reason } => {
+            let values = values.into_iter().collect();
+            let request =
+                v1::CorrectRegisterEntryRequest { meta, register, number, values, reason, revision: 0 };
+            output::print(format, &session.call(request).await?, |_| {
+                format!("entry {number} is as it should be")
+            });
+        }
+        RegisterCommand::Strike { register, number, reason } => {
+            session.ask(&format!("Strike entry {number} out of {register}? It cannot be brought back."))?;
+            let request = v1::StrikeRegisterEntryRequest { meta, register, number, reason };
+            output::print(format, &session.call(request).await?, |_| format!("entry {number} is struck out"));
+        }
+    }
+    Ok(())
+}
+
+pub async fn guide(session: &Session, command: GuideCommand) -> Result<(), Failure> {
+    let (format, meta, read) = (session.format, session.meta(), session.read());
+    match command {
+        GuideCommand::Put { file, service } => {
+            let text = read_text(&file, FILE_MAX).map_err(|error| faulty(&file, error))?;
+            if text.trim().is_empty() {
+                return Err(faulty(&file, "it is empty; `oknoctl guide remove` takes a guide away"));
+            }
+            let response = session.call(v1::PutGuideRequest { meta, service, text, revision: None }).await?;
+            output::print(format, &response, |r| {
+                format!("articles: {}, revision {}", r.articles, r.revision)
+            });
+        }
+        GuideCommand::Remove { service } => {
+            session.ask("Take the guide away?")?;
+            let request = v1::PutGuideRequest { meta, service, text: String::new(), revision: None };
+            output::print(format, &session.call(request).await?, |_| "the guide is gone".to_owned());
+        }
+        GuideCommand::Show { service } => {
+            let response = session.call(v1::GetGuideRequest { read, service }).await?;
+            output::print(format, &response, |r| {
+                r.guide.as_ref().map(|guide| guide.text.clone()).unwrap_or_default()
+            });
+        }
+        GuideCommand::Find { words } => {
+            let request = v1::ListGuidesRequest {
+                read,
+                search: words.join(" "),
+                page_size: 50,
+                page_token: String::new(),
+            };
+            output::print(format, &every_page!(session, request, guides), |r| {
+                let articles = r
+                    .guides
+                    .iter()
+                    .flat_map(|guide| guide.articles.iter().map(move |article| (guide, article)));
+                let told = articles.map(|(guide, article)| {
+                    let service = if guide.service.is_empty() { "all services" } else { &guide.service };
+                    let kind = output::plain(ArticleKind::as_str_name(&article.kind()), "ARTICLE_KIND_");
+                    format!("{service}, {kind}: {}\n  {}\n", article.title, article.lines.join("\n  "))
+                });
+                told.collect()
+            });
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manuals_definition_is_read_and_slips_are_named() {
+        let manual = include_str!("../../../../docs/administrator/registers.md");
+        let text =
+            manual.split("```toml").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
+        let register = definition(text).expect("a definition");
+        assert!(
+            register.public
+                && register.columns.iter().any(|column| column.source() == ColumnSource::ResultDate)
+        );
+        let told = definition(&text.replace("result-date", "result-day")).expect_err("misspelt");
+        assert!(told.contains("result-day") && told.contains("applicant-name"), "{told}");
+        assert!(definition(&text.replace("public =", "pubilc =")).expect_err("misspelt").contains("pubilc"));
+    }
+}

@@ -1,0 +1,204 @@
+//! `oknoctl restore-files`: the second half of a restore, while the cluster serves (R-R7). One node is asked what it lacks and is
+//! given that, the newest first; the other members fetch it from there.
+
+use super::{
+    Failure, Session,
+    backup::identities,
+    output::{self, Format},
+    progress::Bar,
+};
+use clap::Args;
+use okno_client::{
+    CallOptions, Client,
+    v1::{ListMissingFilesRequest, MissingFile, ReturnFileRequest},
+};
+use okno_ops::backup::{
+    crypt::Identities,
+    files,
+    target::{Folder, Target},
+};
+use okno_storage::files::Id;
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use std::{
+    io::Read,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Instant,
+};
+use tokio::{runtime::Handle, task::JoinSet};
+
+/// Files under way at a time: decrypting, sending and the node's syncs overlap, and the offices keep most of the node.
+const AT_ONCE: usize = 4;
+/// Bytes of one call at most; a node may ask for fewer.
+const PIECE_MAX: u64 = 512 * 1024;
+
+/// Brings the scans, signatures and printed forms that a running cluster lacks from a backup's target, the newest first.
+///
+/// For after `oknoctl restore` and `oknoctl recover`. The offices may work meanwhile. Interrupted, the same command goes on where
+/// it ended. Exit code 1 if a file is not on the target or is damaged there; all others are brought all the same.
+#[derive(Debug, Args)]
+pub struct RestoreFilesArgs {
+    /// Directory of the target; files of all clusters on it are looked at
+    #[arg(long, value_name = "DIR")]
+    from: PathBuf,
+    /// File with the secret key of an encrypted backup (as age-keygen writes it)
+    #[arg(long = "identity", value_name = "FILE")]
+    secret: Option<PathBuf>,
+}
+
+/// What one node lacks.
+struct Missing {
+    node: u64,
+    endpoint: Option<usize>,
+    named: u64,
+    piece: u64,
+    /// The newest first.
+    files: Vec<MissingFile>,
+}
+
+async fn missing(session: &Session) -> Result<Missing, Failure> {
+    let mut all = Missing { node: 0, endpoint: session.endpoint(), named: 0, piece: 0, files: Vec::new() };
+    let mut after = String::new();
+    loop {
+        let options = CallOptions { endpoint: all.endpoint, ..CallOptions::default() };
+        let answer = session.client.call_with(ListMissingFilesRequest { after }, options).await?;
+        let page = answer.response;
+        (all.node, all.endpoint) = (page.served_by, Some(answer.endpoint));
+        (all.named, all.piece) = (all.named + page.looked_at, page.piece_bytes_max.clamp(1, PIECE_MAX));
+        all.files.extend(page.files);
+        after = page.next;
+        if after.is_empty() {
+            all.files.sort_by_key(|file| std::cmp::Reverse(file.index));
+            return Ok(all);
+        }
+    }
+}
+
+/// `oknoctl backup missing-files`.
+pub async fn list(session: &Session) -> Result<(), Failure> {
+    let Missing { node, named, files, .. } = missing(session).await?;
+    let ids: Vec<&str> = files.iter().map(|file| file.id.as_str()).collect();
+    match session.format {
+        Format::Json => output::line(&json!({"node_id": node, "named": named, "missing": ids}).to_string()),
+        Format::Table => {
+            ids.iter().for_each(|id| output::line(id));
+            output::line(&format!("node {node} lacks {} of {named} files", ids.len()));
+        }
+    }
+    Ok(())
+}
+
+/// From the target to one node.
+struct Way {
+    folders: Vec<Folder>,
+    identities: Identities,
+    client: Client,
+    endpoint: Option<usize>,
+    piece: u64,
+    runtime: Handle,
+}
+
+/// A file's bytes, or why the target cannot give it.
+type Brought = Result<u64, String>;
+
+impl Way {
+    /// Blocks. An error is one that the next file would meet, too: of the node, or a key that is not named.
+    fn bring(&self, name: &str) -> Result<Brought, Failure> {
+        let mut id: Id = [0; 32];
+        hex::decode_to_slice(name, &mut id)
+            .map_err(|_| Failure::Broken(format!("{name:?} is no file's id")))?;
+        let mut brought = Err("is not on the target".to_owned());
+        for folder in &self.folders {
+            for place in files::places(folder, &id)? {
+                if brought.is_err() {
+                    brought = self.send(&place, &id)?;
+                }
+            }
+        }
+        Ok(brought)
+    }
+
+    fn send(&self, place: &Path, id: &Id) -> Result<Brought, Failure> {
+        let mut plain = match files::open(place, &self.identities) {
+            Err(error @ okno_ops::backup::BackupError::Refused(_)) if self.identities.is_empty() => {
+                return Err(error.into());
+            }
+            Err(error) => return Ok(Err(error.to_string())),
+            Ok(plain) => plain,
+        };
+        let (mut offset, mut hash) = (0, Sha256::new());
+        loop {
+            let mut data = Vec::new();
+            if let Err(error) = plain.by_ref().take(self.piece).read_to_end(&mut data) {
+                return Ok(Err(format!("{} cannot be read: {error}", place.display())));
+            }
+            hash.update(&data);
+            let (bytes, last) = (data.len() as u64, (data.len() as u64) < self.piece);
+            if last && Id::from(hash.clone().finalize()) != *id {
+                return Ok(Err(format!("{} does not match its SHA-256", place.display())));
+            }
+            let request = ReturnFileRequest { id: hex::encode(id), offset, data: data.into(), last };
+            let options = CallOptions { endpoint: self.endpoint, ..CallOptions::default() };
+            let answer = self.runtime.block_on(self.client.call_with(request, options))?.response;
+            offset += bytes;
+            if answer.done || last {
+                return Ok(Ok(offset));
+            }
+        }
+    }
+}
+
+pub async fn run(session: &Session, args: RestoreFilesArgs) -> Result<(), Failure> {
+    let target = Target::open(&args.from)?;
+    let folders = target.clusters()?.into_iter().map(|cluster| target.folder(cluster)).collect();
+    let identities = identities(args.secret.as_ref())?;
+    let begun = Instant::now();
+    let Missing { node, endpoint, named, piece, files } = missing(session).await?;
+    let (client, runtime) = (session.client.clone(), Handle::current());
+    let way = Arc::new(Way { folders, identities, client, endpoint, piece, runtime });
+    let (bar, total) = (Bar::new(session.format), files.len() as u64);
+    let (mut files, mut running) = (files.into_iter(), JoinSet::new());
+    let (mut brought, mut bytes, mut left, mut ended) = (0_u64, 0, Vec::new(), None);
+    loop {
+        // After a failure nothing new is begun; what runs needs this runtime to come to its end.
+        while ended.is_none()
+            && running.len() < AT_ONCE
+            && let Some(MissingFile { id, .. }) = files.next()
+        {
+            let way = Arc::clone(&way);
+            running.spawn_blocking(move || way.bring(&id).map(|brought| (id, brought)));
+        }
+        let Some(done) = running.join_next().await else { break };
+        match done.unwrap_or_else(|error| Err(Failure::Broken(error.to_string()))) {
+            Ok((_, Ok(size))) => (brought, bytes) = (brought + 1, bytes + size),
+            Ok((id, Err(why))) => left.push((id, why)),
+            Err(failure) => ended = ended.or(Some(failure)),
+        }
+        bar.show(super::progress::FILES, brought + left.len() as u64, total);
+    }
+    bar.end();
+    if let Some(failure) = ended {
+        return Err(failure);
+    }
+    let seconds = begun.elapsed().as_secs_f64();
+    match session.format {
+        Format::Json => {
+            let left: Vec<_> = left.iter().map(|(id, why)| json!({"id": id, "problem": why})).collect();
+            let said = json!({
+                "node_id": node, "named": named, "brought": brought, "bytes": bytes, "seconds": seconds, "left": left,
+            });
+            output::line(&said.to_string());
+        }
+        Format::Table => {
+            left.iter().for_each(|(id, why)| output::line(&format!("file {id}: {why}")));
+            output::line(&format!(
+                "node {node} was given {brought} files, {bytes} bytes, in {seconds:.0} s; the other members fetch them from it"
+            ));
+        }
+    }
+    match left.len() {
+        0 => Ok(()),
+        count => Err(Failure::Broken(format!("{count} of {named} files could not be brought back"))),
+    }
+}

@@ -1,0 +1,44 @@
+//! Embeds the shipped catalogue, so that `oknoctl catalogue load` works without any folder.
+
+use std::{env, error::Error, fmt::Write as _, fs, path::PathBuf};
+
+fn main() -> Result<(), Box<dyn Error>> {
+    println!("cargo:rerun-if-changed=build.rs");
+    let out = PathBuf::from(env::var("OUT_DIR")?);
+
+    let ops = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("..");
+    let root = ops.join("catalogue");
+    println!("cargo:rerun-if-changed={}", root.display());
+    let mut files = Vec::new();
+    for folder in fs::read_dir(&root)? {
+        let folder = folder?.path();
+        if !folder.is_dir() {
+            continue;
+        }
+        println!("cargo:rerun-if-changed={}", folder.display());
+        for file in fs::read_dir(&folder)? {
+            let file = file?.path();
+            if file.extension().is_some_and(|e| e == "toml") {
+                files.push(file);
+            }
+        }
+    }
+    files.sort();
+    let mut code = String::from("/// The shipped catalogue.\npub const FILES: &[(&str, &str)] = &[\n");
+    for file in files {
+        let name = file.strip_prefix(&root)?.to_str().ok_or("a file name is no UTF-8")?.replace('\\', "/");
+        writeln!(code, "    ({name:?}, include_str!({:?})),", file.display().to_string())?;
+    }
+    let former = ops.join("former-catalogue");
+    println!("cargo:rerun-if-changed={}", former.display());
+    code.push_str("];\n/// Records as earlier releases shipped them.\npub const FORMER: &[&str] = &[\n");
+    for file in fs::read_dir(&former)? {
+        let file = file?.path();
+        if file.extension().is_some_and(|e| e == "toml") {
+            writeln!(code, "    include_str!({:?}),", file.display().to_string())?;
+        }
+    }
+    code.push_str("];\n");
+    fs::write(out.join("catalogue.rs"), code)?;
+    Ok(())
+}

@@ -1,0 +1,214 @@
+//! The line breaks, and what crosses it: the first copy, a day's journal with its scans, ten days' journal.
+
+use super::{DELAY, OFFICE, SCAN_BYTES, Size, cluster, memory, row, setup, spread};
+use crate::scans;
+use futures::StreamExt;
+use okno_client::v1::{self as proto, advance_case_request::Step};
+use okno_drills::load::visitors::Ledger;
+use okno_e2e::{
+    desk::{self, Desk},
+    office::{self, Hall, Line, Machine, Status},
+    people,
+};
+use std::{
+    cell::Cell,
+    time::{Duration, Instant},
+};
+use tokio::time::sleep;
+
+/// The narrowest line that the law allows (R-R9).
+const KILOBITS: u32 = 256;
+const TRIES: u32 = 10;
+const OPEN_CASES: u32 = 6_000;
+const VISITORS_A_DAY: u32 = 300;
+const WINDOWS: u32 = 5;
+/// A sync that takes longer is ended on a wide line, or not waited for.
+const WATCHED: Duration = Duration::from_secs(150);
+/// Scans are watched for so long before the line breaks, and again after it.
+const SCANS_WATCHED: Duration = Duration::from_secs(40);
+/// Between two commands of running work.
+const THINKING: Duration = Duration::from_millis(500);
+
+fn is_told(status: &Status) -> bool {
+    status.state == "linked" && status.untold == 0
+}
+
+pub async fn breaks(size: Size) {
+    let cluster = cluster().await;
+    let hall = Hall::furnish(&cluster, OFFICE, 1).await;
+    let machine = Machine::start(&cluster, setup(OFFICE, None)).await;
+    let officer = hall.windows(&machine.server()).await.remove(0).officer;
+    machine.line.narrow(KILOBITS, DELAY);
+    let kinds = [("reset", Line::cut as fn(&Line)), ("silent", Line::silence), ("unplugged", Line::unplug)];
+    for (kind, hurt) in kinds {
+        let (mut waits, mut reunions) = (Vec::new(), Vec::new());
+        for n in 0..size.of(TRIES) {
+            let case = officer.call(desk::open(OFFICE, n)).await.expect("a case").case_id;
+            // At another moment of the lease each time.
+            sleep(Duration::from_millis(43) * n).await;
+            let broken = Instant::now();
+            hurt(&machine.line);
+            officer.add(&case, "после обрыва").await.expect("accepted alone");
+            waits.push(broken.elapsed());
+            let mended = Instant::now();
+            machine.line.mend();
+            machine.settled().await;
+            reunions.push(mended.elapsed());
+        }
+        row(format!("From the broken line to the next accepted command: {kind}"), spread(&waits), "3 s");
+        row("… and from the mended line to work through the cluster", spread(&reunions), "");
+    }
+    memory(&machine, "of an empty office");
+}
+
+pub async fn first(size: Size) {
+    let cluster = cluster().await;
+    let cases = size.of(OPEN_CASES);
+    let officers: Vec<Desk> = crate::clients(&cluster).into_iter().map(|client| Desk { client }).collect();
+    let accept = async |n: u32| {
+        let officer = &officers[n as usize % officers.len()];
+        office::apply(officer, people::BUSY_OFFICE, n).await.expect("a case is accepted");
+    };
+    futures::stream::iter(0..cases).for_each_concurrent(64, accept).await;
+    let (code, _) = office::invite(&cluster, people::BUSY_OFFICE, 0).await;
+    let mut machine = Machine::prepare(&cluster, setup(people::BUSY_OFFICE, None)).await;
+    machine.line.narrow(KILOBITS, DELAY);
+    let began = Instant::now();
+    machine.join(&code).await.expect("it joins");
+    machine.run();
+    let ready = machine.within(WATCHED, "the copy", |status| status.ready).await;
+    let (took, early) = (began.elapsed().as_secs_f64(), machine.line.bytes());
+    machine.line.narrow(0, Duration::ZERO);
+    machine.settled().await;
+    let bytes = machine.line.bytes();
+    let time = match ready {
+        Ok(_) => format!("{took:.0} s"),
+        Err(_) => {
+            let whole = took * bytes as f64 / early as f64;
+            format!("{whole:.0} s, extrapolated from the rate of the first {took:.0} s")
+        }
+    };
+    let what = format!("First sync of {cases} open cases over {KILOBITS} kbit/s");
+    row(what, format!("{time}; {} kB", bytes / 1_000), "10 minutes");
+    memory(&machine, "after it");
+}
+
+/// One officer's commands, each timed, until told to end.
+async fn running_work(officer: &Desk, ledger: &Ledger, ends: &Cell<bool>) -> Vec<(Instant, Duration)> {
+    let mut waits = Vec::new();
+    let mut done = async |began: Instant| {
+        waits.push((began, began.elapsed()));
+        sleep(THINKING).await;
+        Instant::now()
+    };
+    let mut began = Instant::now();
+    while !ends.get() {
+        let case = officer.call(desk::open(OFFICE, ledger.visitor())).await.expect("a case").case_id;
+        began = done(began).await;
+        for reference in ["паспорт", "заявление", "договор"] {
+            officer.add(&case, reference).await.expect("a document");
+            began = done(began).await;
+        }
+        officer.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
+        ledger.keep(&office::receipt(officer, &case, began.elapsed()).await.expect("a receipt"));
+        began = done(began).await;
+    }
+    waits
+}
+
+pub async fn day(size: Size) {
+    let (cluster, page) = (cluster().await, scans::page(150, SCAN_BYTES));
+    let hall = Hall::furnish(&cluster, OFFICE, WINDOWS as usize).await;
+    let machine = Machine::start(&cluster, setup(OFFICE, None)).await;
+    let (windows, ledger) = (hall.windows(&machine.server()).await, Ledger::default());
+    machine.line.silence();
+    let serving = windows.iter().map(async |window| {
+        for _ in 0..size.of(VISITORS_A_DAY / WINDOWS) {
+            let receipt = ledger.receive(window).await.expect("a visitor is received");
+            scans::add(&window.officer, OFFICE, (&receipt.case_id, 1), &page, ledger.visitor()).await;
+        }
+    });
+    futures::future::join_all(serving).await;
+    let (visitors, ends) = (ledger.receipts(), Cell::new(false));
+    machine.line.narrow(KILOBITS, DELAY);
+    let telling = async {
+        let told_at = tell_a_day(&machine, visitors).await;
+        carry_scans(&machine, page.len() as u64).await;
+        ends.set(true);
+        told_at
+    };
+    let (waits, told_at) = tokio::join!(running_work(&windows[0].officer, &ledger, &ends), telling);
+    for (what, early) in
+        [("while commands are told", true), ("while scans are sent, a break included", false)]
+    {
+        let waits = waits.iter().filter(|(began, _)| (*began < told_at) == early).map(|(_, wait)| *wait);
+        row(format!("… a command of running work {what}"), spread(&waits.collect::<Vec<_>>()), "");
+    }
+    machine.line.narrow(0, Duration::ZERO);
+    machine.settled().await;
+    ledger.assert_on(&cluster).await;
+    memory(&machine, "after that day");
+}
+
+/// Mends the line; returns when the office works through the cluster again.
+async fn tell_a_day(machine: &Machine, visitors: usize) -> Instant {
+    let entries = machine.status().await.expect("it answers").untold;
+    let (began, before) = (Instant::now(), machine.line.bytes());
+    machine.line.mend();
+    machine.within(WATCHED * 2, "the reunion", is_told).await.expect("a day is told");
+    let (took, bytes) = (began.elapsed(), machine.line.bytes() - before);
+    let what = format!("A day of {visitors} visitors ({entries} entries) told over {KILOBITS} kbit/s");
+    row(what, format!("{took:.0?}; {} kB both ways", bytes / 1_000), "");
+    Instant::now()
+}
+
+async fn carry_scans(machine: &Machine, scan_bytes: u64) {
+    let waiting = async || machine.status().await.expect("it answers").files;
+    let (began, bytes_before, files) = (Instant::now(), machine.line.bytes(), waiting().await);
+    // Not all in that time is what is expected.
+    let _ = machine.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
+    let (before_break, broken) = (files - waiting().await, Instant::now());
+    machine.line.cut();
+    machine.wait("alone").await;
+    machine.line.mend();
+    let down = broken.elapsed();
+    let _ = machine.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
+    let (took, sent) = (began.elapsed() - down, files - waiting().await);
+    let measured = format!(
+        "{before_break} before a break of the line and {} after it, in {took:.0?} and {} kB of the line; all {files} in {:.0} minutes, \
+         extrapolated",
+        sent - before_break,
+        (machine.line.bytes() - bytes_before) / 1_000,
+        took.as_secs_f64() / 60.0 * files as f64 / sent as f64,
+    );
+    row(format!("… its scans of {} kB behind them", scan_bytes / 1_000), measured, "");
+}
+
+pub async fn days(size: Size) {
+    let (cluster, time) = office::cluster(3).await;
+    let hall = Hall::furnish(&cluster, OFFICE, WINDOWS as usize).await;
+    let mut machine = Machine::start(&cluster, setup(OFFICE, Some(time.clone()))).await;
+    let ledger = Ledger::default();
+    machine.line.cut();
+    machine.wait("alone").await;
+    let began = Instant::now();
+    for _ in 0..10 {
+        time.forward(Duration::from_secs(23 * 3_600));
+        let windows = hall.windows(&machine.server()).await;
+        ledger.receive_all(&windows, size.of(VISITORS_A_DAY / WINDOWS) as usize).await;
+    }
+    let entries = machine.status().await.expect("it answers").untold;
+    let what = format!("Ten days alone: {} visitors, {entries} entries", ledger.receipts());
+    row(what, format!("decided in {:.0?}", began.elapsed()), "");
+    memory(&machine, "after them");
+    let began = Instant::now();
+    machine.reopen().await;
+    row("… started again and opened", format!("{:.1?}", began.elapsed()), "");
+    let (began, before) = (Instant::now(), machine.line.bytes());
+    machine.line.mend();
+    machine.within(WATCHED * 2, "the reunion", is_told).await.expect("ten days are told");
+    let bytes = machine.line.bytes() - before;
+    row("… told over a wide line", format!("{:.0?}; {} kB both ways", began.elapsed(), bytes / 1_000), "");
+    ledger.assert_on(&cluster).await;
+    memory(&machine, "of that start and the telling");
+}

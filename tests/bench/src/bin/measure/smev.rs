@@ -1,0 +1,133 @@
+//! Signed messages through one connector to SMEV and back (R-I1), and what a backlog of answers costs everybody else. Three nodes,
+//! connector, signer and emulator share the machine; a message is three signed calls of ours and two signatures that we check.
+
+use crate::{
+    figures::{paced, percentile, ratio, resident_mib, summary},
+    timers::officers,
+};
+use okno_client::v1 as proto;
+use okno_e2e::{
+    cluster::Cluster,
+    desk::Desk,
+    eventually,
+    rig::{CHANNEL, Rig},
+};
+use serde_json::{Value, json};
+use std::{
+    cell::Cell,
+    time::{Duration, Instant},
+};
+
+/// Requests of one click, each for a case of its own.
+const CLICK: u64 = 4;
+/// Officers who click at once.
+const ASKERS: usize = 16;
+/// Commands a second of the officers beside the backlog.
+const RATE: u32 = 100;
+const WARM_UP_SECONDS: u32 = 3;
+const USUAL_SECONDS: u32 = 15;
+/// Of a run that gets nowhere.
+const WITHIN: Duration = Duration::from_secs(3_600);
+
+async fn figures(admin: &Desk) -> proto::ChannelFigures {
+    let request = proto::ShowChannelRequest { channel: CHANNEL.into(), read: None };
+    admin.call(request).await.expect("the channel is there").figures.unwrap_or_default()
+}
+
+async fn until(admin: &Desk, what: &str, holds: impl Fn(&proto::ChannelFigures) -> bool) {
+    eventually(what, WITHIN, async || {
+        let figures = figures(admin).await;
+        assert_eq!((figures.dead, figures.parked), (0, 0), "{figures:?}");
+        if holds(&figures) { Ok(()) } else { Err(figures) }
+    })
+    .await;
+}
+
+/// Every case asks for the charges of its applicant, so many times. Gives the number of requests.
+async fn ask(cluster: &Cluster, cases: &[String]) -> u64 {
+    let (clients, next) = (crate::clients(cluster), Cell::new(0));
+    let request = proto::KindRequest { kind: "gmp.charges-by-payer".into(), ..Default::default() };
+    let askers = (0..ASKERS).map(async |n| {
+        while let Some(case) = cases.get(next.replace(next.get() + 1)) {
+            let requests = vec![request.clone(); CLICK as usize];
+            let ask = proto::AskKindsRequest { case_id: case.clone(), requests, ..Default::default() };
+            crate::write(&clients[n % clients.len()], ask).await;
+        }
+    });
+    futures::future::join_all(askers).await;
+    cases.len() as u64 * CLICK
+}
+
+/// The sampled cases have all their answers.
+async fn answered(cluster: &Cluster, cases: &[String]) {
+    let auditor = cluster.admin();
+    for case in cases.iter().step_by(cases.len() / 50 + 1).chain(cases.last()) {
+        eventually("a case's answers", WITHIN, async || {
+            let request = proto::ListExchangesRequest { case_id: case.clone(), read: None };
+            let exchanges = auditor.call(request).await.expect("a case is read").exchanges;
+            assert!(
+                exchanges.iter().all(|one| ["sent", "answered"].contains(&one.state.as_str())),
+                "{exchanges:?}"
+            );
+            if exchanges.iter().all(|one| one.state == "answered") { Ok(()) } else { Err(case) }
+        })
+        .await;
+    }
+}
+
+pub async fn smev(messages: u64, backlog: u64) -> Value {
+    let mut cluster = Cluster::prepare(3);
+    // As long as the live system is believed to wait.
+    let mut rig = Rig::prepare(&cluster, &["--order", r#"{"do":"redeliver","ms":600000}"#]).await;
+    rig.set("connector", "workers", 32);
+    cluster.start_all();
+    let leader = cluster.wait_ready().await.0;
+    cluster.fill().await;
+    rig.connect(&cluster).await;
+    let (admin, clients) = (cluster.admin(), crate::clients(&cluster));
+    let cases = crate::open_cases(&clients, messages.div_ceil(CLICK), 0).await;
+    let begun = Instant::now();
+    let messages = ask(&cluster, &cases).await;
+    until(&admin, "all answers", |figures| figures.ended_total >= messages).await;
+    rig.counted("accepted", messages).await;
+    let seconds = begun.elapsed().as_secs_f64();
+    answered(&cluster, &cases).await;
+    eprintln!("{messages} messages in {seconds:.1} s");
+
+    rig.order(json!({"do": "hold"})).await;
+    let cases = crate::open_cases(&clients, backlog.div_ceil(CLICK), 100_000).await;
+    let begun = Instant::now();
+    let backlog = ask(&cluster, &cases).await;
+    until(&admin, "all requests at SMEV", |figures| u64::from(figures.awaiting) >= backlog).await;
+    let (sending, leader_mib) = (begun.elapsed().as_secs_f64(), resident_mib(&cluster, leader));
+    eprintln!("{backlog} requests sent in {sending:.1} s");
+    let mut workers = officers(&cluster, leader, 0);
+    paced(&mut workers, RATE, WARM_UP_SECONDS).await;
+    let usual = paced(&mut workers, RATE, USUAL_SECONDS).await;
+    rig.order(json!({"do": "release"})).await;
+    let (begun, mut beside) = (Instant::now(), Vec::new());
+    while figures(&admin).await.live > 0 {
+        assert!(begun.elapsed() < WITHIN, "the backlog is not taken in");
+        beside.extend(paced(&mut workers, RATE, 1).await);
+    }
+    let taking = begun.elapsed().as_secs_f64();
+    rig.drained().await;
+    answered(&cluster, &cases).await;
+    let (counts, figures) = (rig.counts().await, figures(&admin).await);
+    assert!(counts["requests"] == messages + backlog && figures.letters == 0, "{counts} {figures:?}");
+    let rate = |count: u64, seconds: f64| (count as f64 / seconds).round();
+    json!({
+        "measurement": "smev",
+        "messages": messages,
+        "there_and_back_a_second": rate(messages, seconds),
+        "backlog": backlog,
+        "sent_a_second": rate(backlog, sending),
+        "leader_mib_while_all_wait": leader_mib,
+        "taken_in_seconds": taking.round(),
+        "taken_in_a_second": rate(backlog, taking),
+        "commands_a_second_wanted": RATE,
+        "usual": summary(&usual),
+        "beside_the_backlog": summary(&beside),
+        "p99_ratio": ratio(percentile(&beside, 99), percentile(&usual, 99)),
+    })
+}

@@ -1,0 +1,157 @@
+//! `record-release NAME FOLDER [young]`: what a release leaves for later ones (`scripts/record-release.sh`).
+//!
+//! A node of the release that `OKNO_BIN` names lives through a made-up fortnight of a small centre, is stopped in the middle of a
+//! working day, started once more and asked for everything. FOLDER then holds its data directory, what `okno verify` said of it
+//! and every answer. NAME is that of its contracts in `proto/released/`.
+//!
+//! `young`: a cluster whose founders stopped before it had reached its release's feature level, and which stayed below it.
+//!
+//! The fortnight is the same for every release: the clocks of the node and of its callers are set.
+
+mod cases;
+mod exchange;
+mod hall;
+mod questions;
+mod teller;
+
+use okno_e2e::{
+    cluster::{Cluster, binary},
+    eventually,
+    plan::Plan,
+    released::{Record, at, contracts, now, set_clock, verified},
+};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::Duration,
+};
+use teller::Teller;
+
+/// A Monday, when the centre opens; the office is seven hours ahead.
+const FOUNDED: &str = "2026-11-09T02:10:00Z";
+const WITHIN: Duration = Duration::from_secs(600);
+const SOON: Duration = Duration::from_secs(30);
+/// What a data directory can do without: RocksDB's own log, the mark of a running node, and the space held in reserve.
+const LEFT_OUT: [&str; 3] = ["LOG", "lock", "reserve"];
+
+fn moment(text: &str) -> jiff::Timestamp {
+    text.parse().expect("a moment")
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> ExitCode {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    match arguments[..] {
+        ["at-work", name, folder] => record(name, Path::new(folder), false).await,
+        ["at-work", name, folder, "young"] => record(name, Path::new(folder), true).await,
+        [_, _] | [_, _, "young"] => {
+            let again = [&["at-work"], &arguments[..]].concat();
+            match at(moment(FOUNDED), &again, WITHIN).await {
+                Ok(said) => print!("{said}"),
+                Err(said) => {
+                    eprintln!("{said}");
+                    return ExitCode::FAILURE;
+                }
+            }
+        }
+        _ => {
+            eprintln!("usage: record-release NAME FOLDER [young]");
+            return ExitCode::from(2);
+        }
+    }
+    ExitCode::SUCCESS
+}
+
+async fn record(name: &str, folder: &Path, young: bool) {
+    let mut cluster = Cluster::prepare_as(&Plan::of(1));
+    if young {
+        stay_young(&mut cluster).await;
+    } else {
+        cluster.start_all();
+    }
+    cluster.wait_ready().await;
+    let told = {
+        let teller = Teller::new(&cluster, contracts(name));
+        if young {
+            fortnight_of_the_young(&teller).await
+        } else {
+            fortnight(&teller).await
+        }
+        teller.told()
+    };
+    // What is only in a node's memory must not be in the answers.
+    assert!(cluster.terminate(1).await.success());
+    cluster.start_all();
+    cluster.wait_ready().await;
+    let mut answers = questions::all(&Teller::new(&cluster, contracts(name)), young).await;
+    answers.extend(told);
+    assert!(cluster.terminate(1).await.success());
+
+    let data = cluster.entry(1).data.clone();
+    let record = Record { moment: now(), verified: verified(&binary(), &data) };
+    copy(&data, &folder.join("data"));
+    let lines: Vec<String> =
+        answers.iter().map(|answered| serde_json::to_string(answered).expect("JSON") + "\n").collect();
+    fs::write(folder.join("answers.jsonl"), lines.concat()).expect("the folder is writable");
+    let text = serde_json::to_string_pretty(&record).expect("JSON") + "\n";
+    fs::write(folder.join("record.json"), text).expect("the folder is writable");
+    println!("{} answers in {}", answers.len(), folder.display());
+}
+
+/// Two working weeks up to the middle of a day.
+async fn fortnight(teller: &Teller<'_>) {
+    okno_e2e::queue::levelled(teller.cluster()).await;
+    teller.cluster().fill().await;
+    hall::furnish(teller).await;
+    let old = cases::long_ago(teller).await;
+    set_clock(moment("2026-11-23T02:40:00Z"));
+    hall::yesterday(teller).await;
+    set_clock(moment("2026-11-24T03:50:00Z"));
+    cases::have_aged(teller, &old).await;
+    hall::yesterday_is_over(teller).await;
+    cases::in_every_state(teller).await;
+    exchange::today(teller).await;
+    hall::today(teller).await;
+}
+
+/// Below the level of the whole queue and of channels there are cases and plain tickets.
+async fn fortnight_of_the_young(teller: &Teller<'_>) {
+    teller.cluster().fill().await;
+    set_clock(moment("2026-11-24T03:50:00Z"));
+    cases::in_every_state(teller).await;
+    hall::plain(teller).await;
+}
+
+/// A new cluster raises its level within its first second, if it is not stopped before.
+async fn stay_young(cluster: &mut Cluster) {
+    cluster.start_all();
+    eventually("the cluster is founded", SOON, async || {
+        let status = cluster.status(1).await.map_err(|error| error.to_string())?;
+        if status.cluster_time.is_some() { Ok(()) } else { Err(format!("{status:?}")) }
+    })
+    .await;
+    cluster.kill(1);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    let level = cluster.status(1).await.expect("it serves").level;
+    assert_eq!(level, 1, "the cluster was faster: try again");
+}
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).expect("the folder is writable");
+    for entry in fs::read_dir(from).expect("a data directory") {
+        let path: PathBuf = entry.expect("listed").path();
+        let name = path.file_name().expect("a name");
+        if LEFT_OUT.iter().any(|left| name.to_string_lossy().to_lowercase().starts_with(&left.to_lowercase()))
+        {
+            continue;
+        }
+        if path.is_dir() {
+            copy(&path, &to.join(name));
+        } else {
+            fs::copy(&path, to.join(name)).expect("copied");
+        }
+    }
+}

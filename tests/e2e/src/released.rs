@@ -1,0 +1,243 @@
+//! What a release left for later ones: a data directory, and what it answered on it (`tests/e2e/data/released/`).
+//!
+//! A release is spoken to in the words of its own contracts (`proto/released/`), as a program does that was written against
+//! it. So an answer must be the recorded one field by field; what later contracts add is not seen.
+
+use crate::{
+    channel,
+    cluster::{Cluster, bare},
+    desk,
+    process::Process,
+    wire,
+};
+use okno_drills::clock::{Clock, Library};
+use prost::Message;
+use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, SerializeOptions, Value as Field};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    fs::File,
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    time::{Duration, SystemTime},
+};
+use tonic::{Status, transport::Channel};
+
+/// Fields that tell of the moment of answering instead of what is stored, and texts for people, which are reworded.
+const MAY_DIFFER: &[&str] = &[
+    "okno.v1.ReadMeta.applied_index",
+    "okno.v1.ReadMeta.resume_token",
+    "okno.v1.JournalEvent.text",
+    // Of a message that was put back into its channel since.
+    "okno.v1.Delivery.accepted_at",
+];
+
+/// `record.json`: how a release's node was stopped.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Record {
+    /// The moment from which on the data are opened: a queue is in the middle of its day.
+    pub moment: jiff::Timestamp,
+    /// What the release's own `okno verify` said of them.
+    pub verified: Value,
+}
+
+/// A call of `okno.v1`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Question {
+    /// Kind and id of the caller, e.g. `operator/lipova`.
+    pub who: String,
+    /// Service and method, e.g. `CaseService/GetCase`.
+    pub method: String,
+    pub request: Value,
+    /// Messages that are read of a stream that has no end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_most: Option<usize>,
+}
+
+/// A line of `answers.jsonl`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Answered {
+    #[serde(flatten)]
+    pub question: Question,
+    /// One, unless the method answers with a stream.
+    pub answers: Vec<Value>,
+}
+
+impl Question {
+    pub fn new(who: &str, method: &str, request: Value) -> Self {
+        Self { who: who.into(), method: method.into(), request, at_most: None }
+    }
+}
+
+/// The contracts that a release was published with, by its name.
+pub fn contracts(release: &str) -> DescriptorPool {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../proto/released/{release}.binpb"));
+    let image = std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    DescriptorPool::decode(&image[..]).expect("a descriptor image")
+}
+
+/// Callers of a cluster's first node who know one release's contracts.
+pub struct Callers<'a> {
+    cluster: &'a Cluster,
+    contracts: DescriptorPool,
+    channels: RefCell<BTreeMap<String, Channel>>,
+}
+
+impl<'a> Callers<'a> {
+    pub fn new(cluster: &'a Cluster, contracts: DescriptorPool) -> Self {
+        Self { cluster, contracts, channels: RefCell::default() }
+    }
+
+    pub fn cluster(&self) -> &'a Cluster {
+        self.cluster
+    }
+
+    /// Connectors get a certificate with their first call; everybody else has one of the development cluster.
+    fn channel(&self, who: &str) -> Channel {
+        let connect = || {
+            let pair = match who.strip_prefix("connector/") {
+                Some(id) => channel::certificate(self.cluster, id),
+                None => self.cluster.file.identities.get(who).expect("a caller of the cluster").clone(),
+            };
+            desk::channel(&self.cluster.file, &pair, self.cluster.entry(1))
+        };
+        self.channels.borrow_mut().entry(who.to_owned()).or_insert_with(connect).clone()
+    }
+
+    fn method(&self, name: &str) -> MethodDescriptor {
+        let (service, method) = name.split_once('/').expect("a service and a method");
+        let service = self.contracts.get_service_by_name(&format!("okno.v1.{service}"));
+        let mut methods = service.iter().flat_map(|service| service.methods().collect::<Vec<_>>());
+        methods.find(|found| found.name() == method).unwrap_or_else(|| panic!("{name} is no method"))
+    }
+
+    /// One attempt, without the client library.
+    pub async fn ask(&self, question: &Question) -> Result<Vec<Value>, Status> {
+        let method = self.method(&question.method);
+        let request = DynamicMessage::deserialize(method.input(), question.request.clone())
+            .unwrap_or_else(|error| panic!("{question:?}: {error}"));
+        let path = format!("/okno.v1.{}", question.method);
+        let at_most = question.at_most.unwrap_or(usize::MAX);
+        let answers =
+            wire::answers(self.channel(&question.who), &path, request.encode_to_vec(), at_most).await?;
+        let read = |bytes: &[u8]| {
+            let mut answer =
+                DynamicMessage::decode(method.output(), bytes).expect("a message of the contracts");
+            forget(&mut answer);
+            as_json(&answer)
+        };
+        Ok(answers.iter().map(|answer| read(answer)).collect())
+    }
+
+    /// Makes a change under a request id of its own; what was answered can be asked for again.
+    pub async fn change(&self, who: &str, method: &str, mut request: Value) -> Result<Answered, Status> {
+        request["meta"] = json!({ "request_id": okno_client::new_request_id().to_string(), "attempt": 1 });
+        let question = Question::new(who, method, request);
+        let answers = self.ask(&question).await?;
+        Ok(Answered { question, answers })
+    }
+}
+
+/// Empties the fields that [may differ](MAY_DIFFER).
+fn forget(message: &mut DynamicMessage) {
+    let named: Vec<_> = message.fields().map(|(field, _)| field).collect();
+    for field in named.iter().filter(|field| MAY_DIFFER.contains(&field.full_name())) {
+        message.clear_field(field);
+    }
+    for (_, value) in message.fields_mut() {
+        match value {
+            Field::Message(below) => forget(below),
+            Field::List(list) => {
+                for below in list.iter_mut().filter_map(Field::as_message_mut) {
+                    forget(below);
+                }
+            }
+            Field::Map(map) => {
+                for below in map.values_mut().filter_map(Field::as_message_mut) {
+                    forget(below);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Names as in the contracts, defaults written out, 64-bit integers as numbers: as `oknoctl -o json` prints.
+fn as_json(message: &DynamicMessage) -> Value {
+    let options = SerializeOptions::new()
+        .use_proto_field_name(true)
+        .skip_default_fields(false)
+        .stringify_64_bit_integers(false);
+    message
+        .serialize_with_options(serde_json::value::Serializer, &options)
+        .expect("a message has a JSON form")
+}
+
+/// The first place in which two values differ, with what stands there; `None`: nowhere.
+pub fn difference(recorded: &Value, now: &Value) -> Option<String> {
+    match (recorded, now) {
+        (Value::Object(before), Value::Object(after)) => {
+            // What is only there now was added.
+            before.iter().find_map(|(name, before)| {
+                let inside = difference(before, after.get(name).unwrap_or(&Value::Null));
+                inside.map(|text| format!(".{name}{text}"))
+            })
+        }
+        (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
+            let mut pairs = before.iter().zip(after).enumerate();
+            pairs
+                .find_map(|(n, (before, after))| difference(before, after).map(|text| format!("[{n}]{text}")))
+        }
+        _ if recorded == now => None,
+        _ => Some(format!(": {recorded} became {now}")),
+    }
+}
+
+/// Now, by this process's clock.
+pub fn now() -> jiff::Timestamp {
+    jiff::Timestamp::try_from(SystemTime::now()).expect("a moment of our time")
+}
+
+/// Whether [`at`] has started this process.
+pub fn has_own_clock() -> bool {
+    Clock::own().is_some()
+}
+
+/// Sets the clock of this process, and of all it has started, which [`at`] gave it.
+pub fn set_clock(moment: jiff::Timestamp) {
+    let clock = Clock::own().expect("this process was started with a clock of its own");
+    clock.set(clock.offset_ms() + moment.as_millisecond() - now().as_millisecond());
+}
+
+/// Runs this very program to its end with other arguments, its clock and that of all it starts beginning at `moment`. Returns
+/// what it printed; the error says that it failed, too.
+pub async fn at(moment: jiff::Timestamp, arguments: &[&str], within: Duration) -> Result<String, String> {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let clock = Library::build(folder.path()).clock(1);
+    clock.set(moment.as_millisecond() - now().as_millisecond());
+    let path = folder.path().join("output");
+    let output = File::create(&path).expect("a temporary file");
+    let program: PathBuf = std::env::current_exe().expect("a running program has a file");
+    let name = program.file_name().expect("a file").to_string_lossy().into_owned();
+    let mut command = Command::new(&program);
+    command.args(arguments).envs(clock.environment()).stdin(Stdio::null());
+    command.stdout(output.try_clone().expect("a file can be shared")).stderr(output);
+    let mut process = Process::start(command, &name).expect("it has been started before");
+    let status = process.ended(within).await;
+    let said = std::fs::read_to_string(&path).unwrap_or_default();
+    match status {
+        Some(status) if status.success() => Ok(said),
+        Some(status) => Err(format!("{said}\n{name} ended with {status}")),
+        None => Err(format!("{said}\n{name} did not end within {within:?}")),
+    }
+}
+
+/// `okno verify` of a node that is stopped, as it was printed.
+pub fn verified(binary: &Path, data: &Path) -> Value {
+    let output = bare(binary).arg("verify").arg("--dir").arg(data).output().expect("okno can be started");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{} does not pass its check: {errors}", data.display());
+    serde_json::from_slice(&output.stdout).expect("a report in JSON")
+}

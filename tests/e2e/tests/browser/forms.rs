@@ -1,0 +1,155 @@
+//! Printed forms in a browser: an administrator changes a template, an officer prints, prints again, and hands out a paper copy.
+
+use super::{
+    centre_with, home, officer,
+    scans::{add_result, choose, sample},
+};
+use okno_client::v1 as proto;
+use okno_e2e::{
+    accounts,
+    browser::{Browser, key},
+    channel, queue,
+};
+use proto::advance_case_request::Step;
+use serde_json::{Value, json};
+
+const KEEPER: &str = "berezina";
+
+/// Does what prints, and returns the words on the paper. Ends on the page of the sheet.
+async fn printed(browser: &Browser, doing: impl Future<Output = ()>) -> String {
+    browser.count_prints().await;
+    doing.await;
+    browser.has_printed(1).await;
+    browser.paper().await
+}
+
+/// On the page of a case: prints a new form by its code, and comes back. Returns the words on the paper.
+pub async fn print_new(browser: &Browser, form: &str) -> String {
+    browser.press("Напечатать новый бланк").await;
+    let choose = "document.querySelector('#new-print select').value = arguments[0]";
+    browser.client.execute(choose, vec![json!(form)]).await.expect("a list of forms");
+    let paper = printed(browser, browser.click("#new-print button")).await;
+    browser.click("#back").await;
+    browser.see("#prints table", "").await;
+    paper
+}
+
+/// On the page "Выдать результат": prints the paper copy of what came last, and comes back. Returns the words on the paper.
+pub async fn print_paper_copy(browser: &Browser) -> String {
+    browser.press("Напечатать бумажный экземпляр").await;
+    browser.fill("signer", "Регистраторов Иван Примерович").await;
+    browser.is_accessible().await;
+    let paper = printed(browser, browser.keys(key::CTRL_ENTER)).await;
+    let drawn = "const all = [...document.querySelector('[data-sheet]').contentDocument.images];
+        return all.length > 0 && all.every((picture) => picture.naturalWidth > 0)";
+    assert_eq!(ask(browser, drawn).await, json!(true), "its pages were there when it was printed");
+    picture(browser, "paper-copy").await;
+    browser.click("#back").await;
+    browser.see("[name=paper]:checked", "").await;
+    paper
+}
+
+async fn ask(browser: &Browser, script: &str) -> Value {
+    browser.client.execute(script, Vec::new()).await.expect("the page answers")
+}
+
+/// For whoever wants to look: `OKNO_SHOTS` names a folder.
+async fn picture(browser: &Browser, name: &str) {
+    let Some(folder) = std::env::var_os("OKNO_SHOTS") else { return };
+    let path = std::path::Path::new(&folder).join(format!("forms-{name}.png"));
+    std::fs::write(path, browser.client.screenshot().await.expect("a picture")).expect("a folder");
+}
+
+async fn write_template(browser: &Browser, text: &str) {
+    browser.see("#text", "").await;
+    let script = "document.querySelector('#text').value = arguments[0]";
+    browser.client.execute(script, vec![json!(text)]).await.expect("a field");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_region_changes_a_form_and_officers_print() {
+    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    queue::levelled(&cluster).await;
+    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    let (desk, home, elsewhere) = (cluster.officer(), home(&cluster, 1), home(&cluster, 2));
+    let case = channel::accepted_case(&desk, 1).await.expect("a case");
+    let page = format!("{home}/cases/{case}");
+
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.go(&format!("{page}/receipt")).await;
+    clerk.see("#case-number", "").await;
+    picture(&clerk, "receipt").await;
+    let first = printed(&clerk, clerk.keys(key::F9)).await;
+    assert!(first.contains("Расписка о приёме документов") && !first.contains("Ещё услуга"), "{first}");
+    assert!(printed(&clerk, clerk.press("Заявление")).await.contains("Прошу предоставить услугу"));
+    clerk.click("#back").await;
+    clerk.see("#case-number", "").await;
+
+    // The template tries what gets past the check of its text: a handler, a picture from another address, the page's own hooks.
+    let keeper = Browser::open().await;
+    keeper.sign_in(&home, KEEPER).await;
+    keeper.press("Бланки").await;
+    keeper.press("Расписка о приёме").await;
+    keeper.see("#case-number", "100 0000 0018").await;
+    keeper.is_accessible().await;
+    picture(&keeper, "editor").await;
+    write_template(&keeper, "<h1>Своя</h1>\n{{ nmber }}").await;
+    keeper.press("Сохранить новую версию").await;
+    keeper.see("#trouble", "строка 2").await;
+    let icon = ask(&keeper, "return document.querySelector('link[rel=icon]').getAttribute('href')").await;
+    let icon = icon.as_str().expect("a path");
+    let own = format!(
+        "<style>h1 {{ color: rgb(1, 2, 3) }}</style><h1 data-back=/cases data-after=0>Своя расписка {{{{ code }}}}</h1>\
+         <img id=near src='{home}{icon}' onload='top.ran = 1'><img id=far src='{elsewhere}{icon}' onerror='top.ran = 1'>"
+    );
+    write_template(&keeper, &own).await;
+    keeper.press("Показать на примере").await;
+    keeper.see("h1", "Своя расписка 123456").await;
+    keeper.fill("note", "Свой заголовок").await;
+    keeper.press("Сохранить новую версию").await;
+    keeper.see("#forms td", "версия 1").await;
+
+    clerk.go(&page).await;
+    clerk.press("Напечатать новый бланк").await;
+    ask(&clerk, "document.querySelector('#new-print select').value = 'receipt'").await;
+    assert!(printed(&clerk, clerk.click("#new-print button")).await.contains("Своя расписка"));
+    let facts = "const paper = document.querySelector('[data-sheet]').contentDocument;
+        const [near, far] = paper.images;
+        return near.complete && far.complete && near.naturalWidth > 0 && far.naturalWidth === 0 && !window.ran
+            && getComputedStyle(paper.querySelector('h1')).color === 'rgb(1, 2, 3)'
+            && getComputedStyle(document.querySelector('h1')).color !== 'rgb(1, 2, 3)'";
+    clerk.until("a sheet that has its style, and runs and fetches nothing", facts, Vec::new()).await;
+    clerk.click("#back").await;
+    assert!(print_new(&clerk, "consent").await.contains("Согласие на обработку персональных данных"));
+    assert_eq!(printed(&clerk, clerk.click("#prints tbody tr:first-child td.actions a")).await, first);
+    clerk.click("#back").await;
+    clerk.press("Приложить скан подписанного бланка").await;
+    choose(&clerk, "#signed-print [type=file]", &[sample("again.png")]).await;
+    clerk.click("#signed-print button").await;
+    clerk.see("#prints tbody tr:last-child", "Подписан: again.png").await;
+    clerk.is_accessible().await;
+    ask(&clerk, "document.querySelector('#prints').scrollIntoView()").await;
+    picture(&clerk, "case").await;
+    ask(&clerk, "scrollTo(0, 0)").await;
+
+    // The result comes as a file, and is handed out on paper.
+    add_result(&clerk).await;
+    for step in [
+        Step::SendToAuthority(Default::default()),
+        Step::ReceiveResult(Default::default()),
+        Step::MakeReady(Default::default()),
+    ] {
+        desk.step(&case, step).await.expect("a step");
+    }
+    clerk.go(&format!("{home}/handing-out/{case}")).await;
+    let copy = print_paper_copy(&clerk).await;
+    assert!(copy.contains("идентичен электронному документу") && copy.contains("Регистраторов"), "{copy}");
+    clerk.click("[name=comer]").await;
+    clerk.press("Личность проверена").await;
+    let issue = printed(&clerk, clerk.keys(key::CTRL_ENTER)).await;
+    assert!(issue.contains("бумажный экземпляр электронного документа"), "{issue}");
+
+    clerk.go(&format!("{home}/reception")).await;
+    clerk.click("ul.services [name=consultation]").await;
+    assert!(printed(&clerk, clerk.press("Напечатать памятку")).await.contains("Какие документы нужны"));
+}

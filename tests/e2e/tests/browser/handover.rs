@@ -1,0 +1,201 @@
+//! A clerk with a barcode scanner hands cases to an authority and checks off what comes back; and answers the inbox.
+
+use super::{centre, home, officer, scans};
+use okno_client::v1::{self as proto, advance_case_request::Step};
+use okno_e2e::{
+    browser::{Browser, SOON, key},
+    channel,
+    desk::{self, Desk},
+    eventually, people,
+};
+
+/// Types a number and Enter into the page's own field, as a scanner does.
+async fn scan(browser: &Browser, number: &str) {
+    let script = "return document.activeElement.name === 'case' && document.activeElement.value === ''";
+    browser.until("the empty field for a number, with the focus", script, Vec::new()).await;
+    browser.keys(format!("{number}{}", key::ENTER)).await;
+}
+
+fn digits(number: &str) -> String {
+    number.chars().filter(char::is_ascii_digit).collect()
+}
+
+/// From any page: begins a register for the first authority that has ready cases, and puts a case on it, with a reason if its
+/// set is incomplete. Ends on the register's page.
+pub async fn put_on_a_register(browser: &Browser, number: &str) {
+    browser.click("header nav [href='/transfers']").await;
+    browser.click("#sets button").await;
+    let row = format!("[data-case='{}']", digits(number));
+    browser.see(&format!("#offered {row}"), "").await;
+    if browser.text(&format!("#offered {row}")).await.contains("Не хватает") {
+        browser.click(&format!("#offered {row} [name=reason]")).await;
+        browser.keys(format!("Заявитель донесёт{}", key::ENTER)).await;
+    } else {
+        scan(browser, number).await;
+    }
+    browser.see(&format!("#lines {row}"), "").await;
+}
+
+/// On the page of an open register: prints it and hands it over. Ends there.
+pub async fn hand_over(browser: &Browser) {
+    let register = browser.path().await;
+    browser.count_prints().await;
+    browser.press("Напечатать реестр").await;
+    browser.has_printed(1).await;
+    look(browser, "register-sheet").await;
+    browser.click(&format!("main a[href='{register}']")).await;
+    browser.fill("taken_by", "Курьеров К. К.").await;
+    look(browser, "register-printed").await;
+    browser.keys(key::CTRL_ENTER).await;
+    browser.see("#handed", "Курьеров К. К.").await;
+}
+
+/// From any page: the result of a case has come back; with `ready` it can be handed out at once.
+pub async fn check_off(browser: &Browser, number: &str, ready: bool) {
+    browser.click("header nav [href='/transfers']").await;
+    browser.see("#unfinished", "").await;
+    if ready {
+        browser.press("Сразу готово к выдаче").await;
+        browser.click("#back [name=case]").await;
+    }
+    scan(browser, number).await;
+    browser.see("#said .good", "получен результат").await;
+}
+
+/// `OKNO_SHOTS` names a folder for pictures of the pages.
+async fn look(browser: &Browser, name: &str) {
+    browser.is_accessible().await;
+    if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
+        let picture = browser.client.screenshot().await.expect("a picture");
+        std::fs::write(std::path::Path::new(&folder).join(format!("{name}.png")), picture).expect("written");
+    }
+}
+
+async fn add(desk: &Desk, case: &str, kind: &str) {
+    let form = proto::DocumentForm::Original.into();
+    let request = proto::AddDocumentRequest { kind: kind.into(), form, ..desk::document(case, "") };
+    desk.call(request).await.expect("a document");
+}
+
+/// Id and number.
+async fn accepted(desk: &Desk, visitor: u32, kinds: &[&str]) -> (String, String) {
+    let case = desk.open(visitor).await.expect("a case");
+    for kind in kinds {
+        add(desk, &case, kind).await;
+    }
+    desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
+    let number = eventually("the case's number", SOON, async || {
+        Some(desk.case(&case).await.expect("the case").number)
+            .filter(|number| !number.is_empty())
+            .ok_or("none")
+    })
+    .await;
+    (case, number)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbox_is_answered() {
+    let cluster = centre().await;
+    okno_e2e::queue::levelled(&cluster).await;
+    let desk = cluster.officer();
+    let complete = ["application", "passport", "title"];
+    let mut cases = Vec::new();
+    for (visitor, kinds) in [(1, 3), (2, 3), (3, 3), (4, 2)] {
+        cases.push(accepted(&desk, visitor, &complete[..kinds]).await);
+    }
+    let [first, second, third, short] = [0, 1, 2, 3].map(|n| cases[n].1.as_str());
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.press("Передача").await;
+    clerk.see("#sets [data-authority=rosreestr]", "неполных: 1").await;
+    look(&clerk, "transfers").await;
+    put_on_a_register(&clerk, first).await;
+
+    // Whatever goes wrong, the field is empty for the next number.
+    for (number, words) in
+        [(first, "уже в реестре № 1"), ("4600000000008", "не номер дела"), (short, "комплект неполон")]
+    {
+        scan(&clerk, number).await;
+        clerk.see("#said", words).await;
+    }
+    clerk.see("#offered .lacking", "основание права").await;
+    look(&clerk, "register-open").await;
+    clerk.press("Внести все полные (2)").await;
+    clerk.see("#said .good", "Внесено дел: 2").await;
+    clerk.fill("reason", "договор <b>донесут</b>").await;
+    clerk.keys(key::ENTER).await;
+    clerk.see("#lines .lacking", "договор <b>донесут</b>").await;
+    clerk.click(&format!("#lines [data-case='{third}'] button")).await;
+    clerk.see(&format!("#offered [data-case='{third}']"), "").await;
+    hand_over(&clerk).await;
+    clerk.see("#out", "3").await;
+    scans::choose(&clerk, "#handed [type=file]", &[scans::sample("page.jpg")]).await;
+    clerk.press("Приложить").await;
+    clerk.see("#handed .signed", "page.jpg").await;
+
+    scan(&clerk, third).await;
+    clerk.see("#said", "Этого дела нет в реестре").await;
+    clerk.press("Отказ или реквизиты").await;
+    clerk.fill("refusal", "Нет договора").await;
+    clerk.click("#back [name=case]").await;
+    scan(&clerk, short).await;
+    clerk.see(&format!("[data-case='{short}'] .stands"), "Получен отказ").await;
+    scan(&clerk, second).await;
+    clerk.see("#out", "1").await;
+    look(&clerk, "register-out").await;
+    check_off(&clerk, first, true).await;
+    clerk.see("#unfinished", "Таких реестров нет").await;
+    assert_eq!(desk.case(&cases[0].0).await.expect("the case").state(), proto::CaseState::ReadyForIssue);
+
+    // Nobody comes for it.
+    desk.step(&cases[0].0, Step::MarkUnclaimed(proto::MarkUnclaimedStep {})).await.expect("unclaimed");
+    clerk.press("Передача").await;
+    clerk.click("#unclaimed button").await;
+    clerk.see("h1", "Реестр невостребованных № 2").await;
+    scan(&clerk, first).await;
+    clerk.see("#said .good", "в реестре").await;
+    hand_over(&clerk).await;
+    clerk.see("#lines .stands", "Возвращено в ведомство").await;
+    clerk.click("#lines a").await;
+    clerk.see("#history", "Реестр № 2: результат возвращён в ведомство").await;
+    look(&clerk, "case-returned").await;
+
+    let module =
+        channel::module(&channel::Policy::default()).replace("kind = \"note\"", "kind = \"document-set\"");
+    cluster.admin().call(channel::install(&module)).await.expect("a channel for sets");
+    let portal = cluster.desk("portal", "region");
+    let (mended, refused) = (portal.open(5).await.expect("a case"), portal.open(6).await.expect("a case"));
+    let link = |list: &str, case: &str| format!("{list} [href='/cases/{case}']");
+    clerk.press("Входящие").await;
+    clerk.click(&link("#due", &mended)).await;
+    clerk.press("Запросить документы").await;
+    clerk.fill("what", "Договор дарения").await;
+    clerk.fill("until", "1.1.2020").await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#application .wrong", "от сегодняшнего").await;
+    look(&clerk, "application").await;
+    let until = jiff::Zoned::now().date().saturating_add(jiff::Span::new().days(10));
+    clerk.fill("until", &until.strftime("%d.%m.%Y").to_string()).await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#awaited", "ждём до").await;
+    look(&clerk, "inbox").await;
+    clerk.click(&link("#due", &refused)).await;
+    clerk.press("Отказать в приёме").await;
+    clerk.fill("ground", "Заявление не подписано").await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("h1", "Отказано в приёме").await;
+    look(&clerk, "application-refused").await;
+    assert_eq!(portal.case(&refused).await.expect("the case").reason, "Заявление не подписано");
+    add(&portal, &mended, "title").await;
+    clerk.go(&format!("{}/inbox", home(&cluster, 1))).await;
+    clerk.see("#due", "документы пришли").await;
+    clerk.click(&link("#due", &mended)).await;
+    clerk.press("Принять документы").await;
+    clerk.see("#set .lacking", "Заявление").await;
+    clerk.press("Отправить в электронном виде").await;
+    clerk.fill("excuse", "Заполнено на портале").await;
+    look(&clerk, "set").await;
+    clerk.keys(key::ENTER).await;
+    clerk.see("#set", "ждём подтверждения").await;
+    let case = portal.case(&mended).await.expect("the case");
+    assert_eq!((case.state(), case.office.as_str()), (proto::CaseState::Accepted, people::QUIET_OFFICE));
+}

@@ -1,0 +1,121 @@
+//! Every page of every role passes `axe-core`: contrast, labels, headings, names of what can be clicked.
+//!
+//! Pages are found as people find them, by their links, so that a new one is looked at without being named here.
+
+use super::{centre_with, home, officer};
+use okno_e2e::{accounts, browser::Browser, people};
+use proto::advance_case_request::Step;
+use serde_json::json;
+use std::collections::{BTreeSet, VecDeque};
+
+use okno_client::v1 as proto;
+
+const KEEPER: &str = "berezina";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_page_is_for_everybody() {
+    // A second factor would be in the way.
+    let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
+    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    let desk = cluster.officer();
+    let kiosk = cluster.desk("kiosk", "hall-tikhaya");
+    for _ in 0..2 {
+        kiosk.take_ticket(people::QUIET_OFFICE, people::SERVICE).await.expect("a ticket");
+    }
+    // One case that is ready, one that is under way.
+    for (visitor, steps) in [(1, 4), (2, 1)] {
+        let case = desk.open(visitor).await.expect("a case");
+        desk.add(&case, "1").await.expect("a document");
+        let all = [
+            Step::Accept(proto::AcceptStep {}),
+            Step::SendToAuthority(proto::SendToAuthorityStep::default()),
+            Step::ReceiveResult(proto::ReceiveResultStep::default()),
+            Step::MakeReady(proto::MakeReadyStep::default()),
+        ];
+        for step in all.into_iter().take(steps) {
+            desk.step(&case, step).await.expect("a step");
+        }
+    }
+
+    let home = home(&cluster, 1);
+    let browser = officer(&cluster, 1, 1).await;
+    let mut walk = Walk { browser: &browser, home: &home, known: BTreeSet::new(), faults: Vec::new() };
+    walk.from(&["/desk", "/reception", "/nowhere"]).await;
+    browser.sign_in(&home, people::HEAD).await;
+    walk.from(&["/head"]).await;
+    browser.sign_in(&home, KEEPER).await;
+    walk.from(&["/admin/people"]).await;
+    walk.from(&["/sign-in", "/device", "/status"]).await;
+    browser.enrol(&cluster, &home, "kiosk", "hall-tikhaya").await;
+    walk.from(&["/kiosk", "/kiosk/setup", "/kiosk/sorry?reason=TICKETS_EXHAUSTED"]).await;
+    browser.enrol(&cluster, &home, "board", "board-tikhaya").await;
+    walk.from(&["/board/setup", "/board?office=tikhaya"]).await;
+    // What finds nothing anywhere may be blind.
+    let script = "document.querySelector('main').append(document.createElement('input'))";
+    browser.client.execute(script, Vec::new()).await.expect("a field without a label");
+    assert!(!browser.faults().await.is_empty());
+    println!("looked at {} pages", walk.known.len());
+    assert!(walk.faults.is_empty(), "{}", walk.faults.join("\n"));
+}
+
+struct Walk<'a> {
+    browser: &'a Browser,
+    home: &'a str,
+    /// One page of a kind is enough.
+    known: BTreeSet<String>,
+    faults: Vec<String>,
+}
+
+impl Walk<'_> {
+    async fn from(&mut self, first: &[&str]) {
+        for path in first {
+            self.browser.go(&format!("{}{path}", self.home)).await;
+            self.look(path).await;
+        }
+    }
+
+    /// Looks at this page, and at those that it leads to.
+    async fn look(&mut self, path: &str) {
+        // Links that open another page, and no question about paper.
+        const LINKS: &str = "return [...document.links]
+            .filter((link) => link.origin === location.origin && !link.hash && !link.target && !link.search.includes('print'))
+            .filter((link) => !link.hasAttribute('download'))
+            .map((link) => link.pathname + link.search)";
+        // As a click on a link does. What is shown then has no mark.
+        const GO: &str = "document.querySelector('main').dataset.left = 1; go(arguments[0])";
+        const THERE: &str =
+            "return !document.querySelector('main[data-left]') && document.readyState === 'complete'";
+        let mut next = VecDeque::from([path.to_owned()]);
+        self.known.insert(kind(path));
+        let mut at_first = true;
+        while let Some(path) = next.pop_front() {
+            if !std::mem::take(&mut at_first) {
+                self.browser.client.execute(GO, vec![json!(path)]).await.expect("every page goes on");
+                self.browser.until(&path, THERE, Vec::new()).await;
+            }
+            if self.browser.text("main").await.is_empty() {
+                let text = self.browser.text("body").await;
+                self.faults.push(format!("{path} is no page: {text}"));
+                self.browser.client.back().await.expect("there was a page before");
+                continue;
+            }
+            let faults = self.browser.faults().await;
+            self.faults.extend(faults.into_iter().map(|fault| format!("{path}: {fault}")));
+            let links = self.browser.client.execute(LINKS, Vec::new()).await.expect("links");
+            let links = serde_json::from_value::<Vec<String>>(links).expect("paths");
+            next.extend(links.into_iter().filter(|link| self.known.insert(kind(link))));
+        }
+    }
+}
+
+/// A page's path without what tells one case from another, and the names of what it is asked.
+fn kind(path: &str) -> String {
+    let (path, query) = path.split_once('?').unwrap_or((path, ""));
+    // Reports open into each other without end; `reports.rs` looks at each of them.
+    if path.starts_with("/head/reports/") {
+        return "/head/reports/*".to_owned();
+    }
+    let path = path.split('/').map(|part| if part.len() == 36 { "*" } else { part });
+    let asks = query.split('&').map(|ask| ask.split('=').next().unwrap_or_default());
+    format!("{}?{}", path.collect::<Vec<_>>().join("/"), asks.collect::<Vec<_>>().join("&"))
+}

@@ -1,0 +1,60 @@
+//! Pages in a real browser on three real nodes. One test is one story, with a cluster of its own.
+
+mod alone;
+mod day;
+mod esia;
+mod failover;
+mod forms;
+mod handover;
+mod hands;
+mod kiosk;
+mod look;
+mod marks;
+mod notices;
+mod officers;
+mod papers;
+mod pictures;
+mod registers;
+mod reports;
+mod requests;
+mod scans;
+mod signing;
+
+use okno_e2e::{accounts, browser::Browser, cluster::Cluster, people};
+
+/// A cluster with people who can sign in.
+async fn centre() -> Cluster {
+    centre_with(|_| ()).await
+}
+
+/// The same, with other settings.
+async fn centre_with(set: impl FnOnce(&Cluster)) -> Cluster {
+    let mut cluster = Cluster::prepare(3);
+    set(&cluster);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    for id in [people::OFFICER, people::HEAD] {
+        accounts::open(&cluster, id).await;
+    }
+    cluster
+}
+
+/// The pages of a node.
+fn home(cluster: &Cluster, node: u64) -> String {
+    cluster.entry(node).pages.clone()
+}
+
+/// An officer at a window of the quiet office.
+async fn officer(cluster: &Cluster, node: u64, window: u32) -> Browser {
+    at_window(cluster, node, window, people::OFFICER).await
+}
+
+async fn at_window(cluster: &Cluster, node: u64, window: u32, id: &str) -> Browser {
+    let browser = Browser::open().await;
+    let home = home(cluster, node);
+    browser.sign_in(&home, id).await;
+    browser.enrol(cluster, &home, "workstation", &format!("ws-tikhaya-{window}")).await;
+    browser.see("#strip .window", &window.to_string()).await;
+    browser
+}

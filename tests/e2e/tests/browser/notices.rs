@@ -1,0 +1,107 @@
+//! Notices to the applicant: chosen at the reception, seen and changed on the case's page (R-C18).
+
+#[path = "../papers/notices/region.rs"]
+mod region;
+#[path = "../../../../node/connectors/sdk/tests/notify/servers.rs"]
+mod servers;
+
+use super::officer;
+use okno_e2e::{
+    accounts,
+    browser::{Browser, SOON, key},
+    eventually, people,
+};
+use region::Region;
+
+/// With `OKNO_SHOTS`, a picture goes into that folder.
+async fn look(clerk: &Browser, name: &str, css: &str) {
+    clerk.is_accessible().await;
+    if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
+        let script = "document.querySelector(arguments[0]).scrollIntoView({ block: 'center' })";
+        clerk.client.execute(script, vec![css.into()]).await.expect("it is there");
+        let picture = clerk.client.screenshot().await.expect("a picture");
+        std::fs::write(std::path::Path::new(&folder).join(format!("notices-{name}.png")), picture)
+            .expect("written");
+    }
+}
+
+/// Loads the case's page anew until its notices show this.
+async fn shows(clerk: &Browser, css: &str, words: &str) {
+    eventually(words, 3 * SOON, async || {
+        clerk.client.refresh().await.expect("the page");
+        clerk.see("#told", "").await;
+        let script =
+            "return [...document.querySelectorAll(arguments[0])].map((one) => one.textContent).join()";
+        let found = clerk
+            .client
+            .execute(script, vec![format!("#told {css}").into()])
+            .await
+            .expect("text")
+            .to_string();
+        if found.contains(words) { Ok(()) } else { Err(found) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_choice_is_taken_at_the_reception_and_fates_stand_in_the_case() {
+    let region = Region::start().await;
+    let cluster = &region.cluster;
+    accounts::open(cluster, people::OFFICER).await;
+    let kiosk = cluster.desk("kiosk", "hall-tikhaya");
+    kiosk.take_ticket(people::QUIET_OFFICE, people::SERVICE).await.expect("a ticket");
+    region.gateway.answers(200, r#"{"error":"bad_number","hint":"<img src=x>"}"#);
+    let clerk = officer(cluster, 1, 1).await;
+    clerk.keys(key::F8).await;
+    clerk.see("#strip [data-key=F2]", "").await;
+    clerk.keys(key::F2).await;
+    clerk.see("#strip .ticket[data-state=called]", "").await;
+    clerk.keys(key::F8).await;
+    clerk.see("#q-hint", "Enter").await;
+    clerk.keys(key::ENTER).await;
+    for (name, text) in [
+        ("document", "0000 000001"),
+        ("last_name", "Образцова"),
+        ("first_name", "Анна"),
+        ("phone", "8 900 000-00-01"),
+        ("email", "anna@example.test"),
+    ] {
+        clerk.fill(name, text).await;
+    }
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#documents", "").await;
+    clerk.keys(key::CTRL_ENTER).await;
+
+    // Nothing is ticked beforehand, and Enter would take the documents in as ever.
+    clerk.see("#accept button:focus", "Принять документы").await;
+    clerk.see_not("#notify :checked").await;
+    look(&clerk, "reception", "#notify").await;
+    clerk.press("СМС на номер").await;
+    clerk.press("Письма на адрес anna@example.test").await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#case-number", "").await;
+    let number = clerk.text("#case-number").await;
+    clerk.press("Открыть дело").await;
+    clerk.see("#told .chosen", "+79000000001").await;
+    shows(&clerk, "[data-way=mail]", "отправлено").await;
+    shows(&clerk, "[data-state=failed]", "проверьте номер").await;
+    clerk.see("#told .detail", "<img src=x>").await;
+    clerk.click("#told [data-way=mail] summary").await;
+    clerk.see("#told .said", "Образцова Анна").await;
+    assert!(region.exim.letters(1).await[0].read("Subject").contains(&number));
+
+    // The number was wrong. One that takes no text messages is refused beside its field; the right one is told how things stand.
+    region.gateway.answers(200, r#"{"status":"ok"}"#);
+    clerk.press("Изменить или отправить ещё раз").await;
+    clerk.fill("phone", "8 3842 00-00-00").await;
+    clerk.press("Сохранить выбор").await;
+    clerk.see("#told .wrong", "мобильный номер").await;
+    look(&clerk, "case", "#told").await;
+    clerk.fill("phone", "8 900 000-00-02").await;
+    clerk.press("Присылать письма").await;
+    clerk.press("Сохранить выбор").await;
+    clerk.see("#told .chosen span:only-child", "+79000000002").await;
+    shows(&clerk, "[data-way=sms][data-state=sent]", "принято, срок до").await;
+    clerk.see("#history", "Заявитель выбрал уведомления: СМС").await;
+    clerk.is_accessible().await;
+}

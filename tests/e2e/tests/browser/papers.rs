@@ -1,0 +1,99 @@
+//! The way of one case's papers: scanned, receipted, handed to the authority by a register, back as a file, handed out on paper.
+
+use super::{
+    centre,
+    forms::print_paper_copy,
+    handover::{check_off, hand_over, put_on_a_register},
+    home, officer,
+    scans::{add_result, certify, scan_in_reception, to_the_documents},
+};
+use okno_e2e::{browser::key, queue};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
+    let mut cluster = centre().await;
+    queue::levelled(&cluster).await;
+    let (leader, other) = (cluster.leader().await, cluster.follower().await);
+    let (clerk, home) = (officer(&cluster, other, 1).await, home(&cluster, other));
+
+    to_the_documents(&clerk, &home).await;
+    scan_in_reception(&clerk, &["pages.tif"], "3 страницы").await;
+    clerk.press("Дальше: проверка").await;
+    clerk.click("#accept button").await;
+    clerk.see("#case-number", "").await;
+    let number = clerk.text("#case-number").await;
+    clerk.count_prints().await;
+    clerk.keys(key::F9).await;
+    clerk.has_printed(1).await;
+    let receipt = clerk.paper().await;
+    assert!(receipt.contains("Расписка о приёме") && receipt.contains("Образцова Анна"), "{receipt}");
+
+    // All the rest is done by two nodes.
+    cluster.kill(leader);
+    cluster.leader().await;
+    let find = async || {
+        clerk.go(&format!("{home}/cases")).await;
+        clerk.fill("find", &number).await;
+        clerk.keys(key::ENTER).await;
+        clerk.see("h1 .state", "").await;
+    };
+    find().await;
+    let case = clerk.path().await.trim_start_matches("/cases/").to_owned();
+    clerk.click("#scan-1 .glance").await;
+    certify(&clerk).await;
+
+    put_on_a_register(&clerk, &number).await;
+    hand_over(&clerk).await;
+    check_off(&clerk, &number, true).await;
+    find().await;
+    clerk.see("h1 .state", "Готово к выдаче").await;
+    add_result(&clerk).await;
+
+    clerk.go(&format!("{home}/handing-out/{case}")).await;
+    let copy = print_paper_copy(&clerk).await;
+    assert!(copy.contains("идентичен электронному документу"), "{copy}");
+    clerk.click("[name=comer]").await;
+    clerk.press("Личность проверена").await;
+    clerk.count_prints().await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.has_printed(1).await;
+    let issue = clerk.paper().await;
+    assert!(issue.contains("бумажный экземпляр электронного документа"), "{issue}");
+
+    // The case has kept it all, and the receipt is the one that was signed.
+    find().await;
+    clerk.see("h1 .state", "Выдано").await;
+    clerk.see("#scan-1", "соответствует бумаге").await;
+    clerk.count_prints().await;
+    clerk.click("#prints tbody tr:first-child td.actions a").await;
+    clerk.has_printed(1).await;
+    assert_eq!(clerk.paper().await, receipt);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_is_turned_away_at_the_window_gets_it_in_writing() {
+    let cluster = centre().await;
+    queue::levelled(&cluster).await;
+    let clerk = officer(&cluster, 1, 1).await;
+    to_the_documents(&clerk, &home(&cluster, 1)).await;
+    clerk.press("Дальше: проверка").await;
+    clerk.press("Отказать в приёме").await;
+    clerk.fill("ground", "  ").await;
+    clerk.press("Да, отказать").await;
+    clerk.see("#turn-away .wrong", "Напишите причину").await;
+    clerk.is_accessible().await;
+    clerk.fill("ground", "Паспорт <b>недействителен</b>").await;
+    clerk.press("Да, отказать").await;
+    clerk.see(".after", "В приёме отказано").await;
+    clerk.count_prints().await;
+    clerk.keys(key::F9).await;
+    clerk.has_printed(1).await;
+    let notice = clerk.paper().await;
+    assert!(
+        notice.contains("в приёме документов") && notice.contains("Паспорт <b>недействителен</b>"),
+        "{notice}"
+    );
+    clerk.press("Открыть дело").await;
+    clerk.see("h1 .state", "Отказано в приёме").await;
+    clerk.see("#prints table", "Уведомление об отказе").await;
+}

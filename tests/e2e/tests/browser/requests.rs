@@ -1,0 +1,154 @@
+//! Requests to authorities in a browser: proposed, sent with one click, followed, read, and paid by a printed QR code.
+
+use super::{home, officer};
+use okno_client::v1;
+use okno_e2e::{
+    accounts,
+    browser::{Browser, key},
+    channel,
+    cluster::Cluster,
+    desk, people,
+    rig::Rig,
+};
+use serde_json::json;
+use std::{path::PathBuf, process::Command};
+
+/// A picture of the page; kept where `OKNO_SHOTS` names a folder.
+async fn picture(cluster: &Cluster, browser: &Browser, name: &str) -> PathBuf {
+    let folder = std::env::var_os("OKNO_SHOTS").map_or_else(|| cluster.scratch().to_owned(), PathBuf::from);
+    let path = folder.join(format!("requests-{name}.png"));
+    std::fs::write(&path, browser.client.screenshot().await.expect("a picture")).expect("a folder");
+    path
+}
+
+/// From any page of a request: back to the case, and on to the form of another.
+async fn other(browser: &Browser, title: &str) {
+    browser.click("#back").await;
+    browser.press("Другой запрос").await;
+    browser.click(&format!("#other-asks a[href*='/{title}/']")).await;
+    browser.see("#ask", "").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_officer_asks_reads_and_prints_a_payment_document() {
+    let (cluster, rig) = Rig::start(3).await;
+    accounts::open(&cluster, people::OFFICER).await;
+    let (desk, home) = (cluster.officer(), home(&cluster, 1));
+    let company = v1::LegalEntity {
+        name: "ООО «Учебный пример»".into(),
+        inn: "9900000017".into(),
+        kpp: "990001001".into(),
+        ogrn: "1159900000028".into(),
+        head: people::person(1).name,
+        ..Default::default()
+    };
+    let applicants = vec![v1::Applicant { kind: Some(v1::applicant::Kind::LegalEntity(company)) }];
+    let opening = v1::OpenCaseRequest { applicants, ..desk::open(people::QUIET_OFFICE, 1) };
+    let case = desk.call(opening).await.expect("a case").case_id;
+
+    // Two requests are needed, and one click sends both. The page follows them by itself.
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.go(&format!("{home}/cases/{case}")).await;
+    clerk.see("#needed li", "Заявитель — организация").await;
+    clerk.see("#needed li", "ИНН 9900000017/990001001").await;
+    clerk.press("Другой запрос").await;
+    clerk.is_accessible().await;
+    picture(&cluster, &clerk, "proposed").await;
+    rig.order(json!({ "do": "hold" })).await;
+    clerk.click("[name=in_order]").await;
+    clerk.double_click("#needed button").await;
+    clerk.see("#ask-1", "ждём ответа").await;
+    clerk.see("#ask-2", "Уйдёт, когда придёт ответ").await;
+    clerk.see_not("#needed").await;
+    rig.order(json!({ "do": "release" })).await;
+    clerk.see("#ask-2", "есть ответ").await;
+    clerk.see_not("#ask-3").await;
+    picture(&cluster, &clerk, "answered").await;
+    clerk.click("#ask-1 a").await;
+    clerk.see("#answer dd", "УЧЕБНЫЙ ПРИМЕР").await;
+    clerk.is_accessible().await;
+    picture(&cluster, &clerk, "extract").await;
+    let saved =
+        "return fetch(document.querySelector('[data-role=received] a').href).then((answer) => answer.text())";
+    let saved = clerk.client.execute(saved, Vec::new()).await.expect("a download");
+    assert!(saved.as_str().is_some_and(|xml| xml.contains("FNSVipULResponse")), "{saved}");
+
+    // A slip in a УИН is seen while it is typed, and is not sent.
+    other(&clerk, "gmp.charges-by-uin").await;
+    clerk.fill("f.uin", "1881 0000 0000 0000 0068").await;
+    clerk.see(".checked", "не сходится контрольное число").await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#ask .wrong", "не сходится контрольное число").await;
+    picture(&cluster, &clerk, "slip").await;
+    clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#answer h2", "Сведений нет").await;
+    clerk.see("#advice", "Это ответ, а не сбой").await;
+
+    // Of three charges one is to be paid. A reader of codes gets from the sheet what the charge says.
+    other(&clerk, "gmp.charges-by-payer").await;
+    clerk.press("Отправить запрос").await;
+    clerk.see("[data-standing=annulled]", "аннулировано").await;
+    clerk.see("[data-standing=due]", "Учебное ведомство").await;
+    clerk.see_not(":is([data-standing=paid], [data-standing=annulled]) button").await;
+    clerk.is_accessible().await;
+    picture(&cluster, &clerk, "charges").await;
+    let told = v1::GetAnswerRequest { case_id: case.clone(), number: 4, ..Default::default() };
+    let uin = desk.call(told).await.expect("an answer").answer.expect("charges").charges.remove(0).uin;
+    clerk.count_prints().await;
+    clerk.press("Платёжный документ").await;
+    clerk.has_printed(1).await;
+    assert!(clerk.paper().await.contains(&uin));
+    picture(&cluster, &clerk, "payment").await;
+    // A screen has two points for a module where a printer has a dozen: the reader is held closer.
+    let closer = "const code = document.querySelector('[data-sheet]').contentDocument.querySelector('.qr');
+        const side = 5 * code.viewBox.baseVal.width;
+        code.style.cssText = `position: fixed; top: 0; left: 0; padding: 24px; background: #fff; width: ${side}px; height: ${side}px`";
+    clerk.client.execute(closer, Vec::new()).await.expect("a code");
+    let sheet = picture(&cluster, &clerk, "code").await;
+    let read = Command::new("zbarimg")
+        .args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary"])
+        .arg(sheet)
+        .output();
+    let expected = format!(
+        "ST00012|Name=УФК по Учебной области (Учебное ведомство)|PersonalAcc=03100643000000019900|BankName=Учебный банк|\
+         BIC=019900001|CorrespAcc=40102810000000000099|Sum=200000|Purpose=Учебная пошлина за регистрацию права|\
+         PayeeINN=9900000017|KPP=990001001|CBC=18810806000010003110|OKTMO=99701000|UIN={uin}|DrawerStatus=01|PaytReason=0|\
+         TaxPeriod=0|DocNo=0|DocDate=0|"
+    );
+    assert_eq!(
+        String::from_utf8_lossy(&read.expect("zbarimg, which `make setup` installs").stdout),
+        expected
+    );
+    clerk.go(&format!("{home}/cases/{case}")).await;
+    clerk.see("#prints td", "Платёжный документ").await;
+
+    // A person's account: ЕСИА refuses a document, the officer mends it. Then the exchange is paused.
+    let case = channel::accepted_case(&desk, 9999).await.expect("a case");
+    let form = format!("{home}/cases/{case}/ask/esia.register/1");
+    clerk.go(&form).await;
+    clerk.see("#ask .lacking", "записывает администратор").await;
+    let (person_id, snils) = (people::OFFICER.into(), "12345678964".into());
+    cluster.admin().call(v1::PutSignatoryRequest { meta: None, person_id, snils }).await.expect("a СНИЛС");
+    clerk.go(&form).await;
+    assert_eq!(clerk.value("f.birth_date").await, "29.02.1980");
+    clerk.click("[name='f.gender'] [value=M]").await;
+    clerk.fill("f.phone", "8 900 000-00-01").await;
+    clerk.see("#ask dd", "12345678964").await;
+    clerk.see("[data-holds=phone] .right", "ошибок не видно").await;
+    clerk.is_accessible().await;
+    picture(&cluster, &clerk, "account").await;
+    clerk.press("Отправить запрос").await;
+    clerk.see("#summary", "Документ не прошёл проверку").await;
+    picture(&cluster, &clerk, "refused").await;
+    clerk.press("Изменить и отправить").await;
+    clerk.fill("f.number", "009998").await;
+    clerk.press("Отправить запрос").await;
+    clerk.see("#summary", "Учётная запись зарегистрирована").await;
+    let pause = v1::PauseChannelRequest { meta: None, channel: "smev".into(), reason: "работы".into() };
+    cluster.admin().call(pause).await.expect("a pause");
+    clerk.press("Повторить запрос").await;
+    clerk.see("#advice", "Администратор приостановил обмен").await;
+    clerk.press("Не ждать ответа").await;
+    clerk.see("#ask-3", "отменён").await;
+}

@@ -1,0 +1,220 @@
+//! An officer signs in the page: by the CryptoPro plug-in, for which a stand-in speaks, and by a file.
+
+use super::{
+    home,
+    scans::{choose, sample},
+};
+use base64::{Engine, prelude::BASE64_STANDARD};
+use okno_client::v1::{self as proto, advance_case_request::Step};
+use okno_e2e::{
+    accounts,
+    browser::Browser,
+    cluster::Cluster,
+    people, queue,
+    rig::{self, Rig},
+    signer::{OFFICER_SNILS, sign},
+};
+use serde_json::json;
+
+const KEEPER: &str = "berezina";
+const PLUG_IN: &str = "[data-plug-in]";
+
+/// What the extension's script puts into a page, with objects as strict as the real ones: properties are promises and are set by
+/// `propset_`. It computes nothing: `asked` has what is to be signed, and the test answers.
+const STAND_IN: &str = r"
+    const object = (properties, methods = {}) => {
+        for (const name of Object.keys(properties)) {
+            Object.defineProperty(methods, name, { get: async () => properties[name] });
+            methods[`propset_${name}`] = async (value) => { properties[name] = value; };
+        }
+        return methods;
+    };
+    const certificate = (Thumbprint, SubjectName, ValidToDate, Value = '1.2.643.7.1.1.1.1') => object({ Thumbprint, SubjectName, ValidToDate }, {
+        HasPrivateKey: async () => true,
+        PublicKey: async () => object({ Algorithm: object({ Value }) }),
+    });
+    const all = [
+        certificate('colleague', 'CN=МФЦ, SN=Примеров, G=Борис Петрович', '2099-01-01T12:00:00.000Z'),
+        certificate('expired', 'CN=Образцова', '2020-01-01T12:00:00.000Z'),
+        certificate('rsa', 'CN=localhost', '2099-01-01T12:00:00.000Z', '1.2.840.113549.1.1.1'),
+        certificate('officer', 'CN=Образцова Анна Ивановна, O=МФЦ', '2099-01-01T12:00:00.000Z'),
+    ];
+    const makers = {
+        'CAdESCOM.About': () => object({}),
+        'CAdESCOM.Store': () => object({ Certificates: object({ Count: all.length }, { Item: async (place) => all[place - 1] }) }, { Open: async () => {}, Close: async () => {} }),
+        'CAdESCOM.CPSigner': () => object({ Certificate: null }),
+        'CAdESCOM.HashedData': () => object({ Algorithm: 0, DataEncoding: 0 }, { bytes: '', async Hash(piece) {
+            if (await this.Algorithm !== 101 || await this.DataEncoding !== 1) throw { message: 'another digest' };
+            this.bytes += atob(piece);
+        } }),
+        'CAdESCOM.CadesSignedData': () => object({}, { async SignHash(hashed, signer, kind) {
+            if (kind !== 1) throw { message: 'no address of a time-stamp service' };
+            const holder = await (await signer.Certificate).Thumbprint;
+            return new Promise((answer, refuse) => { window.asked = { holder, content: btoa(hashed.bytes), answer, refuse }; });
+        } }),
+    };
+    const plugin = { CreateObjectAsync: async (name) => makers[name]() };
+    window.cpcsp_chrome_nmcades = { check_chrome_plugin(loaded, failed) {
+        cadesplugin.async_spawn(function* (given) {
+            const found = yield Promise.resolve(plugin);
+            yield found.CreateObjectAsync('CAdESCOM.About');
+            cadesplugin.set(found);
+            given[0]();
+        }, loaded, failed);
+    } };
+    addEventListener('message', ({ data }) => { if (data === 'cadesplugin_echo_request') postMessage('cadesplugin_loaded', '*'); });
+";
+
+/// Checks the page, and keeps a picture of it where `OKNO_SHOTS` names a folder.
+async fn look(browser: &Browser, name: &str) {
+    browser.is_accessible().await;
+    if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
+        let picture = browser.client.screenshot().await.expect("a picture");
+        std::fs::write(std::path::Path::new(&folder).join(format!("signing-{name}.png")), picture)
+            .expect("written");
+    }
+}
+
+/// Presses the plug-in's button with this certificate chosen, and waits until it is asked to sign.
+async fn ask(browser: &Browser, holder: &str) {
+    browser.click(&format!(".which option[value={holder}]")).await;
+    browser.click(PLUG_IN).await;
+    browser.until("a call of the plug-in", "return !!window.asked", Vec::new()).await;
+}
+
+/// Signs what the plug-in was given, with the certificate that it was given.
+async fn answer(browser: &Browser, rig: &Rig) {
+    let asked = browser
+        .client
+        .execute("return [asked.holder, asked.content]", Vec::new())
+        .await
+        .expect("it was asked");
+    let [holder, content]: [String; 2] = serde_json::from_value(asked).expect("two texts");
+    let signature =
+        BASE64_STANDARD.encode(sign(rig, &holder, &BASE64_STANDARD.decode(content).expect("base64")).await);
+    let script = r"asked.answer(arguments[0].replace(/.{64}/g, '$&\r\n')); window.asked = null";
+    browser.client.execute(script, vec![json!(signature)]).await.expect("answered");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
+    let mut cluster = Cluster::prepare(3);
+    cluster.set("web", "second_factor", Vec::<String>::new());
+    let mut rig = Rig::prepare(&cluster, &[]).await;
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    accounts::open(&cluster, people::OFFICER).await;
+    queue::levelled(&cluster).await;
+    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    let (home, browser) = (home(&cluster, 1), Browser::open().await);
+    browser.sign_in(&home, KEEPER).await;
+    browser.go(&format!("{home}/admin/people/one?id={}", people::OFFICER)).await;
+    browser.fill("snils", "112-233-445 59").await;
+    browser.press("Сохранить СНИЛС").await;
+    browser.see("#trouble", "проверьте номер").await;
+    browser.fill("snils", OFFICER_SNILS).await;
+    browser.press("Сохранить СНИЛС").await;
+    browser.see(".note.good", "СНИЛС").await;
+    look(&browser, "person").await;
+
+    let desk = cluster.officer();
+    let case = desk.open(1).await.expect("a case");
+    let document = desk.add(&case, "0000 000001").await.expect("a document");
+    browser.sign_in(&home, people::OFFICER).await;
+    browser.go(&format!("{home}/cases/{case}/scans/{document}")).await;
+    choose(&browser, "#add", &[sample("page.jpg")]).await;
+    browser.click(PLUG_IN).await;
+    browser.see("#trouble", "не установлен").await;
+
+    browser.client.execute(STAND_IN, Vec::new()).await.expect("the stand-in");
+    browser.click(PLUG_IN).await;
+    browser.see(".which", "Выберите сертификат").await;
+    let offered = browser
+        .client
+        .execute("return [...document.querySelectorAll('.which option')].map((one) => one.text)", Vec::new())
+        .await;
+    assert_eq!(
+        offered.expect("options"),
+        json!(["Примеров Борис Петрович, до 01.01.2099", "Образцова Анна Ивановна, до 01.01.2099"])
+    );
+    ask(&browser, "officer").await;
+    browser
+        .client
+        .execute(
+            "asked.refuse({ message: 'Действие отменено пользователем' }); window.asked = null",
+            Vec::new(),
+        )
+        .await
+        .expect("cancelled");
+    browser.see("#trouble", "КриптоПро сообщает: Действие отменено").await;
+    ask(&browser, "colleague").await;
+    answer(&browser, &rig).await;
+    browser.see("#trouble", "подпись другого человека").await;
+    look(&browser, "refused").await;
+    ask(&browser, "officer").await;
+    answer(&browser, &rig).await;
+    browser.see("#scan-whole .note.good", "подпись верна Образцова Анна Ивановна").await;
+
+    // A decision, by the plug-in.
+    desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
+    let request = proto::RequestInteragencyStep {
+        authority: "rosreestr".into(),
+        subject: "<b>Выписка</b>".into(),
+    };
+    desk.step(&case, Step::RequestInteragency(request)).await.expect("asked");
+    browser.press("Готово: к делу").await;
+    browser.click("main [href$='/signatures']").await;
+    browser.click("#signable [href$='/decision/1']").await;
+    browser.see("#statement", "Решение № 1: Документы приняты").await;
+    look(&browser, "statement").await;
+    browser.click(PLUG_IN).await;
+    ask(&browser, "officer").await;
+    answer(&browser, &rig).await;
+    browser.see(".note.good", "Подпись проверена и сохранена").await;
+    browser.see_not("#signable [href$='/decision/1']").await;
+
+    // A request, by a file, while the signer is away.
+    browser.click("#signable [href$='/request/1']").await;
+    browser.see("#statement", "<b>Выписка</b>").await;
+    let text = browser
+        .client
+        .execute(
+            "return decodeURIComponent(document.querySelector('#to-sign').href.split(',')[1])",
+            Vec::new(),
+        )
+        .await;
+    let text = text.expect("the file to sign");
+    std::fs::write(
+        rig.keys.join("запрос.sig"),
+        sign(&rig, "officer", text.as_str().expect("a text").as_bytes()).await,
+    )
+    .expect("written");
+    rig.kill_signer();
+    choose(&browser, "#sign [type=file]", &[rig.keys.join("запрос.sig")]).await;
+    browser.press("Приложить подпись").await;
+    browser.see(".note", "проверить её сейчас нельзя").await;
+    let again = "#signatures tr:has(.unchecked) button";
+    browser.click(again).await;
+    browser.see("#trouble", "Проверка подписей сейчас не работает").await;
+    look(&browser, "away").await;
+    rig.start_signer().await;
+    browser.click(again).await;
+    browser.see(".note.good", "Проверено заново: подпись верна").await;
+    browser.see_not("main .unchecked").await;
+    look(&browser, "list").await;
+
+    // A request that is signed before it leaves.
+    rig::install(&cluster).await;
+    browser.go(&format!("{home}/cases/{case}/ask/gmp.charges-by-uin/1")).await;
+    browser.client.execute(STAND_IN, Vec::new()).await.expect("the stand-in");
+    browser.fill("f.uin", "1881 0000 0000 0000 0001").await;
+    browser.press("Подписать и отправить").await;
+    browser.see("#statement", "УИН: 18810000000000000001").await;
+    look(&browser, "unsent").await;
+    browser.click(PLUG_IN).await;
+    ask(&browser, "officer").await;
+    answer(&browser, &rig).await;
+    browser.click("#question [href$='/signatures']").await;
+    browser.see("#signatures", "Запрос № 2: Начисление по УИН").await;
+}

@@ -1,0 +1,53 @@
+//! Another production calendar is loaded while cases are open (R-C2): the leader has those counted anew that it changes, also one
+//! that takes over meanwhile.
+
+use okno_client::v1 as proto;
+use okno_e2e::{calendars::with_holiday, cluster::Cluster, desk::Desk, eventually, people};
+use proto::{advance_case_request::Step, case_filter::By};
+use std::time::Duration;
+
+/// Two passes over all cases, and the pause between them.
+const SOON: Duration = Duration::from_secs(60);
+
+async fn due_on(desk: &Desk, day: &str) -> Vec<String> {
+    let by = proto::case_filter::DeadlineFilter {
+        office: people::QUIET_OFFICE.into(),
+        from: day.into(),
+        to: day.into(),
+    };
+    let filter = Some(proto::CaseFilter { by: Some(By::Deadline(by)) });
+    let request = proto::ListCasesRequest { filter, page_size: 100, ..proto::ListCasesRequest::default() };
+    desk.call(request).await.expect("a list").cases.into_iter().map(|case| case.case_id).collect()
+}
+
+#[tokio::test]
+async fn open_cases_are_counted_anew_by_another_calendar() {
+    let cluster = Cluster::start(1).await;
+    let officer = cluster.officer();
+    let mut cases = Vec::new();
+    for visitor in 0..20 {
+        let case = officer.open(visitor).await.expect("a case");
+        officer.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
+        cases.push(case);
+    }
+    let before = officer.case(&cases[0]).await.expect("a case").deadline.expect("accepted").date;
+    assert_eq!(due_on(&officer, &before).await.len(), cases.len());
+
+    cluster.admin().load_catalogue(&with_holiday(&before)).await.expect("a good calendar");
+    eventually("nothing is due on a holiday", SOON, async || {
+        let left = due_on(&officer, &before).await;
+        if left.is_empty() { Ok(()) } else { Err(format!("{} are", left.len())) }
+    })
+    .await;
+    let case = officer.case(&cases[0]).await.expect("a case");
+    let after = case.deadline.expect("accepted").date;
+    assert!(after > before, "{after}");
+    assert_eq!(due_on(&officer, &after).await.len(), cases.len());
+    let last = case.steps.last().expect("steps");
+    assert_eq!((last.step.as_str(), last.note.as_str()), ("recount", format!("{before} → {after}").as_str()));
+
+    // Once is enough, also when the same files are loaded again.
+    cluster.admin().load_catalogue(&with_holiday(&before)).await.expect("the same");
+    let again = officer.case(&cases[0]).await.expect("a case");
+    assert_eq!(again.steps.len(), case.steps.len());
+}

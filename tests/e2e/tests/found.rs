@@ -1,0 +1,188 @@
+//! What officers do all day besides the main job, on three real nodes: they find a case by a name or a telephone, put right what
+//! was written down wrongly, and record consultations (R-C6, R-C9).
+
+use okno_client::v1 as proto;
+use okno_e2e::{
+    cluster::{Cluster, bare, sibling},
+    desk::{self, Desk},
+    eventually, people,
+};
+use proto::{CaseFilter, applicant::Kind, case_filter::By};
+use std::{fs, time::Duration};
+
+const SOON: Duration = Duration::from_secs(10);
+
+fn by_name(office: &str, text: &str) -> By {
+    By::Name(proto::case_filter::TextFilter { office: office.into(), text: text.into() })
+}
+
+fn by_phone(text: &str) -> By {
+    By::Phone(proto::case_filter::TextFilter { office: people::QUIET_OFFICE.into(), text: text.into() })
+}
+
+fn by_officer(officer: &str) -> By {
+    By::Officer(proto::case_filter::OfficerFilter { officer: officer.into() })
+}
+
+/// Every page of a list, two cases at a time.
+async fn list(desk: &Desk, by: By) -> Result<Vec<String>, okno_client::CallError> {
+    let filter = Some(CaseFilter { by: Some(by) });
+    let mut request = proto::ListCasesRequest { filter, page_size: 2, ..Default::default() };
+    let mut found = Vec::new();
+    loop {
+        let page = desk.call(request.clone()).await?;
+        found.extend(page.cases.into_iter().map(|case| case.case_id));
+        if page.next_page_token.is_empty() {
+            return Ok(found);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// What `oknoctl` prints as an officer.
+fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> String {
+    let command =
+        bare(&sibling("oknoctl")).arg("--config").arg(&cluster.file.context).args(arguments).output();
+    let output = command.expect("oknoctl can be started");
+    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).expect("text")
+}
+
+/// A visitor with this name and telephone.
+fn visitor(n: u32, last_name: &str, phone: &str) -> proto::Applicant {
+    let mut person = people::person(n);
+    person.name = Some(proto::PersonName { last_name: last_name.into(), ..person.name.unwrap_or_default() });
+    person.contact = Some(proto::Contact { phone: phone.into(), ..Default::default() });
+    proto::Applicant { kind: Some(Kind::Person(person)) }
+}
+
+#[tokio::test]
+async fn a_case_is_found_by_name_and_its_applicant_put_right() {
+    let cluster = Cluster::start(3).await;
+    let officer = cluster.officer();
+    let mut cases = Vec::new();
+    for n in 0..3 {
+        let applicants = vec![visitor(n, "Семёнава", "+7 900 000-00-01")];
+        let request = proto::OpenCaseRequest { applicants, ..desk::open(people::QUIET_OFFICE, n) };
+        cases.push(officer.call(request).await.unwrap().case_id);
+    }
+    let newest: Vec<_> = cases.iter().rev().cloned().collect();
+    // One that was opened in the first second of the cluster is brought up to date in the background.
+    eventually("all cases are found by name", SOON, async || {
+        match list(&officer, by_name(people::QUIET_OFFICE, "семен")).await {
+            Ok(found) if found == newest => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+    assert_eq!(list(&officer, by_phone("89000000001")).await.unwrap(), newest);
+    assert_eq!(list(&officer, by_officer(people::OFFICER)).await.unwrap(), cases);
+
+    // The wrong letter is put right.
+    let applicants = vec![visitor(0, "Семёнова", "+7 900 000-00-01")];
+    let correct = proto::CorrectApplicantsRequest {
+        case_id: cases[0].clone(),
+        applicants,
+        reason: "опечатка".into(),
+        ..Default::default()
+    };
+    assert_eq!(officer.call(correct.clone()).await.unwrap().warnings, Vec::<String>::new());
+    assert_eq!(list(&officer, by_name(people::QUIET_OFFICE, "Cеменова")).await.unwrap(), [cases[0].clone()]);
+    let request = proto::GetCaseHistoryRequest { case_id: cases[0].clone(), ..Default::default() };
+    let events = officer.call(request).await.unwrap().events;
+    let told =
+        events.iter().find(|event| event.kind == "applicants_corrected").expect("it stands in the history");
+    assert!(told.text.contains("last name Семёнава → Семёнова (reason: опечатка)"), "{}", told.text);
+
+    // The same from the command line, where only what is given changes.
+    oknoctl(&cluster, &["case", "correct", &cases[1], "--phone", "89000000002", "--reason", "новый номер"]);
+    let found =
+        oknoctl(&cluster, &["case", "list", "--office", people::QUIET_OFFICE, "--phone", "+79000000002"]);
+    assert!(found.contains(&cases[1]) && found.contains("Семёнава"), "{found}");
+    let found = oknoctl(&cluster, &["case", "list", "--officer", people::OFFICER]);
+    assert!(cases.iter().all(|case| found.contains(case)), "{found}");
+
+    // Another office finds and changes nothing here.
+    let stranger = cluster.desk("operator", &people::writer(0));
+    assert_eq!(stranger.call(correct).await.unwrap_err().reason(), "OFFICE_FOREIGN");
+    let foreign = list(&stranger, by_name(people::QUIET_OFFICE, "семен")).await.unwrap_err();
+    assert_eq!(foreign.reason(), "OFFICE_FOREIGN");
+    assert_eq!(list(&stranger, by_officer(people::OFFICER)).await.unwrap(), Vec::<String>::new());
+    assert_eq!(list(&officer, by_phone("нет")).await.unwrap_err().reason(), "FIELD_INVALID");
+
+    // Who looked for whom is recorded, and the names are not.
+    let logs = eventually("the reads are recorded", SOON, async || {
+        let log =
+            |node| fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap_or_default();
+        let logs: String = cluster.ids().into_iter().map(log).collect();
+        let recorded = logs.contains("list name=") && logs.contains("list phone=");
+        recorded.then_some(logs).ok_or("not yet")
+    })
+    .await;
+    for text in ["СЕМЕН", "семен", "Семён", "9000000001"] {
+        assert!(!logs.contains(text), "{text} stands in the security log");
+    }
+    cluster.assert_alike().await;
+}
+
+#[tokio::test]
+async fn consultations_are_recorded_listed_and_counted() {
+    let cluster = Cluster::start(3).await;
+    let officer = cluster.officer();
+    let request = |note: &str| proto::RecordConsultationRequest {
+        office: people::QUIET_OFFICE.into(),
+        window: "3".into(),
+        service: people::SERVICE.into(),
+        note: note.into(),
+        ..Default::default()
+    };
+    eventually("the cluster has reached its level", SOON, async || {
+        officer.call(request("сроки")).await.map(drop).map_err(|error| error.to_string())
+    })
+    .await;
+    let second = officer.call(request("документы")).await.unwrap().consultation.expect("recorded");
+    assert_eq!((second.number, second.officer.as_str()), (2, people::OFFICER));
+    let ticket =
+        cluster.desk("kiosk", "hall-tikhaya").take_ticket(people::QUIET_OFFICE, people::SERVICE).await;
+    let ticket = desk::reference(&ticket.unwrap());
+    let day = ticket.day.clone();
+    let with_ticket = proto::RecordConsultationRequest { ticket: Some(ticket.clone()), ..request("") };
+    officer.call(with_ticket).await.unwrap();
+
+    let office = people::QUIET_OFFICE;
+    let told = oknoctl(&cluster, &["queue", "consult", "--office", office, "--note", "по телефону"]);
+    assert_eq!(told.trim(), "consultation 4 recorded");
+    let told = oknoctl(&cluster, &["queue", "consultations", "--office", office, "--day", &day]);
+    assert!(told.contains("сроки") && told.contains("по телефону"), "{told}");
+
+    let list = proto::ListConsultationsRequest {
+        office: people::QUIET_OFFICE.into(),
+        day: day.clone(),
+        page_size: 2,
+        ..Default::default()
+    };
+    let first = officer.call(list.clone()).await.unwrap();
+    let notes: Vec<_> = first.consultations.iter().map(|one| one.note.as_str()).collect();
+    assert_eq!(notes, ["сроки", "документы"]);
+    let rest = officer
+        .call(proto::ListConsultationsRequest { page_token: first.next_page_token, ..list.clone() })
+        .await
+        .unwrap();
+    assert_eq!((rest.consultations.len(), rest.next_page_token.as_str()), (2, ""));
+    assert_eq!(rest.consultations[0].ticket, Some(ticket));
+    let stranger = cluster.desk("operator", &people::writer(0));
+    assert_eq!(stranger.call(list).await.unwrap_err().reason(), "OFFICE_FOREIGN");
+
+    let request = proto::GetQueueStatisticsRequest {
+        office: people::QUIET_OFFICE.into(),
+        from: day.clone(),
+        to: day,
+        ..Default::default()
+    };
+    let told = officer.call(request).await.unwrap();
+    assert_eq!(told.all.expect("all").consultations, 4);
+    assert_eq!(
+        (told.services[people::SERVICE].consultations, told.officers[people::OFFICER].consultations),
+        (3, 4)
+    );
+}

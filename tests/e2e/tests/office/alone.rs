@@ -1,0 +1,338 @@
+//! A reception that the line's end does not end.
+
+use okno_client::{Class, v1 as proto};
+use okno_e2e::{
+    cluster::{Cluster, shipped_catalogue},
+    desk::{self, Desk},
+    eventually,
+    office::{self, Machine, Setup, WITHIN},
+    people::{self, QUIET_OFFICE as OFFICE},
+    queue,
+};
+use proto::advance_case_request::Step;
+use std::time::{Duration, Instant};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+/// The document that is being added when the line breaks.
+const IN_DOUBT: &str = "договор";
+
+fn tomorrow() -> String {
+    let now = jiff::Timestamp::try_from(desk::now()).unwrap();
+    jiff::tz::Offset::constant(7).to_datetime(now).date().tomorrow().unwrap().to_string()
+}
+
+async fn book(desk: &Desk, slot: prost_types::Timestamp, reference: &str) -> proto::Booking {
+    let request = proto::BookSlotRequest {
+        office: OFFICE.into(),
+        purpose: proto::VisitPurpose::Apply.into(),
+        service: people::SERVICE.into(),
+        slot: Some(slot),
+        reference: reference.into(),
+        ..Default::default()
+    };
+    desk.call(request).await.expect("the slot is free").booking.unwrap()
+}
+
+/// A case whose result lies in the office.
+async fn ready_for_issue(officer: &Desk) -> String {
+    let case = office::apply(officer, OFFICE, 1).await.unwrap().case_id;
+    for step in [
+        Step::SendToAuthority(proto::SendToAuthorityStep { register_number: "Р-1".into() }),
+        Step::ReceiveResult(proto::ReceiveResultStep { reference: "№ 7".into(), note: String::new() }),
+        Step::MakeReady(proto::MakeReadyStep::default()),
+    ] {
+        officer.step(&case, step).await.unwrap();
+    }
+    case
+}
+
+async fn end_the_service(cluster: &Cluster) {
+    let (mut files, code) = (shipped_catalogue(), format!("code = \"{}\"\n", people::SERVICE));
+    let file = files.iter_mut().find(|file| file.text.contains(&code)).unwrap();
+    file.text = file.text.replace(&code, &format!("{code}active = false\n"));
+    cluster.admin().load_catalogue(&files).await.unwrap();
+}
+
+async fn is_offered(desk: &Desk) -> bool {
+    let request = proto::GetServiceRequest { code: people::SERVICE.into(), ..Default::default() };
+    desk.call(request).await.unwrap().service.unwrap().active
+}
+
+/// Sends the form of the locked machine's page; returns head and body of the answer.
+async fn type_code(machine: &Machine, code: &str) -> String {
+    let (mut stream, body) =
+        (tokio::net::TcpStream::connect(machine.web).await.unwrap(), format!("code={code}"));
+    let head = "POST /unlock HTTP/1.0\r\ncontent-type: application/x-www-form-urlencoded\r\ncontent-length";
+    stream.write_all(format!("{head}: {}\r\n\r\n{body}", body.len()).as_bytes()).await.unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.unwrap();
+    answer
+}
+
+/// What a visitor's papers and the law's deadlines rest on.
+fn on_paper(case: &proto::Case) -> impl PartialEq + std::fmt::Debug {
+    let mut case = case.clone();
+    // Both sides have done that one command, each at its own moment; the cluster's stands.
+    for document in case.documents.iter_mut().filter(|document| document.reference == IN_DOUBT) {
+        document.added_at = None;
+    }
+    (case.number, case.receipt_code, case.state, case.deadline, case.opened_at, case.documents, case.steps)
+}
+
+#[tokio::test]
+async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it_once() {
+    let (cluster, time) = office::cluster(3).await;
+    let day = tomorrow();
+    queue::settle(&cluster, |settings| {
+        let open = proto::OpenDay { day: day.clone(), opens_minute: 0, closes_minute: 1_440 };
+        settings.special_days = Some(proto::SpecialDays { days: vec![open] });
+    })
+    .await;
+    let (at_centre, portal) = (cluster.officer(), cluster.desk("portal", "region"));
+    let ready = ready_for_issue(&at_centre).await;
+    let head = office::account_with_factor(&cluster, people::HEAD).await;
+    let (clerk, kiosk) = (office::officer(&cluster).await, office::kiosk(&cluster).await);
+    let mut machine = Machine::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
+    let (officer, kiosk) = (machine.sign_in(&clerk).await.unwrap(), machine.sign_in(&kiosk).await.unwrap());
+
+    // It begins through the cluster.
+    kiosk.take_ticket(OFFICE, people::SERVICE).await.unwrap();
+    let ticket = officer.call_next(OFFICE, "1").await.unwrap();
+    officer.begin(&ticket, "1").await.unwrap();
+    let open = proto::OpenCaseRequest {
+        meta: desk::meta(desk::request_id(), 1),
+        ticket: Some(desk::reference(&ticket)),
+        ..desk::open(OFFICE, 2)
+    };
+    let case = officer.call(open.clone()).await.unwrap().case_id;
+    assert_eq!(officer.add(&case, "паспорт").await.unwrap(), 1);
+    machine.settled().await;
+    eventually("the cluster has the case", WITHIN, async || at_centre.case(&case).await).await;
+
+    // The worst moment: the cluster gets the next command, and its answer never comes.
+    machine.line.deafen();
+    let broken = Instant::now();
+    let add = proto::AddDocumentRequest {
+        meta: desk::meta(desk::request_id(), 1),
+        ..desk::document(&case, IN_DOUBT)
+    };
+    assert_eq!(officer.call(add.clone()).await.unwrap().document_number, 2);
+    println!("from the broken line to the next accepted command: {:?}", broken.elapsed());
+    machine.line.cut();
+    assert!(machine.wait("alone").await.alone_since_ms.is_some());
+    assert_eq!(
+        officer.call(open.clone()).await.unwrap().case_id,
+        case,
+        "the office knows the cluster's requests"
+    );
+
+    let accept = desk::advance(&case, Step::Accept(proto::AcceptStep::default()));
+    let accept = proto::AdvanceCaseRequest { meta: desk::meta(desk::request_id(), 1), ..accept };
+    let accepted = officer.call(accept.clone()).await.unwrap();
+    let first = officer.case(&case).await.unwrap();
+    assert!(!first.number.is_empty() && first.deadline.is_some(), "{first:?}");
+    let print =
+        proto::PrintCaseFormRequest { case_id: case.clone(), form: "receipt".into(), ..Default::default() };
+    let receipt = officer.call(print).await.unwrap();
+    let letters = |text: &str| text.replace(|letter: char| !letter.is_alphanumeric(), "");
+    assert!(
+        letters(&receipt.sheet).contains(&letters(&first.number)) && receipt.print.is_some(),
+        "{receipt:?}"
+    );
+    officer.finish(&ticket, "1").await.unwrap();
+
+    // The head signs in, with the second factor and not without, and receives a visitor from the kiosk on.
+    let without = office::Account { factor: None, ..head.clone() };
+    assert_eq!(machine.sign_in(&without).await.err().unwrap().class(), Class::Refused);
+    let head = machine.sign_in(&head).await.unwrap();
+    let second = office::receive(&kiosk, &head, OFFICE, "2", 3).await.unwrap();
+    assert_ne!(second.number, first.number);
+    assert_ne!(second.ticket.as_ref().unwrap().number, ticket.number);
+    let issue = proto::IssueStep { received_by: "Посетителев".into(), paper_copy: false };
+    officer.step(&ready, Step::Issue(issue)).await.unwrap();
+    let issued = officer.case(&ready).await.unwrap();
+    let history = proto::GetCaseHistoryRequest { case_id: case.clone(), ..Default::default() };
+    assert_eq!(officer.call(history).await.unwrap_err().reason(), "LINE_NEEDED");
+
+    // Both sides book one slot, and the service ends.
+    let slots = proto::ListSlotsRequest {
+        read: None,
+        office: OFFICE.into(),
+        service: people::SERVICE.into(),
+        day: day.clone(),
+    };
+    let slot = officer.call(slots).await.unwrap().slots[20];
+    let bookings = [book(&officer, slot, "у окна").await, book(&portal, slot, "портал").await];
+    end_the_service(&cluster).await;
+    assert!(is_offered(&officer).await);
+    assert!(machine.status().await.unwrap().things > 0);
+    assert_eq!(at_centre.case(&second.case_id).await.unwrap_err().class(), Class::Refused);
+
+    // Less than a session's idle time.
+    time.forward(Duration::from_secs(20 * 60));
+    machine.line.mend();
+    machine.settled().await;
+    for paper in [&first, &second.case, &issued] {
+        eventually("the case as the office gave it", WITHIN, async || {
+            let kept = at_centre.case(&paper.case_id).await.map_err(|error| error.to_string())?;
+            if on_paper(&kept) == on_paper(paper) {
+                Ok(())
+            } else {
+                Err(format!("{kept:?}\nis not\n{paper:?}"))
+            }
+        })
+        .await;
+    }
+    assert_eq!(first.documents.len(), 2);
+    let tickets = at_centre.tickets(OFFICE).await.unwrap();
+    let states: Vec<_> = tickets.iter().map(proto::Ticket::state).collect();
+    assert_eq!(states, [proto::TicketState::Finished; 2], "{tickets:?}");
+    let listed = proto::ListBookingsRequest { office: OFFICE.into(), day, ..Default::default() };
+    let kept = at_centre.call(listed).await.unwrap().bookings;
+    assert_eq!(kept.len(), 2, "{kept:?}");
+    assert!(bookings.iter().all(|own| kept.iter().any(|kept| kept.booking == own.booking)), "{kept:?}");
+
+    // A person is told of both conflicts; the session that began alone goes on.
+    let tasks = eventually("tasks", WITHIN, async || {
+        let request = proto::ListOfficeTasksRequest { office: OFFICE.into(), ..Default::default() };
+        let tasks = head.call(request).await.map_err(|error| error.to_string())?.tasks;
+        if tasks.len() >= 3 { Ok(tasks) } else { Err(format!("{tasks:?}")) }
+    })
+    .await;
+    let mut found: Vec<_> =
+        tasks.iter().map(|task| (task.why.as_str(), task.case_id.as_str(), task.stands)).collect();
+    let mut expected =
+        [("SERVICE_ENDED", &*case, true), ("SERVICE_ENDED", &second.case_id, true), ("SLOT_TAKEN", "", true)];
+    found.sort_unstable();
+    expected.sort_unstable();
+    assert_eq!(found, expected, "{tasks:?}");
+    assert!(tasks.iter().all(|task| !task.in_office.is_empty() && !task.in_cluster.is_empty()), "{tasks:?}");
+
+    // What the office answered alone, the cluster answers alike.
+    machine.settled().await;
+    let again = officer.call(accept).await.unwrap();
+    assert_eq!((again.step_number, again.deadline), (accepted.step_number, accepted.deadline));
+    assert_eq!(officer.call(add).await.unwrap().document_number, 2);
+    assert_eq!(officer.call(open).await.unwrap().case_id, case);
+    assert_eq!(on_paper(&at_centre.case(&case).await.unwrap()), on_paper(&first));
+    assert!(!is_offered(&officer).await, "the copy has followed");
+
+    let log = machine.log();
+    assert!(
+        !log.contains(&machine.recovery) && !log.contains("Посетителев") && !log.contains(&people::snils(2)),
+        "{log}"
+    );
+    assert!(machine.terminate().await.success());
+    cluster.assert_alike().await;
+}
+
+#[tokio::test]
+async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost() {
+    let (mut cluster, _time) = office::cluster(3).await;
+    let clerk = office::officer(&cluster).await;
+    let mut machine = Machine::prepare(&cluster, Setup::default()).await;
+    let said = async |machine: &Machine, arguments: &[&str], code: i32| {
+        let output = machine.command(arguments).await;
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        said
+    };
+    for (arguments, code, words) in [
+        (&["check"][..], 0, "code = \"tikhaya\""),
+        (&["--set", "cluster.nodes=[\"node1\"]", "check"], 2, "cluster.nodes: \"node1\" is not host:port"),
+        (&["--set", "office.cod=x", "check"], 2, "unknown field `cod`"),
+        (&["--set", "office.code=rechnaya", "check"], 1, "/office/rechnaya, found"),
+        (&["serve"], 1, "has not joined"),
+        (&["status"], 1, "does it run?"),
+        (&["join", "--code", "AAAAA-BBBBB-CCCCC-DDDDD"], 1, "the invitation was not taken"),
+    ] {
+        let said = said(&machine, arguments, code).await;
+        assert!(said.contains(words), "{arguments:?}: {said}");
+    }
+    let lost = machine.join(&office::invite(&cluster, OFFICE, 0).await.0.to_lowercase()).await.unwrap();
+    machine.recovery = said(&machine, &["new-recovery-code"], 0).await.lines().last().unwrap().to_owned();
+    machine.run();
+    machine.settled().await;
+    assert!(said(&machine, &["status"], 0).await.contains("\"state\": \"linked\""));
+    let pair = cluster.identity("operator", people::OFFICER);
+    let stranger =
+        Desk::at(&cluster.file.cluster, desk::tls(&cluster.file, pair), vec![machine.clients.to_string()]);
+    assert_eq!(stranger.open(1).await.unwrap_err().reason(), "CERTIFICATE_WRONG_KIND");
+
+    // The leader falls silent in the middle of work: no call fails, and none is done twice.
+    let officer = machine.sign_in(&clerk).await.unwrap();
+    let case = officer.open(1).await.unwrap();
+    assert!(is_offered(&officer).await);
+    let leader = cluster.leader().await;
+    cluster.pause(leader);
+    let began = Instant::now();
+    for number in 1..=5 {
+        assert_eq!(officer.add(&case, &format!("бумага {number}")).await.unwrap(), number);
+    }
+    let went_alone = machine.log().contains("it works alone");
+    println!(
+        "five commands over a silent leader: {:?}; the office went alone: {went_alone}",
+        began.elapsed()
+    );
+    cluster.kill(leader);
+    machine.settled().await;
+    eventually("the cluster has every document once", WITHIN, async || {
+        match cluster.officer().case(&case).await {
+            Ok(case) if case.documents.len() == 5 => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+    eventually("the catalogue is read from the copy", WITHIN, async || {
+        is_offered(&officer).await;
+        machine
+            .metrics()
+            .await
+            .contains("okno_office_calls_total{way=\"copy\"}")
+            .then_some(())
+            .ok_or("not yet")
+    })
+    .await;
+
+    // A file goes up and comes down through a narrow line, and commands pass beside it.
+    machine.line.narrow(256, Duration::from_millis(20));
+    let bytes: Vec<u8> =
+        (0..128 * 1024_u32).map(|place| place.wrapping_mul(2_654_435_761).to_be_bytes()[0]).collect();
+    let there_and_back = async {
+        let file = officer.client.upload_file(OFFICE, "данные.bin", &bytes).await.unwrap();
+        officer.client.download_file(&file.id).await.unwrap().1
+    };
+    let (other, mut slowest) = (officer.open(2).await.unwrap(), Duration::ZERO);
+    let beside = async {
+        for number in 1..=12 {
+            let began = Instant::now();
+            assert_eq!(officer.add(&other, &format!("бумага {number}")).await.unwrap(), number);
+            slowest = slowest.max(began.elapsed());
+        }
+    };
+    let spells = machine.log().matches("it works alone").count();
+    assert!(tokio::join!(there_and_back, beside).0 == bytes);
+    let spells = machine.log().matches("it works alone").count() - spells;
+    println!("the slowest command beside a file: {slowest:?}; spells alone: {spells}");
+
+    // A power cut without the line: every address shows why, and comes back by itself.
+    machine.line.cut();
+    machine.kill();
+    machine.run();
+    machine.wait("locked").await;
+    let page = okno_e2e::http::get(machine.web, "/board").await.unwrap();
+    assert!(page.contains("refresh: 3") && page.contains("Офисный сервер заперт"), "{page}");
+    assert!(machine.unlock(&lost).await.unwrap_err().contains("was replaced"));
+    assert!(type_code(&machine, "AAAAA").await.contains("В коде опечатка"));
+    let opened = type_code(&machine, &machine.recovery).await;
+    assert!(opened.contains("303 See Other"), "{opened}");
+    machine.wait("alone").await;
+    eventually("the pages are back", WITHIN, async || {
+        match okno_e2e::http::get(machine.web, "/nodes").await {
+            Ok(page) if page.starts_with("HTTP/1.1 200") => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+    assert_eq!(officer.add(&case, "бумага 6").await.unwrap(), 6);
+}

@@ -1,0 +1,189 @@
+//! What lies on the machine's disk, and who opens it.
+
+use okno_client::v1 as proto;
+use okno_e2e::{
+    cluster::{bare, sibling},
+    desk::{self, Desk},
+    office::{self, Machine, PASSWORD, Setup, WITHIN},
+    people::{self, QUIET_OFFICE as OFFICE},
+};
+use proto::advance_case_request::Step;
+use std::{collections::BTreeSet, os::unix::fs::PermissionsExt, time::Duration};
+
+const NAME: &str = "Невидимкина";
+const TELEPHONE: &str = "9005550177";
+const SCAN: &[u8] = include_bytes!("../../samples/page.jpg");
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// What a reception leaves behind.
+struct Papers {
+    case: proto::Case,
+    scan: String,
+    sheet: String,
+    print: String,
+}
+
+async fn receive(officer: &Desk) -> Papers {
+    let mut person = people::person(1);
+    person.name.as_mut().unwrap().last_name = NAME.into();
+    person.contact = Some(proto::Contact { phone: format!("+7{TELEPHONE}"), ..Default::default() });
+    let applicants = vec![proto::Applicant { kind: Some(proto::applicant::Kind::Person(person)) }];
+    let open = proto::OpenCaseRequest { applicants, ..desk::open(OFFICE, 1) };
+    let case_id = officer.call(open).await.unwrap().case_id;
+    let document = officer.add(&case_id, "0000 000001").await.unwrap();
+    let name = format!("{NAME}.jpg");
+    let scan = officer.client.upload_file(OFFICE, &name, SCAN).await.unwrap().id;
+    let files = vec![proto::NamedFile { id: scan.clone(), name }];
+    officer
+        .call(proto::AddScanRequest { meta: None, case_id: case_id.clone(), document, files })
+        .await
+        .unwrap();
+    officer.step(&case_id, Step::Accept(proto::AcceptStep::default())).await.unwrap();
+    let form = proto::PrintCaseFormRequest {
+        case_id: case_id.clone(),
+        form: "receipt".into(),
+        ..Default::default()
+    };
+    let printed = officer.call(form).await.unwrap();
+    assert!(printed.sheet.contains(NAME), "{}", printed.sheet);
+    let print = printed.print.unwrap_or_else(|| panic!("not kept: {}", printed.not_kept)).file.unwrap().id;
+    Papers { case: officer.case(&case_id).await.unwrap(), scan, sheet: printed.sheet, print }
+}
+
+async fn assert_kept(officer: &Desk, papers: &Papers) {
+    let case = officer.case(&papers.case.case_id).await.unwrap();
+    assert!(!case.number.is_empty());
+    assert_eq!((case.number, case.applicants), (papers.case.number.clone(), papers.case.applicants.clone()));
+    assert!(officer.client.download_file(&papers.scan).await.unwrap().1 == SCAN, "the scan differs");
+    let again = proto::GetSheetRequest { file: papers.print.clone(), read: None };
+    assert_eq!(officer.call(again).await.unwrap().sheet, papers.sheet);
+}
+
+/// Neither the data directory nor the log shows anything of the reception, or what opens the disk.
+fn assert_nothing_readable(machine: &Machine, papers: &Papers) {
+    let words = [
+        NAME,
+        &NAME.to_lowercase(),
+        &NAME.to_uppercase(),
+        TELEPHONE,
+        PASSWORD,
+        "$argon2",
+        &people::snils(1),
+        &papers.case.number,
+        &machine.recovery,
+        &machine.recovery.replace('-', ""),
+    ];
+    // Pieces from all over the scan and the sheet. Those that are mostly one byte could be anything.
+    let varied = |piece: &&[u8]| piece.iter().collect::<BTreeSet<_>>().len() > 12;
+    let pieces: BTreeSet<&[u8]> =
+        [SCAN, papers.sheet.as_bytes()].iter().flat_map(|all| all.chunks_exact(32).filter(varied)).collect();
+    assert!(pieces.len() > 100);
+    let mut found = vec![("the log".to_owned(), machine.log().into_bytes())];
+    for entry in walkdir::WalkDir::new(&machine.data) {
+        let entry = entry.unwrap();
+        let name = entry.path().display().to_string();
+        assert!(!words.iter().any(|word| name.contains(word)), "{name}");
+        if entry.file_type().is_file() {
+            found.push((name, std::fs::read(entry.path()).unwrap()));
+        }
+    }
+    for (name, bytes) in &found {
+        let text = String::from_utf8_lossy(bytes);
+        for word in words {
+            assert!(!text.contains(word), "{name} holds {word}");
+        }
+        // Runs of zeros are room that was never written.
+        let mut windows = bytes.windows(32).filter(|window| window[..4] != [0; 4]);
+        assert!(!windows.any(|window| pieces.contains(window)), "{name} holds a piece of a paper");
+    }
+    for (what, id) in [("scan", &papers.scan), ("receipt", &papers.print)] {
+        assert!(found.iter().any(|(name, _)| name.contains(&id[8..])), "the {what} was among the files");
+    }
+    assert_eq!(std::fs::metadata(&machine.data).unwrap().permissions().mode() & 0o077, 0);
+}
+
+#[tokio::test]
+async fn a_switched_off_disk_shows_nothing_and_opens_by_its_recovery_code_or_by_the_line() {
+    let (cluster, _) = office::cluster(1).await;
+    let account = office::officer(&cluster).await;
+    let mut machine = Machine::start(&cluster, Setup::default()).await;
+    machine.line.cut();
+    machine.wait("alone").await;
+    let papers = receive(&machine.sign_in(&account).await.unwrap()).await;
+    machine.kill();
+    assert_nothing_readable(&machine, &papers);
+
+    // The power is back, and the line is not.
+    machine.run();
+    machine.wait("locked").await;
+    let last = if machine.recovery.ends_with('7') { '8' } else { '7' };
+    let slip = format!("{}{last}", &machine.recovery[..machine.recovery.len() - 1]);
+    let mut other =
+        Machine::prepare(&cluster, Setup { office: people::BUSY_OFFICE.into(), ..Setup::default() }).await;
+    let foreign = other.join(&office::invite(&cluster, people::BUSY_OFFICE, 0).await.0).await.unwrap();
+    let said = [machine.unlock(&slip).await.unwrap_err(), machine.unlock(&foreign).await.unwrap_err()];
+    assert!(said[0].contains("has a slip") && said[1].contains("not this machine's"), "{said:?}");
+    assert_eq!(machine.status().await.unwrap().state, "locked");
+    let status = String::from_utf8(machine.command(&["status"]).await.stdout).unwrap();
+    assert!(status.contains("\"untold\": null") && status.contains("\"files\": null"), "{status}");
+    machine.unlock(&machine.recovery.to_lowercase().replace('-', " ")).await.unwrap();
+    let waiting = machine.wait("alone").await;
+    assert!(waiting.untold > 0 && waiting.files >= 2, "{waiting:?}");
+    let officer = machine.sign_in(&account).await.unwrap();
+    assert_kept(&officer, &papers).await;
+    let next = office::apply(&officer, OFFICE, 2).await.unwrap();
+    assert_ne!(next.number, papers.case.number);
+    machine.kill();
+    assert_nothing_readable(&machine, &papers);
+
+    // With the line nobody needs the code.
+    machine.line.mend();
+    machine.run();
+    machine.settled().await;
+    assert_kept(&cluster.officer(), &papers).await;
+    assert_eq!(cluster.officer().case(&next.case_id).await.unwrap().number, next.number);
+}
+
+#[tokio::test]
+async fn after_ten_days_alone_it_drops_its_key_and_decides_nothing_until_the_line_is_back() {
+    let (cluster, time) = office::cluster(1).await;
+    let account = office::officer(&cluster).await;
+    let mut machine = Machine::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
+    machine.line.cut();
+    machine.wait("alone").await;
+    let first = office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 1).await.unwrap();
+    time.forward(10 * DAY - DAY / 24);
+    let last = office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 2).await.unwrap();
+
+    // The key is in the memory of the process alone, and goes with it.
+    time.forward(DAY / 12);
+    assert_eq!(machine.ended(WITHIN).await.expect("it ends by itself").code(), Some(75));
+    machine.run();
+    machine.wait("locked").await;
+    let said = machine.unlock(&machine.recovery).await.expect_err("the code does not begin ten more days");
+    assert!(said.contains("ten days"), "{said}");
+    assert_eq!(machine.status().await.unwrap().state, "too-long");
+
+    machine.line.mend();
+    machine.settled().await;
+    for receipt in [first, last] {
+        let case = cluster.officer().case(&receipt.case_id).await.unwrap();
+        assert_eq!((case.number, case.opened_at), (receipt.number, receipt.case.opened_at));
+    }
+    office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 3).await.unwrap();
+}
+
+#[test]
+fn the_packaged_settings_lack_only_their_certificates() {
+    let settings = concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/packaging/office/office.toml");
+    let (text, folder) = (std::fs::read_to_string(settings).unwrap(), tempfile::tempdir().unwrap());
+    // With the keys that it only suggests, too.
+    let all = text.replace("\n# ", "\n## ").replace("\n#", "\n");
+    for text in [text, all] {
+        let path = folder.path().join("office.toml");
+        std::fs::write(&path, text.replace("/etc/okno-office", folder.path().to_str().unwrap())).unwrap();
+        let output = bare(&sibling(office::PROGRAM)).arg("--config").arg(path).arg("check").output().unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(1) && said.contains("No such file"), "{said}");
+    }
+}

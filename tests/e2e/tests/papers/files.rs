@@ -1,0 +1,496 @@
+//! Files on real nodes: their way in and out, who may read them, their limits, and how copies are kept sound.
+
+use okno_client::{CallError, CallOptions, v1 as proto};
+use okno_e2e::{
+    channel::{self, Policy},
+    cluster::Cluster,
+    desk::{self, Desk},
+    eventually,
+    members::oknoctl,
+    people::{self, BUSY_OFFICE, QUIET_OFFICE as OFFICE},
+    plan::{Launch, Plan},
+    queue,
+};
+use std::{fmt::Debug, io::Cursor, path::PathBuf, time::Duration};
+
+const SOON: Duration = Duration::from_secs(120);
+const WORDS: &str = "a line of a made-up paper";
+
+async fn cluster(plan: Plan) -> Cluster {
+    let mut cluster = Cluster::prepare_as(&plan);
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    queue::levelled(&cluster).await;
+    cluster
+}
+
+fn paper(number: u32, size: usize) -> Vec<u8> {
+    let page: String = (0..2_000).map(|line| format!("{WORDS} {number}.{line}\n")).collect();
+    let mut bytes = page.as_bytes().repeat(size / page.len() + 1);
+    bytes.truncate(size);
+    bytes
+}
+
+fn png() -> Vec<u8> {
+    let mut bytes = Cursor::new(Vec::new());
+    image::GrayImage::from_fn(200, 280, |x, y| image::Luma([(x ^ y) as u8]))
+        .write_to(&mut bytes, image::ImageFormat::Png)
+        .unwrap();
+    bytes.into_inner()
+}
+
+fn upload(id: &str, bytes: &[u8]) -> proto::Upload {
+    proto::Upload { id: id.into(), office: OFFICE.into(), size: bytes.len() as u64, name: "paper.txt".into() }
+}
+
+async fn piece(desk: &Desk, upload: &proto::Upload, offset: usize, data: &[u8]) -> Result<usize, CallError> {
+    let request = proto::UploadPieceRequest {
+        upload: Some(upload.clone()),
+        offset: offset as u64,
+        data: data.to_vec().into(),
+    };
+    Ok(desk.call(request).await?.received as usize)
+}
+
+fn finish(upload: &proto::Upload) -> proto::FinishUploadRequest {
+    proto::FinishUploadRequest { upload: Some(upload.clone()), ..Default::default() }
+}
+
+fn reason<T: Debug>(outcome: Result<T, CallError>) -> String {
+    outcome.expect_err("it is refused").reason().to_owned()
+}
+
+fn get(id: &str) -> proto::GetFileRequest {
+    proto::GetFileRequest { id: id.into(), ..Default::default() }
+}
+
+fn copy(cluster: &Cluster, node: u64, id: &str) -> PathBuf {
+    cluster.entry(node).data.join("blobs").join(&id[..2]).join(id)
+}
+
+fn key_of(cluster: &Cluster, node: u64) -> PathBuf {
+    cluster.entry(node).peer.key.with_file_name("files.key")
+}
+
+async fn lies_on(cluster: &Cluster, nodes: &[u64], id: &str) {
+    eventually("every node has the file", SOON, async || {
+        nodes.iter().find(|node| !copy(cluster, **node, id).exists()).map_or(Ok(()), Err)
+    })
+    .await;
+}
+
+async fn stands(
+    cluster: &Cluster,
+    node: u64,
+    what: &str,
+    wanted: impl Fn(&proto::GetFilesStatusResponse) -> bool,
+) {
+    let admin = cluster.desk_at(node, "admin", "dev");
+    eventually(what, SOON, async || {
+        let status = admin.once(proto::GetFilesStatusRequest {}).await.map_err(|error| error.to_string())?;
+        if wanted(&status) { Ok(()) } else { Err(format!("{status:?}")) }
+    })
+    .await;
+}
+
+async fn alarm(cluster: &Cluster, kind: &str, expected: bool) {
+    eventually(kind, SOON, async || {
+        let alarms = cluster.admin().call(proto::ListAlarmsRequest::default()).await.unwrap().alarms;
+        if alarms.iter().any(|alarm| alarm.kind == kind) == expected { Ok(()) } else { Err(alarms) }
+    })
+    .await;
+}
+
+async fn restart(cluster: &mut Cluster, node: u64) {
+    cluster.kill(node);
+    cluster.start_node(node);
+    cluster.wait_ready().await;
+}
+
+/// Changes one bit where it lies; returns the bytes that are there then.
+fn flip(path: &std::path::Path) -> Vec<u8> {
+    use std::os::unix::fs::FileExt;
+    let mut bytes = std::fs::read(path).unwrap();
+    let at = bytes.len() * 3 / 4;
+    bytes[at] ^= 1;
+    std::fs::OpenOptions::new()
+        .write(true)
+        .open(path)
+        .unwrap()
+        .write_all_at(&bytes[at..=at], at as u64)
+        .unwrap();
+    bytes
+}
+
+#[tokio::test]
+async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
+    let mut cluster = cluster(Plan::of(3)).await;
+    let node = cluster.follower().await;
+    let (officer, bytes) = (cluster.desk_at(node, "operator", people::OFFICER), paper(1, 1_000_000));
+    let first = upload("first", &bytes);
+    for (number, data) in bytes[..990_000].chunks(110_000).enumerate() {
+        assert_eq!(piece(&officer, &first, number * 110_000, data).await.unwrap(), (number + 1) * 110_000);
+    }
+    // A piece that comes twice, and one behind a gap.
+    assert_eq!(piece(&officer, &first, 0, &bytes[..500]).await.unwrap(), 990_000);
+    assert_eq!(piece(&officer, &first, 995_000, &bytes[995_000..]).await.unwrap(), 990_000);
+    let early = officer.call(finish(&first)).await.unwrap_err();
+    assert_eq!((early.reason(), &*early.problem().details["received"]), ("UPLOAD_INCOMPLETE", "990000"));
+    let other = cluster.ids().into_iter().find(|id| *id != node).unwrap();
+    assert_eq!(piece(&cluster.desk_at(other, "operator", people::OFFICER), &first, 0, &[]).await.unwrap(), 0);
+    assert_eq!(piece(&cluster.desk_at(node, "portal", "region"), &first, 0, &[]).await.unwrap(), 0);
+    let left = paper(2, 300_000);
+    piece(&officer, &upload("left", &left), 0, &left[..200_000]).await.unwrap();
+
+    restart(&mut cluster, node).await;
+    let mut heard = Vec::new();
+    let sent = officer.client.upload_from(first.clone(), "", Cursor::new(&bytes), |at| heard.push(at));
+    let file = sent.await.unwrap();
+    assert_eq!(heard[0], 990_000, "{heard:?}");
+    assert_eq!((file.size, &*file.name), (1_000_000, "paper.txt"));
+    // Whoever did not hear the answer asks again.
+    assert_eq!(officer.call(finish(&first)).await.unwrap().file.as_ref(), Some(&file));
+    let known = officer.call(get(&file.id)).await.unwrap();
+    assert!(known.holders.len() >= 2 && known.goes_at.is_some(), "{known:?}");
+    assert!(known.holders.iter().all(|holder| copy(&cluster, *holder, &file.id).exists()));
+    for node in cluster.ids() {
+        let reader = cluster.desk_at(node, "operator", people::OFFICER).client;
+        assert!(reader.download_file(&file.id).await.unwrap().1 == bytes, "node {node}");
+        let range = proto::GetFileContentRequest {
+            id: file.id.clone(),
+            offset: 65_000,
+            length: 1_000,
+            ..Default::default()
+        };
+        let (mut content, mut part) = (reader.file_content(range).await.unwrap(), Vec::new());
+        while let Some(piece) = content.next().await.unwrap() {
+            part.extend_from_slice(&piece.data);
+        }
+        assert_eq!(part, bytes[65_000..66_000]);
+    }
+
+    // Two uploads of one file at once, at two nodes, are one file.
+    let (scan, there) = (png(), cluster.desk_at(other, "operator", people::OFFICER));
+    let (one, two) = tokio::join!(
+        officer.client.upload_file(OFFICE, "C:\\Сканы\\один.png", &scan),
+        there.client.upload_file(OFFICE, "два.PNG", &scan)
+    );
+    let (one, two) = (one.unwrap(), two.unwrap());
+    assert_eq!((&one.id, &*one.name, &*one.media_type, one.pages), (&two.id, "один.png", "image/png", 1));
+    lies_on(&cluster, &cluster.ids(), &one.id).await;
+
+    // The same from the command line.
+    let (from, to) = (cluster.scratch().join("scan.png"), cluster.scratch().join("again.png"));
+    std::fs::write(&from, &scan).unwrap();
+    let put = oknoctl(&cluster, &["file", "put", from.to_str().unwrap(), "--office", OFFICE]).await.done();
+    assert_eq!(put["id"], one.id);
+    oknoctl(&cluster, &["file", "get", &one.id, "--out", to.to_str().unwrap()]).await.done();
+    assert_eq!(std::fs::read(to).unwrap(), scan);
+    assert_eq!(oknoctl(&cluster, &["file", "status"]).await.answers.len(), 3);
+
+    let mut sealed = 0;
+    for node in cluster.ids() {
+        let all = walkdir::WalkDir::new(&cluster.entry(node).data).into_iter().flatten();
+        for entry in all.filter(|entry| entry.file_type().is_file() && entry.file_name() != "reserve") {
+            let found = std::fs::read(entry.path()).unwrap_or_default();
+            assert!(!String::from_utf8_lossy(&found).contains(WORDS), "{entry:?}");
+            assert_ne!(entry.file_name(), "files.key");
+            sealed += usize::from(found.starts_with(b"OKNOBLB1"));
+        }
+    }
+    assert_eq!(sealed, 3 * 2 + 1, "two files on each node, and the upload that was left");
+
+    // The node of an upload is lost on the way.
+    let (bytes, anywhere) = (paper(3, 3_000_000), cluster.officer());
+    let mut lost = false;
+    let sent = anywhere.client.upload_from(upload("on", &bytes), "", Cursor::new(&bytes), |at| {
+        let has_it = |node: &u64| {
+            let partial =
+                std::fs::read_dir(cluster.entry(*node).data.join("blobs/partial")).into_iter().flatten();
+            partial.flatten().any(|file| file.metadata().is_ok_and(|facts| facts.len() > 1_000_000))
+        };
+        if at > 1_000_000 && !std::mem::replace(&mut lost, true) {
+            let node = cluster.ids().into_iter().find(has_it).unwrap();
+            cluster.kill(node);
+        }
+    });
+    let file = sent.await.unwrap();
+    assert!(lost && anywhere.client.download_file(&file.id).await.unwrap().1 == bytes);
+}
+
+#[tokio::test]
+async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
+    let plan = Plan::of(1).setting("files", "file_bytes_max", "1MiB").setting(
+        "files",
+        "office_day_bytes_max",
+        "2MiB",
+    );
+    let mut cluster = cluster(plan).await;
+    let officer = cluster.officer();
+    let client = &officer.client;
+    let misnamed = client.upload_file(OFFICE, "паспорт.pdf", &png()).await.unwrap_err();
+    assert_eq!((misnamed.reason(), &*misnamed.problem().details["why"]), ("FILE_REFUSED", "misnamed"));
+    assert_eq!(reason(client.upload_file(OFFICE, "пусто.pdf", &[]).await), "FILE_REFUSED");
+    assert_eq!(reason(client.upload_file(BUSY_OFFICE, "a.png", &png()).await), "OFFICE_FOREIGN");
+    let small = paper(1, 100);
+    let wrong = client.upload_from(upload("w", &small), &"0".repeat(64), Cursor::new(&small), |_| {}).await;
+    assert_eq!(reason(wrong), "FILE_HASH_WRONG");
+    assert_eq!(reason(piece(&officer, &upload("w", &small), 50, &small).await), "FIELD_INVALID");
+    let blobs = walkdir::WalkDir::new(cluster.entry(1).data.join("blobs")).min_depth(2);
+    assert_eq!(blobs.into_iter().count(), 0, "nothing stays of what was refused");
+
+    // Limits are told before the first byte.
+    let large = proto::Upload { size: (1 << 20) + 1, ..upload("large", &[]) };
+    assert_eq!(reason(piece(&officer, &large, 0, &[]).await), "FILE_TOO_LARGE");
+    let own = client.upload_file(OFFICE, "1.txt", &paper(1, 1_000_000)).await.unwrap();
+    let second = client.upload_file(OFFICE, "2.txt", &paper(2, 1_000_000)).await.unwrap();
+    let third = proto::Upload { size: 1_000_000, ..upload("third", &[]) };
+    let full = piece(&officer, &third, 0, &[]).await.unwrap_err();
+    assert_eq!((full.reason(), &*full.problem().details["brought"]), ("FILES_DAY_FULL", "2000000"));
+
+    let (foreign, portal) = (cluster.desk("operator", &people::writer(0)), cluster.desk("portal", "region"));
+    let theirs = foreign.client.upload_file(BUSY_OFFICE, "3.txt", &paper(3, 1_000_000)).await.unwrap();
+    let sent = portal.client.upload_file("", "4.txt", &paper(4, 1_000)).await.unwrap();
+    portal.client.download_file(&sent.id).await.unwrap();
+    assert_eq!(reason(client.download_file(&sent.id).await), "FILE_UNKNOWN");
+    for stranger in [&foreign, &portal, &cluster.desk("connector", "smev")] {
+        let nothing = stranger.call(get(&"f".repeat(64))).await.unwrap_err().to_string();
+        assert_eq!(stranger.call(get(&own.id)).await.unwrap_err().to_string(), nothing);
+        assert_eq!(reason(stranger.client.download_file(&own.id).await), "FILE_UNKNOWN");
+    }
+    // Nor does finishing an upload of no bytes under the id.
+    let claim =
+        proto::Upload { id: own.id.clone(), office: BUSY_OFFICE.into(), size: own.size, name: String::new() };
+    let claim = proto::FinishUploadRequest { sha256: own.id.clone(), ..finish(&claim) };
+    assert_eq!(reason(foreign.call(claim).await), "UPLOAD_INCOMPLETE");
+    cluster.desk("auditor", "revizor").client.download_file(&own.id).await.unwrap();
+
+    // A connector reads what the message that it carries names, if that is the office's.
+    cluster.admin().call(channel::install(&channel::module(&Policy::default()))).await.unwrap();
+    let case = channel::accepted_case(&officer, 1).await.unwrap();
+    let body = format!("<files>{} {}</files>", own.id, theirs.id);
+    officer.call(channel::ask(&case, "extract", body.as_bytes())).await.unwrap();
+    let connector = channel::connector(&cluster, channel::CONNECTORS[0]);
+    let delivery = channel::pulled(&connector).await;
+    let carried = |id: &str| proto::GetFileRequest {
+        carried: Some(proto::CarriedMessage {
+            channel: channel::CHANNEL.into(),
+            message_id: delivery.message_id.clone(),
+            token: delivery.token.clone(),
+        }),
+        ..get(id)
+    };
+    assert_eq!(connector.call(carried(&own.id)).await.unwrap().file.unwrap().size, own.size);
+    assert_eq!(reason(connector.call(carried(&second.id)).await), "FILE_UNKNOWN");
+    assert_eq!(reason(connector.call(carried(&theirs.id)).await), "FILE_UNKNOWN");
+    let another = channel::connector(&cluster, channel::CONNECTORS[1]);
+    assert_eq!(reason(another.call(carried(&own.id)).await), "FILE_UNKNOWN");
+
+    // Without its key a node serves everything else, and takes the key up when it is back.
+    let (key, away) = (key_of(&cluster, 1), cluster.scratch().join("away"));
+    std::fs::rename(&key, &away).unwrap();
+    restart(&mut cluster, 1).await;
+    alarm(&cluster, "FILES_CLOSED", true).await;
+    officer.call(desk::open(OFFICE, 2)).await.unwrap();
+    let ask = proto::UploadPieceRequest { upload: Some(upload("k", &small)), ..Default::default() };
+    assert_eq!(reason(officer.once(ask.clone()).await), "FILES_UNAVAILABLE");
+    std::fs::rename(&away, &key).unwrap();
+    alarm(&cluster, "FILES_CLOSED", false).await;
+    assert!(client.download_file(&own.id).await.unwrap().1 == paper(1, 1_000_000));
+
+    // A disk that is nearly full takes no new upload; what was begun is finished, and everything is read.
+    let begun = upload("begun", &small);
+    piece(&officer, &begun, 0, &small[..50]).await.unwrap();
+    for level in ["warn", "stop_new"] {
+        // The highest there is: every disk has reached it.
+        let all = [("percent".to_owned(), toml::Value::from(100.0)), ("bytes".to_owned(), "1000TiB".into())];
+        cluster.set("disk", level, toml::Table::from_iter(all));
+    }
+    restart(&mut cluster, 1).await;
+    alarm(&cluster, "DISK_FULL", true).await;
+    assert_eq!(reason(officer.once(ask).await), "DISK_FULL");
+    let file = client.upload_from(begun, "", Cursor::new(&small), |_| {}).await.unwrap();
+    assert_eq!(client.download_file(&file.id).await.unwrap().1, small);
+}
+
+#[tokio::test]
+async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_short() {
+    let plan = Plan::of(3).setting("files", "scrub_interval", "2s").setting("files", "orphans_kept", "40s");
+    let mut cluster = cluster(plan.setting("files", "unfinished_kept", "10s")).await;
+    let officer = cluster.officer();
+    let leader = cluster.leader().await;
+    let others: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != leader).collect();
+    let (away, third) = (others[0], others[1]);
+    let here = cluster.desk_at(leader, "operator", people::OFFICER);
+
+    // Without a quorum there is no commit: the file stays an orphan.
+    cluster.kill(away);
+    cluster.kill(third);
+    let small = paper(9, 1_000);
+    piece(&here, &upload("orphan", &small), 0, &small).await.unwrap();
+    piece(&here, &upload("left", &small), 0, &small[..10]).await.unwrap();
+    let once = CallOptions { once: true, ..CallOptions::default() };
+    eventually("too few take the file", SOON, async || {
+        let reason = reason(here.client.call_with(finish(&upload("orphan", &small)), once).await);
+        if reason == "FILE_NO_QUORUM" { Ok(()) } else { Err(reason) }
+    })
+    .await;
+    let folder = cluster.entry(leader).data.join("blobs");
+    let lying =
+        || walkdir::WalkDir::new(&folder).min_depth(2).into_iter().flatten().map(|entry| entry.into_path());
+    let unwanted: Vec<PathBuf> = lying().collect();
+    assert!(unwanted.iter().any(|path| !path.starts_with(folder.join("partial"))), "{unwanted:?}");
+
+    // A member that was away fetches what it missed.
+    cluster.start_node(third);
+    cluster.wait_ready().await;
+    let bytes = paper(1, 700_000);
+    let id = officer.client.upload_file(OFFICE, "1.txt", &bytes).await.unwrap().id;
+    assert!(!copy(&cluster, away, &id).exists());
+    cluster.start_node(away);
+    cluster.wait_ready().await;
+    lies_on(&cluster, &[away], &id).await;
+
+    // One copy rots and another is removed; nobody asks for them.
+    let rotten = flip(&copy(&cluster, away, &id));
+    std::fs::remove_file(copy(&cluster, third, &id)).unwrap();
+    stands(&cluster, away, "the rot is found", |status| status.damaged >= 1 && status.lacking == 0).await;
+    assert!(std::fs::read(copy(&cluster, away, &id)).unwrap() != rotten);
+    lies_on(&cluster, &[third], &id).await;
+    // A reader who comes before the scrubber notices nothing.
+    flip(&copy(&cluster, third, &id));
+    assert!(
+        cluster.desk_at(third, "operator", people::OFFICER).client.download_file(&id).await.unwrap().1
+            == bytes
+    );
+
+    // Nor does one who wants a page drawn.
+    let scan = officer.client.upload_file(OFFICE, "scan.png", &png()).await.unwrap().id;
+    lies_on(&cluster, &[third], &scan).await;
+    flip(&copy(&cluster, third, &scan));
+    let page = proto::GetPictureRequest { file: scan, page: 1, ..Default::default() };
+    assert!(!cluster.desk_at(third, "operator", people::OFFICER).call(page).await.unwrap().jpeg.is_empty());
+
+    // With every copy gone the nodes say so and serve on; the same bytes heal it.
+    let gone = paper(2, 5_000);
+    let gone_id = officer.client.upload_file(OFFICE, "2.txt", &gone).await.unwrap().id;
+    lies_on(&cluster, &cluster.ids(), &gone_id).await;
+    cluster.kill_all();
+    for node in cluster.ids() {
+        std::fs::remove_file(copy(&cluster, node, &gone_id)).unwrap();
+    }
+    cluster.start_all();
+    cluster.wait_ready().await;
+    stands(&cluster, leader, "the file is lost", |status| status.lost_ids == [gone_id.clone()]).await;
+    alarm(&cluster, "FILES_LOST", true).await;
+    assert_eq!(reason(officer.client.download_file(&gone_id).await), "FILE_OUT_OF_REACH");
+    officer.client.upload_file(OFFICE, "2.txt", &gone).await.unwrap();
+    alarm(&cluster, "FILES_LOST", false).await;
+
+    // A member that keeps no files does not count for a quorum of them.
+    std::fs::remove_file(key_of(&cluster, third)).unwrap();
+    restart(&mut cluster, third).await;
+    assert_eq!(cluster.remove_member(away).await.refused(), "FILES_BEHIND");
+
+    // A new member votes only when it has everything: at first it has no key.
+    cluster.make_joiner(4);
+    std::fs::write(key_of(&cluster, 4), "no key").unwrap();
+    cluster.start_node(4);
+    oknoctl(&cluster, &["member", "add", "4", "--address", &cluster.entry(4).peers.to_string()]).await.done();
+    let written = officer.call(desk::open(OFFICE, 1)).await.unwrap().meta.unwrap().applied_index;
+    cluster.wait_applied(4, written).await;
+    assert_eq!(oknoctl(&cluster, &["member", "promote", "4"]).await.refused(), "LEARNER_BEHIND");
+    let members = okno_e2e::members::members(&cluster.status(cluster.leader().await).await.unwrap());
+    assert!(members.contains(&(4, true)), "{members:?}");
+    std::fs::remove_file(key_of(&cluster, 4)).unwrap();
+    cluster.wait_voter(4, SOON).await;
+    assert!(copy(&cluster, 4, &id).exists() && copy(&cluster, 4, &gone_id).exists());
+
+    eventually("what nothing names is gone", SOON, async || {
+        unwanted.iter().find(|path| path.exists()).map_or(Ok(()), Err)
+    })
+    .await;
+    assert!(copy(&cluster, leader, &id).exists());
+    cluster.assert_running();
+}
+
+#[tokio::test]
+async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
+    const DAY_MS: i64 = 24 * 3_600 * 1_000;
+    let folder = tempfile::tempdir().unwrap();
+    let clock = okno_drills::clock::Library::build(folder.path()).clock(1);
+    let launch = clock
+        .environment()
+        .into_iter()
+        .fold(Launch::default(), |launch, (name, value)| launch.env(&name, value));
+    let cluster = cluster(Plan::of(1).launch(1, launch).setting("files", "orphans_kept", "10s")).await;
+    let officer = cluster.officer();
+    let unnamed = officer.client.upload_file(OFFICE, "1.txt", &paper(1, 1_000)).await.unwrap().id;
+    let held = officer.client.upload_file(OFFICE, "2.png", &png()).await.unwrap().id;
+    let case_id = officer.open(1).await.unwrap();
+    let document = officer.add(&case_id, "д-1").await.unwrap();
+    let files = vec![proto::NamedFile { id: held.clone(), name: "2.png".into() }];
+    officer.call(proto::AddScanRequest { case_id, document, files, ..Default::default() }).await.unwrap();
+    eventually("the case holds its file", SOON, async || {
+        officer.call(get(&held)).await.unwrap().goes_at.map_or(Ok(()), Err)
+    })
+    .await;
+    let gone = async |id: &str| {
+        let path = copy(&cluster, 1, id);
+        eventually("the copy is removed", SOON, async || if path.exists() { Err(&path) } else { Ok(()) })
+            .await;
+    };
+
+    clock.set(13 * DAY_MS);
+    // The last in the order of ids: when it has gone, the others were looked at.
+    let orphan = "f".repeat(64);
+    std::fs::create_dir_all(copy(&cluster, 1, &orphan).parent().unwrap()).unwrap();
+    std::fs::write(copy(&cluster, 1, &orphan), "no commit names it").unwrap();
+    gone(&orphan).await;
+    assert!(copy(&cluster, 1, &unnamed).exists());
+
+    clock.set(15 * DAY_MS);
+    gone(&unnamed).await;
+    assert_eq!(reason(officer.call(get(&unnamed)).await), "FILE_UNKNOWN");
+    assert_eq!(officer.client.download_file(&held).await.unwrap().1, png());
+}
+
+/// Without what is mapped from the program's file.
+fn anonymous_kib(pid: u32) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let line = status.lines().find(|line| line.starts_with("RssAnon:")).unwrap();
+    line.split_whitespace().nth(1).unwrap().parse().unwrap()
+}
+
+#[tokio::test]
+async fn a_file_of_100_mb_takes_at_most_8_mb_of_a_nodes_memory() {
+    let cluster = cluster(Plan::of(3)).await;
+    let officer = cluster.officer();
+    let there_and_back = async |bytes: &[u8]| {
+        let id = officer.client.upload_file(OFFICE, "plan.txt", bytes).await.unwrap().id;
+        lies_on(&cluster, &cluster.ids(), &id).await;
+        assert!(officer.client.download_file(&id).await.unwrap().1 == bytes);
+    };
+    // Connections and threads are there whatever the size.
+    there_and_back(&paper(1, 1_000)).await;
+    let pids: Vec<u32> = cluster.ids().into_iter().map(|node| cluster.pid(node).unwrap()).collect();
+    let before: Vec<u64> = pids.iter().copied().map(anonymous_kib).collect();
+    let mut most = before.clone();
+    let bytes = paper(2, 100_000_000);
+    let watch = async {
+        loop {
+            for (most, pid) in most.iter_mut().zip(&pids) {
+                *most = anonymous_kib(*pid).max(*most);
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::select! {
+        () = there_and_back(&bytes) => {}
+        () = watch => {}
+    }
+    let grown: Vec<u64> = most.iter().zip(&before).map(|(most, before)| most - before).collect();
+    println!("a file of 100 MB took {grown:?} KiB of the nodes' memory");
+    assert!(grown.iter().all(|kib| kib * 1024 <= 8_000_000), "{grown:?} KiB");
+}

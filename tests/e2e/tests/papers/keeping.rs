@@ -1,0 +1,220 @@
+//! Files outlive machines: backup and restore, new members, forced recovery (R-R6, R-R7). Upgrades have theirs in `released.rs` and
+//! `upgrade.rs`.
+
+use okno_client::v1 as proto;
+use okno_e2e::{
+    cluster::{Cluster, okno},
+    eventually,
+    files::{MARK, Paper},
+    load::Load,
+    members::oknoctl,
+    plan::Plan,
+    queue,
+};
+use serde_json::{Value, json};
+use std::{fs, path::Path, time::Duration};
+use uuid::Uuid;
+
+/// A pair made for tests, known to everybody.
+const SECRET: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
+const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+const WITHIN: Duration = Duration::from_secs(180);
+
+fn text(path: &Path) -> &str {
+    path.to_str().expect("temporary folders have plain names")
+}
+
+async fn started(mut cluster: Cluster) -> Cluster {
+    cluster.start_all();
+    cluster.wait_ready().await;
+    queue::levelled(&cluster).await;
+    cluster.fill().await;
+    cluster
+}
+
+async fn missing(cluster: &Cluster, node: u64) -> Value {
+    oknoctl(cluster, &["--node", &node.to_string(), "backup", "missing-files"]).await.done()["missing"]
+        .clone()
+}
+
+/// Waits until the newest backup and the archive behind it reach `index`, with log and files; returns the backup's own index.
+async fn archived(cluster: &Cluster, target: &str, index: u64) -> u64 {
+    eventually(&format!("log and files archived up to {index}"), WITHIN, async || {
+        let listed = oknoctl(cluster, &["backup", "list", "--target", target]).await.result()?;
+        let newest = listed["backups"].as_array().and_then(|all| all.last()).cloned().unwrap_or_default();
+        let reached = ["archived_to", "files_to"].map(|what| newest[what].as_u64());
+        let own =
+            newest["manifest"]["index"].as_u64().filter(|_| reached.iter().all(|to| *to >= Some(index)));
+        own.ok_or(format!("{reached:?}"))
+    })
+    .await
+}
+
+async fn applied(cluster: &Cluster) -> u64 {
+    cluster.status(cluster.leader().await).await.expect("it runs").applied_index
+}
+
+#[tokio::test]
+async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_state() {
+    let cluster = Cluster::prepare(3);
+    let (target, secret) = (cluster.scratch().join("target"), cluster.scratch().join("operator.key"));
+    let (target, secret) = (text(&target), text(&secret));
+    fs::write(secret, SECRET).expect("written");
+    cluster.set("backup", "target", target);
+    cluster.set("backup", "recipients", vec![PUBLIC]);
+    cluster.set("backup", "same_medium", true);
+    cluster.set("backup", "rate", "0B");
+    let mut cluster = started(cluster).await;
+    // One of several pieces, and one that ends where a piece does.
+    let mut papers = vec![cluster.paper(1, 1_300_000).await, cluster.paper(2, 512 * 1024).await];
+    cluster.assert_papers(&papers).await;
+    // Only now, so that the first backup has these two.
+    let before = applied(&cluster).await;
+    oknoctl(&cluster, &["backup", "init", "--target", target]).await.done();
+    let backup = archived(&cluster, target, before).await;
+    papers.push(cluster.paper(3, 70_000).await);
+    let moment = applied(&cluster).await;
+    let later = cluster.paper(4, 100).await;
+    assert_eq!(archived(&cluster, target, applied(&cluster).await).await, backup, "there is no later backup");
+
+    cluster.kill_all();
+    for node in cluster.ids() {
+        cluster.wipe(node);
+        fs::remove_file(cluster.entry(node).peer.key.with_file_name("files.key"))
+            .expect("the node had a key");
+    }
+    let lying: Vec<_> = (walkdir::WalkDir::new(target)
+        .into_iter()
+        .flatten()
+        .map(walkdir::DirEntry::into_path))
+    .filter(|path| path.file_stem().is_some_and(|name| papers.iter().any(|paper| name == paper.id.as_str())))
+    .collect();
+    assert_eq!(lying.len(), 3, "each once: {lying:?}");
+    for path in &lying {
+        let bytes = fs::read(path).expect("readable");
+        assert!(!bytes.windows(MARK.len()).any(|seen| seen == MARK), "{} is plain", path.display());
+    }
+    let verified =
+        oknoctl(&cluster, &["backup", "verify", "--target", target, "--identity", secret]).await.done();
+    assert_eq!((&verified["blobs"], &verified["whole"]), (&json!(4), &json!(true)), "{verified}");
+
+    let (id, until) = (Uuid::new_v4().to_string(), moment.to_string());
+    let mut restore = vec!["restore", "--from", target, "--identity", secret, "--until", &until];
+    restore.extend(["--members", cluster.founders(), "--new-cluster", &id]);
+    let to: Vec<String> =
+        cluster.file.nodes.iter().map(|node| format!("--to={}={}", node.id, text(&node.data))).collect();
+    restore.extend(to.iter().map(String::as_str));
+    assert_eq!(oknoctl(&cluster, &restore).await.done()["blobs"], 3);
+    cluster.set("cluster", "id", id.as_str());
+    // A backup of the new cluster would only take time.
+    cluster.set("backup", "target", "");
+    cluster.start_all();
+    cluster.wait_ready().await;
+
+    // The offices work, with new files too, and are told about the old ones.
+    let officer = cluster.officer();
+    officer.open(1).await.expect("opened");
+    let new = cluster.paper(5, 1_000).await;
+    let early = officer.client.download_file(&papers[2].id).await.expect_err("it is not back yet");
+    assert_eq!(early.reason(), "FILE_OUT_OF_REACH", "{early}");
+    let newest_first: Vec<&str> = papers.iter().rev().map(|paper| paper.id.as_str()).collect();
+    cluster.assert_papers(std::slice::from_ref(&new)).await;
+    assert_eq!(missing(&cluster, 2).await, json!(newest_first));
+    let other =
+        proto::ReturnFileRequest { id: papers[2].id.clone(), offset: 0, data: "other".into(), last: true };
+    assert_eq!(
+        cluster.admin().call(other.clone()).await.expect_err("not its bytes").reason(),
+        "FIELD_INVALID"
+    );
+    assert_eq!(officer.call(other).await.expect_err("no administrator").reason(), "METHOD_NOT_ALLOWED");
+    let keyless = oknoctl(&cluster, &["restore-files", "--from", target]).await;
+    assert!(keyless.code == 1 && keyless.error.contains("--identity"), "{keyless:?}");
+
+    // One is damaged on the target: the others come, and it does when it is whole again.
+    let hurt = lying.iter().find(|path| text(path).contains(&papers[0].id)).expect("it lies there");
+    let whole = fs::read(hurt).expect("readable");
+    fs::write(hurt, &whole[..whole.len() - 1]).expect("written");
+    let bring = ["--node", "2", "restore-files", "--from", target, "--identity", secret];
+    let said = oknoctl(&cluster, &bring).await;
+    assert_eq!((said.code, &said.answer["brought"]), (1, &json!(2)), "{said:?}");
+    assert_eq!(said.answer["left"][0]["id"], papers[0].id.as_str());
+    fs::write(hurt, whole).expect("written");
+    assert_eq!(oknoctl(&cluster, &bring).await.done()["brought"], 1);
+    papers.push(new);
+    cluster.assert_papers(&papers).await;
+    let gone = officer.client.download_file(&later.id).await.expect_err("it came behind the moment");
+    assert_eq!(gone.reason(), "FILE_UNKNOWN");
+}
+
+#[tokio::test]
+async fn a_new_member_gets_every_file_and_as_the_only_one_left_lists_what_it_lacks() {
+    let mut cluster =
+        started(Cluster::prepare_as(&Plan::default().setting("raft", "keep_log_entries", 100))).await;
+    let mut papers = Vec::new();
+    for number in 0..5 {
+        papers.push(cluster.paper(number, 1_000 + 60_000 * number as usize).await);
+    }
+    // The commits of the files leave the log: only a copy of the database tells of them.
+    let (named, load) = (applied(&cluster).await, Load::start(&cluster, 4));
+    cluster.wait_cut(named, WITHIN).await;
+    load.finish().await;
+    cluster.make_joiner(4);
+    cluster.start_node(4);
+    cluster.add_voter(4, WITHIN).await;
+    cluster.wait_installed(4, WITHIN).await;
+    cluster.assert_papers(&papers).await;
+
+    // All others are lost before it has fetched the newest one.
+    let newest = [cluster.paper(9, 5_000).await];
+    cluster.assert_papers(&newest).await;
+    assert!(cluster.terminate(4).await.success());
+    cluster.kill_all();
+    let [lacking] = newest;
+    fs::remove_file(cluster.copy_of(4, &lacking)).expect("it had one");
+    let (data, old) = (cluster.entry(4).data.clone(), cluster.file.cluster_id.to_string());
+    let looked = oknoctl(&cluster, &["recover", "--data-dir", text(&data)]).await.done();
+    let made = oknoctl(&cluster, &["recover", "--data-dir", text(&data), "--confirm", &old]).await.done();
+    assert_eq!([&looked["missing_files"], &made["missing_files"]], [&json!([lacking.id]); 2]);
+    verify_tells_of_files(&cluster, &papers[3]);
+
+    cluster.refound(4, made["cluster"].as_str().and_then(|id| id.parse().ok()).expect("a cluster id"));
+    cluster.start_node(4);
+    cluster.wait_ready().await;
+    cluster.assert_papers(&papers).await;
+    assert_eq!(missing(&cluster, 4).await, json!([lacking.id]));
+    // The paper is scanned again.
+    lacking.upload(&cluster.officer()).await.expect("taken");
+    cluster.assert_papers(&[lacking]).await;
+
+    // The only copy rots. It counts as missing, and a sound one is taken in its place.
+    let Paper { id, bytes } = papers[3].clone();
+    rot(&cluster, &papers[3]);
+    cluster.gives(4, &papers[3]).await.expect_err("no wrong byte is given");
+    assert_eq!(missing(&cluster, 4).await, json!([id]));
+    let back = proto::ReturnFileRequest { id, offset: 0, data: bytes.into(), last: true };
+    assert!(cluster.admin().call(back).await.expect("taken").done);
+    assert_eq!(missing(&cluster, 4).await, json!([]));
+    cluster.assert_papers(&papers).await;
+}
+
+/// Flips a bit of node 4's copy, or flips it back.
+fn rot(cluster: &Cluster, paper: &Paper) {
+    let path = cluster.copy_of(4, paper);
+    let mut bytes = fs::read(&path).expect("readable");
+    bytes[100_000] ^= 1;
+    fs::write(&path, bytes).expect("written");
+}
+
+/// `okno verify` of the stopped node 4, which lacks one of six files.
+fn verify_tells_of_files(cluster: &Cluster, paper: &Paper) {
+    let verify = || {
+        let output = okno(&["verify", "--config", text(&cluster.entry(4).settings)]);
+        (output.status.success(), serde_json::from_slice::<Value>(&output.stdout).expect("a report"))
+    };
+    let (sound, report) = verify();
+    assert_eq!((sound, &report["files"]), (true, &json!({"named": 6, "lacking": 1, "read": 5})), "{report}");
+    rot(cluster, paper);
+    let (sound, report) = verify();
+    assert!(!sound && report["faults"].to_string().contains(&paper.id), "{report}");
+    rot(cluster, paper);
+}

@@ -1,0 +1,170 @@
+//! Notices to the applicant, from a step to the mailbox and back into the case (R-C18).
+
+mod region;
+#[path = "../../../../node/connectors/sdk/tests/notify/servers.rs"]
+mod servers;
+
+use okno_client::v1::{self as proto, advance_case_request::Step};
+use okno_e2e::{
+    cluster::{bare, sibling},
+    desk::Desk,
+    eventually,
+    members::oknoctl,
+    people,
+};
+use region::{Region, rules};
+use std::time::Duration;
+
+const SOON: Duration = Duration::from_secs(90);
+
+/// Waits until the notices of a case stand so.
+async fn fates(desk: &Desk, case: &str, expected: &[&str]) -> Vec<proto::CaseNotice> {
+    eventually(&format!("{expected:?}"), SOON, async || {
+        let request = proto::ListCaseNoticesRequest { read: None, case_id: case.into() };
+        let notices = desk.call(request).await.map_err(|error| vec![error.to_string()])?.notices;
+        let told = |one: &proto::CaseNotice| {
+            let detail = if one.detail.is_empty() { "" } else { "…" };
+            format!("{} {} {} {}{detail}", one.occasion, one.way, one.state, one.why).trim().to_owned()
+        };
+        let found: Vec<_> = notices.iter().map(told).collect();
+        if found == expected { Ok(notices) } else { Err(found) }
+    })
+    .await
+}
+
+fn choice(case: &str, email: &str, phone: &str) -> proto::ChooseNoticesRequest {
+    proto::ChooseNoticesRequest {
+        meta: None,
+        case_id: case.into(),
+        email: email.into(),
+        phone: phone.into(),
+        call: String::new(),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
+    let mut region = Region::start().await;
+    let (officer, portal) = (region.cluster.officer(), region.cluster.desk("portal", "region"));
+    let step = async |case: &str, step| officer.step(case, step).await.expect("no notice hinders a step");
+    let silent = officer.open(1).await.expect("a case");
+    step(&silent, Step::Accept(Default::default())).await;
+
+    // The gateway is down; the letter arrives, and the case goes on.
+    region.gateway.answers(503, "на обслуживании");
+    let case = portal.open(2).await.expect("a case");
+    let wrong = portal.call(choice(&case, "", "8 3842 00-00-00")).await.expect_err("no mobile number");
+    assert!(wrong.problem().details.contains_key("phone"), "{wrong:?}");
+    portal.call(choice(&case, "Анна <anna@example.test>", "8 (900) 000-00-01")).await.expect("kept");
+    step(&case, Step::Accept(Default::default())).await;
+    let notices = fates(&portal, &case, &["accepted mail sent", "accepted sms sending …"]).await;
+    assert_eq!(notices[1].detail, "HTTP 503 на обслуживании");
+    let letter = region.exim.letters(1).await.remove(0);
+    let number = officer.case(&case).await.expect("the case").number;
+    assert_eq!(letter.read("Subject").replace(' ', ""), format!("МФЦ:документыприняты,дело{number}"));
+    assert_eq!(
+        (letter.read("Subject"), letter.read("")),
+        (notices[0].subject.clone(), notices[0].text.clone())
+    );
+    assert_eq!(letter.read("Message-ID"), format!("<{case}.n1@example.ru>"));
+    let name = people::person(2).name.expect("a name").last_name;
+    assert!(notices[0].text.contains(&name), "{}", notices[0].text);
+
+    // New words without a release; those that cannot be filled, or tell a name by text message, are not taken.
+    let ready = "МФЦ: документы по делу {{ number }} готовы. {{ address or office }}";
+    for bad in
+        ["{{ name }}, готово", "{% for a in range(9999) %}{% for b in range(9999) %}{% endfor %}{% endfor %}"]
+    {
+        let said = region.load(&rules().replace(ready, bad), &[]).await;
+        assert!(said.error.contains("on.ready.sms"), "{said:?}");
+        assert_eq!(said.refused(), "NOTICE_RULES_INVALID");
+    }
+    let own = rules().replace(ready, "Готово: {{ number }}");
+    let preview = region.load(&own, &["--dry-run"]).await.result().expect("good");
+    assert!(preview.to_string().contains("Готово: 42000000017"), "{preview}");
+    let denied =
+        officer.call(proto::LoadNoticeRulesRequest { meta: None, text: own.clone(), dry_run: true }).await;
+    assert_eq!(denied.expect_err("no administrator").reason(), "ACCESS_DENIED");
+    region.load(&own, &[]).await.result().expect("loaded");
+    assert_eq!(oknoctl(&region.cluster, &["notify", "rules"]).await.answer["text"], own);
+
+    // The result comes while the gateway is still down, and the leader dies: only what is true is sent, once it is back.
+    step(&case, Step::SendToAuthority(Default::default())).await;
+    step(&case, Step::ReceiveResult(Default::default())).await;
+    step(&case, Step::MakeReady(Default::default())).await;
+    let mut all = vec![
+        "accepted mail sent",
+        "accepted sms dropped outdated…",
+        "ready mail sent",
+        "ready sms sending …",
+    ];
+    fates(&officer, &case, &all).await;
+    let leader = region.cluster.leader().await;
+    region.cluster.kill(leader);
+    region.cluster.start_node(leader);
+    region.cluster.wait_ready().await;
+    region.gateway.answers(200, r#"{"status":"ok"}"#);
+    all[3] = "ready sms sent";
+    let notices = fates(&officer, &case, &all).await;
+    let text = format!("Готово: {number}");
+    let asked: serde_json::Value =
+        serde_json::from_str(&region.gateway.asked().pop().expect("one").body).expect("JSON");
+    let expected = serde_json::json!({ "to": "79000000001", "text": text, "id": notices[3].message_id });
+    assert_eq!((&asked["messages"][0], &notices[3].text), (&expected, &text));
+    let order = proto::GetMessageBodyRequest {
+        case_id: case.clone(),
+        body: notices[3].bodies.first().cloned(),
+        read: None,
+    };
+    let order = officer.call(order).await.expect("what the connector got is kept").body;
+    assert!(!String::from_utf8_lossy(&order).contains(&name));
+
+    // A mailbox that is not there; then the night begins for text messages.
+    let chosen =
+        oknoctl(&region.cluster, &["notify", "choose", &number, "--email", "gone@example.test"]).await;
+    chosen.result().expect("kept");
+    all.push("ready mail failed rejected…");
+    assert!(fates(&officer, &case, &all).await[4].detail.contains("no such mailbox"));
+    let offset = people::offices()
+        .into_iter()
+        .find(|office| office.code == people::QUIET_OFFICE)
+        .expect("there")
+        .utc_offset_minutes;
+    let hour = (jiff::Timestamp::now().as_second() / 60 + i64::from(offset)) / 60;
+    let night = format!("[sms]\nquiet = '{}:00-{}:00'", hour % 24, (hour + 3) % 24);
+    region.load(&own.replace("[sms]", &night), &[]).await.result().expect("loaded");
+    officer.call(choice(&case, "", "+7 900 000-00-02")).await.expect("kept");
+    all.push("ready sms waiting");
+    let until = fates(&officer, &case, &all).await[5].waits_until.expect("the morning");
+    assert_eq!(until.seconds, (hour + 3) * 3600 - i64::from(offset) * 60);
+    step(&case, Step::Issue(proto::IssueStep { received_by: "заявитель".into(), paper_copy: false })).await;
+    all[5] = "ready sms dropped outdated";
+    fates(&officer, &case, &all).await;
+
+    let listed = oknoctl(&region.cluster, &["notify", "list", &silent]).await.result().expect("listed");
+    assert!(listed["notices"].as_array().is_none_or(Vec::is_empty), "nothing without a choice: {listed}");
+    assert_eq!(region.exim.letters(2).await.len(), 2);
+    assert!(region.gateway.asked().iter().all(|asked| asked.body.contains("79000000001")));
+    // What an administrator tries first.
+    for (options, code) in
+        [(&["--check"][..], 0), (&["--try", "admin@example.test"], 0), (&["--try", "gone@example.test"], 2)]
+    {
+        let file = region.cluster.scratch().join("mail.toml");
+        let output = bare(&sibling("okno-notify"))
+            .arg("--config")
+            .arg(file)
+            .args(options)
+            .output()
+            .expect("it starts");
+        assert_eq!(output.status.code(), Some(code), "{options:?}: {output:?}");
+    }
+    assert_eq!(region.exim.letters(3).await.len(), 3);
+    for node in region.cluster.ids() {
+        let log = region.cluster.log(node);
+        assert!(
+            !log.contains("@example.test") && !log.contains("9000000001"),
+            "an address in the log of node {node}"
+        );
+    }
+    region.cluster.assert_alike().await;
+}

@@ -1,0 +1,163 @@
+//! A running emulator, and a caller that signs.
+
+use okno_emulator::gost::{self, Key};
+use okno_emulator::server::{Bound, Options};
+use okno_emulator::smev::message::new_id;
+use okno_emulator::smev::{Reply, Version, mtom};
+use okno_emulator::{dsig, xml};
+use serde_json::Value;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// Runs a test in a process that has the GOST engine: OpenSSL reads of it only at the start.
+pub fn with_engine(test: impl FnOnce()) {
+    if std::env::var_os("OKNO_TEST_HAS_ENGINE").is_some() {
+        return test();
+    }
+    let conf = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&conf, gost::OPENSSL_CONF).unwrap();
+    let mut again = Command::new(std::env::current_exe().unwrap());
+    again.args([std::thread::current().name().unwrap(), "--exact"]);
+    let output = again.env("OKNO_TEST_HAS_ENGINE", "1").env("OPENSSL_CONF", conf.path()).output().unwrap();
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && said.contains("1 passed"), "{said}");
+}
+
+pub fn sample(name: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(name)).unwrap()
+}
+
+/// Has `xmllint` judge a document by a public schema, if those are at hand.
+pub fn lint(schema: &str, document: &str) {
+    let Some(vectors) = std::env::var_os("OKNO_VECTORS").map(PathBuf::from) else { return };
+    let mut xmllint = Command::new("xmllint");
+    xmllint
+        .args(["--noout", "--nonet", "--schema"])
+        .arg(vectors.join(schema))
+        .arg("-")
+        .env_remove("OPENSSL_CONF");
+    let mut xmllint = xmllint.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    xmllint.stdin.take().unwrap().write_all(document.as_bytes()).unwrap();
+    let output = xmllint.wait_with_output().unwrap();
+    assert!(output.status.success(), "{schema}: {}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// The first element of this name, as a document of its own.
+pub fn part(document: &str, name: &'static str) -> Option<String> {
+    let document = roxmltree::Document::parse(document).unwrap();
+    xml::all(document.root_element(), name).next().map(|element| xml::transform(element).unwrap())
+}
+
+/// The text of the first element of this name.
+pub fn text(document: &str, name: &'static str) -> String {
+    xml::deep(roxmltree::Document::parse(document).unwrap().root_element(), name).into()
+}
+
+pub struct State {
+    folder: tempfile::TempDir,
+    pub http: SocketAddr,
+    pub ftp: SocketAddr,
+    /// With which calls are signed.
+    pub key: Key,
+    _runtime: tokio::runtime::Runtime,
+}
+
+impl State {
+    pub fn start() -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let signer = Path::new(env!("CARGO_BIN_EXE_okno-state")).with_file_name("okno-signer");
+        let made = Command::new(signer).args(["trial", "--dir"]).arg(folder.path()).output();
+        assert!(made.expect("okno-signer is built (make build)").status.success());
+        let keys = folder.path().to_str().unwrap();
+        let mut options: Options =
+            clap::Parser::parse_from(["okno-state", "--keys", keys, "--listen", "127.0.0.1:0"]);
+        options.schemas = std::env::var_os("OKNO_VECTORS").map(PathBuf::from);
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let bound = runtime.block_on(Bound::new(&options)).unwrap();
+        let (http, ftp, key) = (bound.http, bound.ftp, Key::read(folder.path(), "system").unwrap());
+        runtime.spawn(bound.serve());
+        Self { folder, http, ftp, key, _runtime: runtime }
+    }
+
+    pub fn key(&self, name: &str) -> Key {
+        Key::read(self.folder.path(), name).unwrap()
+    }
+
+    /// Head and body; both empty if the connection broke.
+    pub fn http(&self, line: &str, headers: &str, body: &[u8]) -> (String, String) {
+        let mut stream = TcpStream::connect(self.http).unwrap();
+        let head = format!(
+            "{line} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n{headers}content-length: {}\r\n\r\n",
+            body.len()
+        );
+        stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        let whole = answer.split_once("\r\n\r\n").filter(|(head, _)| head.contains("content-length"));
+        whole.map(|(head, body)| (head.into(), body.into())).unwrap_or_default()
+    }
+
+    pub fn order(&self, order: Value) -> Value {
+        serde_json::from_str(&self.http("POST /control", "", order.to_string().as_bytes()).1).unwrap()
+    }
+
+    pub fn shown(&self, path: &str) -> Value {
+        serde_json::from_str(&self.http(&format!("GET /control{path}"), "", b"").1).unwrap()
+    }
+
+    /// An envelope whose `element` holds `inner` and is signed; `beside` follows it.
+    pub fn envelope(&self, operation: &str, element: &str, inner: &str, beside: &str) -> String {
+        let (spaces, name) = (Version::NEWEST.declarations(), element.split(' ').next().unwrap());
+        let signed = format!("<{element} {spaces} Id=\"SIGNED\">{inner}</{name}>");
+        let signature = dsig::sign(&signed, &self.key).unwrap();
+        let call = format!(
+            "<{operation}Request {spaces}>{signed}{beside}<CallerInformationSystemSignature>{signature}\
+             </CallerInformationSystemSignature></{operation}Request>"
+        );
+        Reply::envelope("", &call)
+    }
+
+    /// `file`: goes beside the envelope, as `cid:file`.
+    pub fn post(&self, operation: &str, envelope: &str, file: Option<&[u8]>) -> String {
+        let (kind, body) =
+            file.map_or(("text/xml".into(), envelope.into()), |file| mtom::join(envelope, "file", file));
+        let headers = format!("soapaction: \"urn:{operation}\"\r\ncontent-type: {kind}\r\n");
+        self.http("POST /smev/v1.3/ws", &headers, &body).1
+    }
+
+    pub fn request(&self, id: &str, content: &str, headers: &str, beside: &str) -> String {
+        let inner = format!(
+            "<MessageID>{id}</MessageID><b:MessagePrimaryContent>{content}</b:MessagePrimaryContent>{headers}"
+        );
+        self.envelope("SendRequest", "SenderProvidedRequestData", &inner, beside)
+    }
+
+    pub fn send(&self, id: &str, content: &str) -> String {
+        self.post("SendRequest", &self.request(id, content, "", ""), None)
+    }
+
+    pub fn get(&self, operation: &str) -> String {
+        let inner = format!("<b:Timestamp>{}</b:Timestamp>", xml::now());
+        self.post(operation, &self.envelope(operation, "b:MessageTypeSelector", &inner, ""), None)
+    }
+
+    pub fn ack(&self, id: &str) -> String {
+        self.post("Ack", &self.envelope("Ack", "b:AckTargetMessage accepted=\"true\"", id, ""), None)
+    }
+
+    /// There and back; the answer is acknowledged.
+    pub fn ask(&self, content: &str) -> String {
+        let id = new_id();
+        let taken = self.send(&id, content);
+        assert_eq!(text(&taken, "Status"), "requestIsQueued", "{taken}");
+        let answer = self.get("GetResponse");
+        assert_eq!(text(&answer, "OriginalMessageId"), id);
+        lint(TYPES, &part(&answer, "GetResponseResponse").unwrap());
+        assert!(self.ack(&text(&answer, "MessageId")).contains("AckResponse"));
+        answer
+    }
+}
+
+pub const TYPES: &str = "smev3-xsd/1.3/smev-message-exchange-types-1.3.xsd";
