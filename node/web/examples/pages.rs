@@ -1,7 +1,8 @@
-//! Pages beside a running development cluster, for whoever works on them: compiles in seconds, while the nodes go on.
+//! Serves the web pages against a running development cluster. It compiles in seconds, so you can work on the
+//! pages without restarting the nodes.
 //!
-//! `okno dev --dir /tmp/dev`, and then, after every change:
-//! `cargo run -p okno-web --example pages -- --dir /tmp/dev --port 8080` and http://n9.okno.localhost:8080
+//! Start `okno dev --dir /tmp/dev` once. After every change, run `cargo run -p okno-web --example pages --
+//! --dir /tmp/dev --port 8080` and open http://n9.okno.localhost:8080
 
 use anyhow::{Context, Result};
 use clap::Parser;

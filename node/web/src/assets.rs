@@ -1,4 +1,5 @@
-//! The style, the script and the worker. They are part of the program, named by their digest, and kept by browsers for good.
+//! Static assets: the style sheet, the scripts and the service worker, all compiled into the binary. Except
+//! for the worker, an asset's name contains a digest of its content, so browsers can cache it forever.
 
 use axum::{
     extract::{Path, State},
@@ -11,7 +12,7 @@ use std::sync::{Arc, LazyLock};
 use crate::server::App;
 
 struct Asset {
-    /// With the digest: `style-1f2e3d4c.css`.
+    /// The file name including the content digest, e.g. `style-1f2e3d4c.css`.
     name: String,
     kind: &'static str,
     text: &'static str,
@@ -59,11 +60,13 @@ static BOARD: LazyLock<Asset> =
 static ICON: LazyLock<Asset> =
     LazyLock::new(|| Asset::new("icon", "svg", "image/svg+xml", include_str!("../assets/icon.svg")));
 
-/// The empty document into which the script writes a printed form. The form has its styles in it, and pictures of ours or of its own.
+/// The content security policy of the empty frame into which the script writes a printed form. It allows the
+/// form's inline styles, and images that are embedded or come from this server.
 const FRAME_POLICY: &str = "sandbox allow-same-origin allow-modals; default-src 'none'; style-src 'unsafe-inline'; \
     img-src 'self' data:; form-action 'none'; frame-ancestors 'self'; base-uri 'none'";
 
-/// Browsers keep its policy with it: so its name follows the policy.
+/// The file name of the print frame. Browsers cache the policy header together with the document, so the name
+/// is derived from the policy's digest.
 static FRAME: LazyLock<String> =
     LazyLock::new(|| Asset::new("frame", "html", "text/html", FRAME_POLICY).name);
 
@@ -83,7 +86,7 @@ pub fn script() -> String {
     path(&PAGE)
 }
 
-/// What only hall boards need.
+/// Returns the URL path of the script that only hall boards load.
 pub fn board_script() -> String {
     path(&BOARD)
 }
@@ -114,8 +117,8 @@ pub async fn serve(Path(name): Path<String>) -> Response {
     }
 }
 
-/// The worker by which a page goes on at another node. It stands at the root, because it may only speak for what lies below it,
-/// and it knows the addresses of all nodes.
+/// Serves the service worker that fails a page over to another node, with the addresses of all nodes filled
+/// in. It is served from the root because a worker controls only URLs below its own path.
 pub async fn worker(State(app): State<Arc<App>>) -> Response {
     let addresses = serde_json::to_string(app.settings.others()).expect("texts");
     let text = include_str!("../assets/worker.js").replace("[/* addresses */]", &addresses);

@@ -1,24 +1,25 @@
-//! Ids by which a form does what it does once, and secrets that pages make.
+//! Request ids that make form submissions idempotent, and the secrets that pages generate.
 
 use okno_client::v1;
 use rand::{RngCore, rngs::OsRng};
 use sha2::{Digest, Sha256};
 use uuid::{Builder, Uuid};
 
-/// A fresh id for a form: it stands in a hidden field named `request`.
+/// Generates a request id for a form, which carries it in a hidden field named `request`.
 pub fn fresh() -> String {
     okno_client::new_request_id().to_string()
 }
 
-/// The identity of the `n`-th call of what a form does: the same whenever and wherever the form is sent again. The cluster reads the
-/// age of a request from its id, so the time stays that of the form.
+/// Returns the request metadata for the `n`-th call made by a form submission. The id is derived from the
+/// form's id, so it is the same whenever and wherever the form is resubmitted. It retains the form's
+/// timestamp, because the cluster reads a request's age from its id.
 pub fn meta(form: &str, n: u32) -> Option<v1::RequestMeta> {
     let form = Uuid::try_parse(form).unwrap_or_else(|_| okno_client::new_request_id());
     let id = if n == 0 { form } else { derived(form, n) };
     Some(v1::RequestMeta { request_id: id.to_string(), ..Default::default() })
 }
 
-/// The same for a change of an entry that was read at this version of the directory.
+/// Like [`meta`], for a change to a directory entry that was read at directory version `seen_version`.
 pub fn meta_seen(form: &str, n: u32, seen_version: u64) -> Option<v1::RequestMeta> {
     meta(form, n).map(|meta| v1::RequestMeta { seen_version, ..meta })
 }
@@ -34,14 +35,15 @@ fn derived(form: Uuid, n: u32) -> Uuid {
     Builder::from_unix_timestamp_millis(time, &random).into_uuid()
 }
 
-/// The secret of the session that a form opens: the same whenever the form is sent, and unknown to who only sees the form.
+/// Derives the secret of the session that a sign-in form opens. Resubmitting the form gives the same secret,
+/// but someone who sees only the form, without the password, cannot compute it.
 pub fn secret(seed: &str, password: &str) -> String {
     let digest =
         Sha256::new().chain_update(seed.as_bytes()).chain_update([0]).chain_update(password.as_bytes());
     hex::encode(digest.finalize())
 }
 
-/// Random bytes of a secret.
+/// Returns `N` cryptographically secure random bytes.
 pub fn random<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
     OsRng.fill_bytes(&mut bytes);

@@ -1,7 +1,9 @@
-//! What all pages of an office show alike: windows and waiting visitors. One reader follows the queue for all pages of the office here,
-//! because each follower reads the whole journal, and a hundred officers would ask for the same.
+//! The queue state (windows and waiting visitors) shared by all open pages of an office. One task per office
+//! watches the queue on behalf of all pages on this server, because each watcher reads the whole journal and
+//! a hundred officers would request the same data.
 //!
-//! It reads with the session of any officer whose page is open; when that one leaves, with another's.
+//! The task borrows the session of any officer who has a page open, and switches to another when that officer
+//! leaves.
 
 use crate::{office::Line, screens::lists::every, server::Settings};
 use okno_client::{Call, CallError, Client, v1};
@@ -18,14 +20,14 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-/// Changes within this time are read once.
+/// Debounce delay: queue changes within this interval cause a single re-read.
 const READ_AFTER: Duration = Duration::from_millis(150);
-/// Before the queue is followed again.
+/// The delay before the queue watch is reopened.
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
-/// How often a node asks how the office's own machine is.
+/// How often a node polls the status of the office server.
 const MACHINE_EVERY: Duration = Duration::from_secs(10);
 
-/// An office's queue at a moment.
+/// A snapshot of an office's queue.
 #[derive(Debug)]
 pub struct Picture {
     pub desks: Vec<v1::Desk>,
@@ -37,19 +39,19 @@ pub struct Picture {
 struct Hall {
     readers: Mutex<BTreeMap<u64, Client>>,
     picture: watch::Sender<Option<Arc<Picture>>>,
-    /// Somebody has done something that may be no event of the queue, or has left.
+    /// Wakes the watch task when a page has closed, or has done something that may not produce a queue event.
     wanted: Notify,
-    /// The office's own machine, as a node's pages know it; `None`: it has none.
+    /// The status of the office server as last polled by this node, or `None` if the office has no server.
     machines: watch::Sender<Option<v1::OfficeMachines>>,
-    /// Somebody may have closed a task.
+    /// Requests an immediate poll of the office server's status, because someone may have closed a task.
     machines_wanted: Notify,
 }
 
-/// The offices whose pages are open here.
+/// The shared queue state of each office that has pages open on this server, by office code.
 #[derive(Clone, Default)]
 pub struct Halls(Arc<Mutex<HashMap<String, Arc<Hall>>>>);
 
-/// A page's place in its office's hall.
+/// One page's subscription to its office's queue state. Dropping it unsubscribes.
 pub struct Seat {
     hall: Arc<Hall>,
     number: u64,
@@ -58,7 +60,7 @@ pub struct Seat {
 }
 
 impl Seat {
-    /// Has the picture read anew, for everybody.
+    /// Requests a re-read of the queue for all pages of the office.
     pub fn refresh(&self) {
         if self.machines.borrow().as_ref().is_some_and(|one| one.tasks_open > 0 || one.alone_since.is_some())
         {
@@ -82,7 +84,8 @@ impl Hall {
 }
 
 impl Halls {
-    /// Joins an office's hall with the client of an officer who works there.
+    /// Subscribes to an office's queue state, starting the watch task if needed. `client` must act for an
+    /// officer of that office, because the task may read with it.
     pub fn enter(&self, office: &str, client: Client, settings: &Settings) -> Seat {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -97,16 +100,17 @@ impl Halls {
         Seat { picture: hall.picture.subscribe(), machines: hall.machines.subscribe(), hall, number }
     }
 
-    /// How an office's own machine was at the last look; `None`: it has none, or none of its pages is open here.
+    /// Returns the last polled status of an office's server, or `None` if the office has no server or no page
+    /// open here.
     pub fn machines(&self, office: &str) -> Option<v1::OfficeMachines> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).get(office)?.machines.borrow().clone()
     }
 
-    /// Closes a hall that nobody sits in; false: somebody does.
+    /// Removes a hall if it has no subscribers. Returns false if it still has some.
     fn close(&self, office: &str, hall: &Hall) -> bool {
         let mut halls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let empty = hall.readers().is_empty();
-        // The office may have a new hall by now.
+        // The office may already have a new hall, which must not be removed.
         if empty && halls.get(office).is_some_and(|open| std::ptr::eq(&**open, hall)) {
             halls.remove(office);
         }
@@ -114,8 +118,9 @@ impl Halls {
     }
 }
 
-/// Any officer's session will do. One that does not, because it has ended or its officer works elsewhere now, is passed over until all
-/// others have had their turn; its page leaves by itself.
+/// Watches an office's queue until no page is subscribed, using the subscribers' sessions in turn. A session
+/// that fails, because it has ended or its officer has moved to another office, is skipped until all others
+/// have been tried. Its page unsubscribes by itself.
 async fn follow(halls: Halls, office: String, hall: Arc<Hall>, settings: Settings) {
     let mut line = Line::of(&settings);
     let mut after = 0;
@@ -135,13 +140,14 @@ async fn follow(halls: Halls, office: String, hall: Arc<Hall>, settings: Setting
         tokio::select! {
             () = turn => after = number + 1,
             () = line.switched() => {}
-            // A machine tells its pages itself.
+            // An office server reports its status to its pages directly, so only nodes poll.
             () = look_at_machine(&office, &hall, &reader), if settings.office.is_none() => {}
         }
     }
 }
 
-/// Never ends. The hall works without it: a node of the release before knows no machines.
+/// Polls the office server's status forever. Errors are ignored, because a node of the previous release does
+/// not support the call and the hall works without it.
 async fn look_at_machine(office: &str, hall: &Hall, reader: &Reader) {
     loop {
         let request = v1::ListOfficeMachinesRequest { read: None, office: office.to_owned() };
@@ -149,12 +155,13 @@ async fn look_at_machine(office: &str, hall: &Hall, reader: &Reader) {
             let found = found.offices.into_iter().next();
             hall.machines.send_if_modified(|known| std::mem::replace(known, found) != *known);
         }
-        // Either way it is time to look again.
+        // Poll again on either a notification or the timeout.
         let _ = tokio::time::timeout(MACHINE_EVERY, hall.machines_wanted.notified()).await;
     }
 }
 
-/// Reads with one officer's session as long as that goes well and somebody is there.
+/// Watches the queue with one officer's session and publishes snapshots, until the stream ends, a call fails
+/// or no subscriber is left.
 async fn read(halls: &Halls, office: &str, hall: &Hall, reader: &Reader) -> Result<(), CallError> {
     let request =
         v1::WatchQueueRequest { office: office.to_owned(), resume_token: String::new(), follow: true };

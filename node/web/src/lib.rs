@@ -1,21 +1,26 @@
-//! Okno's pages: what people at a centre see and touch, rendered on the server (R-W1).
+//! Okno's web interface: the server-rendered pages that staff and visitors of a centre use (R-W1).
 //!
-//! This crate is a client of the public contract and knows nothing else of Okno: each call carries the session of whoever sits at
-//! the browser, and the cluster decides what that person may do. A node serves the pages itself; the same crate can run in an
-//! office's own network.
+//! This crate is a client of the public gRPC API and knows nothing else about Okno. Each call carries the
+//! session of the person at the browser, and the cluster decides what that person may do. A node serves the
+//! pages itself, and an office server can run the same crate in the office's local network.
 //!
-//! Code map
-//! - `server` listener, TLS, headers, routes · `assets` the script, the worker and the style
-//! - `visit` who is at the browser · `trouble` how a call without a result is shown · `forms` ids and fields of forms
-//! - `ui` the frame of a page and its parts, in both languages
-//! - `live` the open connection of a page: what changes on it, and the workstation's lease · `hall` what pages of an office share
-//! - `office` what the program of an office's machine tells its pages
-//! - `screens` one module per screen
+//! Code map:
+//! - `server`: the listener, TLS, headers and routes.
+//! - `assets`: the script, the service worker and the style sheet.
+//! - `visit`: identifies the person or device behind a request.
+//! - `trouble`: displays failed calls.
+//! - `forms`: request ids and secrets of forms.
+//! - `ui`: the page layout and its components, in Russian and English.
+//! - `live`: a page's WebSocket, which carries live updates and renews the workstation's lease.
+//! - `hall`: the queue state shared by all open pages of an office.
+//! - `office`: the status that an office server reports to its pages.
+//! - `screens`: one module per screen.
 //!
-//! Rules
-//! - Whatever people type is text: `maud` escapes it, and there is no other way into a page.
-//! - A form carries the request id of what it does, so that a second click, a second tab or a repeated request does it once.
-//! - Pages work without the script as well; with it, they go on at another node when theirs dies.
+//! Invariants:
+//! - User input is always treated as text. `maud` escapes it, and it has no other path into a page.
+//! - A form carries the request id of its action, so a second click, a second tab or a retry performs the
+//!   action only once.
+//! - Pages work without JavaScript. With it, they fail over to another node when theirs dies.
 
 mod assets;
 mod forms;

@@ -1,11 +1,13 @@
-//! The open connection of a page: the queue's strip and the cluster's notices as they change, and the workstation's lease (R-R1, R-R4).
+//! A page's WebSocket connection. It pushes changes of the queue strip and of the cluster's notices, and
+//! renews the workstation's lease (R-R1, R-R4).
 //!
-//! The server pings, and the browser's own network code answers, also for a tab that was hidden for an hour and whose timers sleep. Each
-//! answer is a heartbeat of the workstation; when the browser or the machine dies, none comes, and the lease runs out as that of any other
+//! The server sends pings, which the browser's network stack answers even for a tab that has been hidden for
+//! an hour with its timers suspended. Each pong is forwarded as a heartbeat of the workstation. If the
+//! browser or the computer dies, the heartbeats stop and the lease expires like that of any other
 //! workstation.
 //!
-//! A workstation has one lease. A second tab takes it over and the first does not take it back, until somebody works there again: the
-//! script opens the connection anew when its window gets the focus.
+//! A workstation has one lease. A second tab takes it over, and the first tab does not reclaim it until
+//! someone works there again: the script reconnects when its window gains focus.
 
 use crate::{
     hall::{Picture, Seat},
@@ -34,24 +36,25 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-/// How often the browser is pinged. A third of the shortest lease that settings recommend.
+/// How often the browser is pinged: a third of the shortest lease that the settings recommend.
 const PING_EVERY: Duration = Duration::from_secs(4);
-/// A browser that answered no ping for so long is gone.
+/// The connection is closed if the browser has answered no ping for this long.
 const SILENCE_MAX: Duration = Duration::from_secs(14);
-/// Changes within this time are drawn once.
+/// Debounce delay: changes within this interval are rendered once.
 const DRAW_AFTER: Duration = Duration::from_millis(150);
-/// Before a stream of the cluster is opened again.
+/// The delay before a stream to the cluster is reopened.
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
-/// The same for one that an office does not serve alone. It is opened at once when the line is back.
+/// The delay before reopening a stream that an offline office server cannot serve. The stream is reopened
+/// immediately when the link returns.
 const ALONE_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
-/// Becomes true when the server stops.
+/// The shutdown signal, which becomes true when the server stops.
 #[derive(Clone)]
 pub struct Stop(pub watch::Receiver<bool>);
 
 impl Stop {
     pub async fn stopped(&mut self) {
-        // A sender that is gone has stopped as well.
+        // A dropped sender also means that the server has stopped.
         let _ = self.0.wait_for(|stopping| *stopping).await;
     }
 }
@@ -64,7 +67,7 @@ pub async fn serve(
     small(upgrade).on_upgrade(move |mut socket| async move {
         let signed = match signed {
             Ok(signed) => signed,
-            // The page asks for the password, instead of knocking all night.
+            // Make the page prompt for the password instead of reconnecting forever.
             Err(Instead::Page(_)) => {
                 let _ = socket.send(Message::Text("{\"over\":true}".into())).await;
                 return;
@@ -76,16 +79,17 @@ pub async fn serve(
     })
 }
 
-/// Browsers send a few bytes: a thousand pages need no room for more.
+/// Limits a WebSocket's buffers and messages to 4 KiB. Browsers send only a few bytes, and a thousand pages
+/// may be connected.
 pub fn small(upgrade: WebSocketUpgrade) -> WebSocketUpgrade {
     const BYTES: usize = 4 * 1024;
     upgrade.read_buffer_size(BYTES).write_buffer_size(BYTES).max_message_size(BYTES).max_frame_size(BYTES)
 }
 
-/// The cluster's notices; gives nothing while there is no stream.
+/// A stream of the cluster's notices, with the time at which to reopen it if it is closed.
 struct Notices {
     stream: Option<Streaming<v1::WatchNoticesResponse>>,
-    /// When to try again.
+    /// The time of the next attempt to open the stream.
     again: Instant,
 }
 
@@ -94,7 +98,7 @@ impl Notices {
         Self { stream: None, again: Instant::now() }
     }
 
-    /// The next message; `None`: the stream was lost, or it is time to open it.
+    /// Waits for the next message. Returns `None` if the stream was lost or it is time to open it.
     async fn next(&mut self) -> Option<v1::WatchNoticesResponse> {
         let Some(stream) = &mut self.stream else {
             sleep_until(self.again).await;
@@ -117,7 +121,7 @@ impl Notices {
     }
 }
 
-/// The workstation's lease, kept up through this page.
+/// The workstation's lease, renewed through this page's connection.
 struct Lease {
     up: mpsc::Sender<v1::AttachRequest>,
     down: Streaming<v1::AttachResponse>,
@@ -136,22 +140,22 @@ impl Lease {
         Some(Self { up, down, sequence: 0 })
     }
 
-    /// One answer of the browser is one heartbeat.
+    /// Sends one heartbeat. It is called for each pong from the browser.
     fn beat(&mut self) {
         self.sequence += 1;
         let beat =
             v1::AttachRequest { message: Some(Up::Heartbeat(v1::Heartbeat { sequence: self.sequence })) };
-        // A full channel has heartbeats that were not sent yet; they will do.
+        // If the channel is full, the heartbeats already queued in it suffice.
         let _ = self.up.try_send(beat);
     }
 }
 
-/// What became of the lease.
+/// The state of the workstation's lease after an event on its stream.
 enum Held {
     Kept,
-    /// The node went away, or the way to it: attach again.
+    /// The node or the connection to it failed, so the page must attach again.
     Lost,
-    /// Another page of this workstation has it.
+    /// Another page of this workstation has taken the lease over.
     Elsewhere,
 }
 
@@ -170,13 +174,15 @@ async fn held(lease: &mut Option<Lease>, again: Instant) -> Held {
 struct Page {
     signed: Signed,
     down: SplitSink<WebSocket, Message>,
-    /// What the page shows, by the id of its place: only changes are sent.
+    /// The HTML last sent for each part of the page, by element id. Only changed parts are sent again.
     shown: BTreeMap<&'static str, String>,
-    /// The page has said that the office works alone: it says as well when that is over.
+    /// True once the page has announced that the office is offline, so that it also announces the
+    /// reconnection.
     was_alone: bool,
 }
 
-/// Until the office's picture has changed; for a page without an office, never.
+/// Waits until the office's queue snapshot or server status changes. Never returns for a page without an
+/// office.
 async fn changed(seat: &mut Option<Seat>) {
     if let Some(seat) = seat {
         tokio::select! {
@@ -203,7 +209,7 @@ impl Page {
         let mut attach_at = self.signed.workstation.is_some().then(Instant::now);
         let mut ping = tokio::time::interval(PING_EVERY);
         let mut heard = Instant::now();
-        // Drawn at once, and whenever something changes.
+        // Render immediately, and then on every change.
         let mut draw = Some(Instant::now());
         loop {
             tokio::select! {
@@ -217,7 +223,8 @@ impl Page {
                         if let Some(lease) = &mut lease { Lease::beat(lease) }
                     }
                     Some(Ok(Message::Close(_)) | Err(_)) | None => return,
-                    // The page was changed: what it did may be no event of the queue, such as opening the window.
+                    // The page reports an action. It may not produce a queue event (opening a window does
+                    // not), so re-read the queue.
                     Some(Ok(Message::Text(_))) => {
                         if let Some(seat) = &seat { seat.refresh() }
                         if !self.say("{}").await { return }
@@ -225,7 +232,8 @@ impl Page {
                     Some(Ok(_)) => {}
                 },
                 _ = ping.tick() => {
-                    // The text is for the script, which cannot see pings and must notice a dead line.
+                    // The script cannot see pings, so also send a text message by which it can detect a dead
+                    // connection.
                     let sent = self.down.send(Message::Ping(Vec::new().into())).await.is_ok() && self.say("{}").await;
                     if !sent || heard.elapsed() > SILENCE_MAX {
                         return;
@@ -236,14 +244,14 @@ impl Page {
                     if switched {
                         (notices, lease, attach_at) = (Notices::new(), None, attach_at.map(|_| Instant::now()));
                         standing.clear();
-                        // Before anything is opened, which may take a while.
+                        // Render first, because reopening the streams may take a while.
                         if !self.draw(None, &standing).await { return }
                     }
                     draw = draw.or(Some(Instant::now() + DRAW_AFTER));
                 }
                 told = notices.next() => {
                     match told.map(|told| told.update) {
-                        // Something may be over: what still stands is told anew.
+                        // A notice may have ended. Reopen the stream to get those that are still active.
                         Some(Some(Update::Notice(notice))) if notice.severity() == v1::Severity::Info => {
                             if standing.is_empty() { continue }
                             notices = Notices::new();
@@ -251,7 +259,7 @@ impl Page {
                         Some(Some(Update::Notice(notice))) => standing.push(notice),
                         Some(_) => continue,
                         None => {
-                            // Begins with what stands now.
+                            // A new stream starts with the currently active notices.
                             standing.clear();
                             let opened = self.signed.client.watch_notices(None).await;
                             if opened.as_ref().is_err_and(|error| error.reason() == "SESSION_OVER") {
@@ -264,7 +272,8 @@ impl Page {
                     draw = draw.or(Some(Instant::now() + DRAW_AFTER));
                 }
                 state = held(&mut lease, attach_at.unwrap_or_else(Instant::now)), if attach_at.is_some() => match state {
-                    // That somebody is at the window again is no event of the queue, which learns it within moments.
+                    // An officer's return to the window produces no queue event, but the queue learns of it
+                    // within moments. Re-read it during the first heartbeats.
                     Held::Kept if lease.as_ref().is_some_and(|lease| lease.sequence < 2) => {
                         if let Some(seat) = &seat { seat.refresh() }
                     }
@@ -288,7 +297,7 @@ impl Page {
         }
     }
 
-    /// Sends what has changed on the page; false: the browser is gone.
+    /// Sends the changed parts of the page. Returns false if the browser has disconnected.
     async fn draw(&mut self, queue: Option<(&v1::Office, &Picture)>, standing: &[v1::Notice]) -> bool {
         let (l, line) = (self.signed.l, Notice::of(&self.signed));
         self.was_alone |= !line.said.is_empty();

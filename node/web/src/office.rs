@@ -1,39 +1,43 @@
-//! What the program of an office's machine tells the pages that it serves.
+//! The status that an office server reports to the pages it serves.
 
 use crate::server::Settings;
 use std::time::SystemTime;
 use tokio::sync::watch;
 
-/// How the office and its line are. The pages show the newest; it may be sent as often as it changes.
+/// The status of an office server and its link to the cluster. Pages show only the latest value, so it may be
+/// sent on every change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OfficeNews {
     /// The office's code.
     pub office: String,
-    /// Since when the machine answers by itself, by the office's clock. `None`: calls go to the cluster.
+    /// The time at which the server went offline, by the office's clock. `None` while calls go to the
+    /// cluster.
     pub alone_since: Option<SystemTime>,
-    /// The office's clock when this was sent.
+    /// The time at which this status was sent, by the office's clock.
     pub now: Option<SystemTime>,
-    /// The cluster answers.
+    /// True if the cluster is reachable.
     pub line_up: bool,
-    /// Steps with cases and in the hall that the cluster does not have yet.
+    /// The number of case and queue actions not yet synced to the cluster.
     pub things: u64,
-    /// Files that the cluster does not have yet.
+    /// The number of files not yet uploaded to the cluster.
     pub files: u64,
-    /// Case numbers at hand.
+    /// The number of reserved case numbers still available.
     pub numbers: u64,
-    /// Open tasks of the office, as the cluster said last.
+    /// The number of the office's open tasks, as last reported by the cluster.
     pub tasks: u64,
-    /// The machine was given up, or another took its place: it serves nothing.
+    /// True if this server was retired or replaced by another. It then serves nothing.
     pub fenced: bool,
-    /// It has been alone for longer than it may, and serves nothing until the line is back.
+    /// True if the server has been offline for longer than allowed. It then serves nothing until the link
+    /// returns.
     pub too_long: bool,
 }
 
-/// The news as pages read them; on a node there are none.
+/// Watches the office server's status for switches between online and offline operation. On a node it never
+/// reports anything.
 #[derive(Clone)]
 pub struct Line {
     news: Option<watch::Receiver<OfficeNews>>,
-    /// As it was when this looked last.
+    /// The start of the offline period as of the last check, used to detect a switch.
     alone_since: Option<SystemTime>,
 }
 
@@ -43,8 +47,9 @@ impl Line {
         Self { alone_since: news.as_ref().and_then(|news| news.borrow().alone_since), news }
     }
 
-    /// Until there is news; on a node, never. True: the other side answers now. Its sequences, tokens and leases are not those of
-    /// the side before, so whatever was followed must begin anew.
+    /// Waits for a status update, which never comes on a node. Returns true if calls have switched between
+    /// the cluster and the office's replica. The two do not share sequences, tokens or leases, so the caller
+    /// must then restart all its streams.
     pub async fn changed(&mut self) -> bool {
         if let Some(news) = &mut self.news
             && news.changed().await.is_ok()
@@ -55,30 +60,32 @@ impl Line {
         std::future::pending().await
     }
 
-    /// Until the other side answers.
+    /// Waits until calls switch between the cluster and the office's replica.
     pub async fn switched(&mut self) {
         while !self.changed().await {}
     }
 }
 
 impl Settings {
-    /// `None`: these are a node's pages.
+    /// Returns the office server's current status, or `None` if a node serves these pages.
     pub(crate) fn news(&self) -> Option<OfficeNews> {
         self.office.as_ref().map(|news| news.borrow().clone())
     }
 
-    /// Since when these pages are served from the office's copy, in milliseconds since the Unix epoch.
+    /// Returns the time at which the office server went offline, in milliseconds since the Unix epoch. `None`
+    /// if it is online, or on a node.
     pub(crate) fn alone_ms(&self) -> Option<i64> {
         self.office.as_ref()?.borrow().alone_since.map(millis)
     }
 
-    /// Where a page may go on. That of an office's machine stays: the cluster does not know what the office did alone.
+    /// Returns the addresses that a page may fail over to. An office server has none, because the cluster
+    /// does not know what the office did offline.
     pub(crate) fn others(&self) -> &[String] {
         if self.office.is_some() { &[] } else { &self.addresses }
     }
 }
 
-/// Since the Unix epoch.
+/// Converts a time to milliseconds since the Unix epoch.
 pub fn millis(moment: SystemTime) -> i64 {
     jiff::Timestamp::try_from(moment).map_or(0, jiff::Timestamp::as_millisecond)
 }

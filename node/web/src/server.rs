@@ -1,7 +1,7 @@
-//! The listener, what every request passes, and the routes.
+//! The HTTP listener, the middleware and the routes.
 //!
-//! Order: the address behind a proxy → compression → headers for browsers → other nodes' pages are let in (CORS) → a change
-//! must come from a page of ours → the screen.
+//! A request passes through these layers in order: client address behind a proxy → compression → security
+//! headers → CORS for the pages of other nodes → origin check for state-changing requests → the screen.
 
 use crate::{assets, hall::Halls, live, office::OfficeNews, screens, tls::TlsFiles};
 use axum::{
@@ -35,49 +35,53 @@ use tower_http::{
     cors::{AllowOrigin, CorsLayer},
 };
 
-/// Largest form: a draft of a reception with its documents.
+/// The maximum size of a form body. The largest form is a reception draft with its documents.
 const FORM_BYTES_MAX: usize = 256 * 1024;
-/// A handshake that takes longer is cut off.
+/// The time limit for a TLS handshake.
 const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
-/// Connections at a time; more are closed at once. A browser has up to six.
+/// The maximum number of open connections. Further ones are closed immediately. A browser opens up to six.
 const CONNECTIONS_MAX: usize = 8_192;
-/// A browser that vanished without a word is noticed after this silence, and some tries more.
+/// The idle time after which TCP keepalive probes start, to detect browsers that vanished without closing the
+/// connection.
 const SILENT_FOR: Duration = Duration::from_secs(60);
-/// Handshakes at a time.
+/// The maximum number of concurrent TLS handshakes.
 const HANDSHAKES_MAX: usize = 64;
-/// Sent by the script and the worker: a redirection comes as this header of an ordinary answer, because they cannot see it else.
+/// The request header that marks requests from the script and the service worker. They cannot observe
+/// redirects, so a redirect is returned to them as a 200 response with the target in the `okno-location`
+/// header.
 pub const QUIET: HeaderName = HeaderName::from_static("okno-quiet");
 pub const LOCATION: HeaderName = HeaderName::from_static("okno-location");
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
-/// What a server of pages is told.
+/// The configuration of the web server.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// Addresses of the pages of all nodes, such as "https://n1.mfc.example"; empty: pages stay where they are.
+    /// The web addresses of all nodes, such as "https://n1.mfc.example". If empty, pages do not fail over.
     pub addresses: Vec<String>,
-    /// What cookies are for, such as "mfc.example"; empty: one host only.
+    /// The cookie domain, such as "mfc.example". If empty, cookies apply to one host only.
     pub domain: String,
-    /// Proxies whose `X-Forwarded-For` is believed.
+    /// The proxies whose `X-Forwarded-For` header is trusted.
     pub proxies: Vec<IpAddr>,
-    /// `None`: plain HTTP, for loopback addresses.
+    /// The TLS certificate and key. `None` serves plain HTTP, which is meant for loopback addresses.
     pub tls: Option<TlsFiles>,
-    /// Offer signing in through ESIA.
+    /// Whether to offer signing in through ESIA, the state's single sign-on service.
     pub esia: bool,
-    /// `Some`: the pages are served by an office's machine. They say how it is, and stay at it whatever `addresses` has.
+    /// The office server's status, if an office server serves the pages. They then display it and never fail
+    /// over, regardless of `addresses`.
     pub office: Option<watch::Receiver<OfficeNews>>,
 }
 
-/// What all requests share.
+/// The state shared by all requests.
 pub struct App {
     pub settings: Settings,
-    /// Calls for nobody; `visit` gives each browser its own.
+    /// A cluster client without a session. `visit` derives a client for each browser from it.
     pub client: Client,
     pub halls: Halls,
-    /// Content security policy, made once.
+    /// The precomputed `Content-Security-Policy` header.
     policy: HeaderValue,
 }
 
-/// Serves pages until `stop`; requests under way end first.
+/// Serves the pages until `stop` completes, then waits for requests in flight.
 pub async fn serve(
     settings: Settings,
     client: Client,
@@ -92,14 +96,14 @@ pub async fn serve(
     let router = router(app, live);
     let stop = async move {
         stop.await;
-        // Open connections of pages would keep the server for ever.
+        // Close the pages' WebSockets, which would otherwise block shutdown forever.
         let _ = stopping.send(true);
     };
     listen(tls, router, socket, stop)?.await
 }
 
-/// Serves any routes as pages are served: with their certificate and their bounds for connections. An error before the future:
-/// the certificate cannot be used.
+/// Returns a future that serves `router` with the same TLS handling and connection limits as the pages. Fails
+/// immediately if the certificate cannot be used.
 pub fn listen(
     tls: Option<TlsFiles>,
     router: Router,
@@ -132,7 +136,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .allow_credentials(true)
         .allow_methods([Method::GET, Method::POST])
         .allow_headers([header::CONTENT_TYPE, QUIET])
-        // What a page keeps when the worker has fetched it from another node.
+        // These headers must survive when the service worker fetches a page from another node.
         .expose_headers([
             LOCATION,
             header::CONTENT_SECURITY_POLICY,
@@ -161,7 +165,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .with_state(app)
 }
 
-/// Whatever reads [`Remote`] after this gets the browser's address, not its proxy's.
+/// Middleware that replaces a trusted proxy's address in [`Remote`] with the browser's address.
 async fn behind_proxies(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
     if let Some(&ConnectInfo(Remote(peer))) = request.extensions().get::<ConnectInfo<Remote>>()
         && let Some(browser) = forwarded_for(&app.settings.proxies, peer.ip(), request.headers())
@@ -171,8 +175,9 @@ async fn behind_proxies(State(app): State<Arc<App>>, mut request: Request, next:
     next.run(request).await
 }
 
-/// Each proxy appends the address that it was asked from, so the last one that is no proxy of ours is the browser's, and what
-/// stands before it anybody may have written. `None`: the peer is no such proxy, or names nobody.
+/// Returns the browser's address from `X-Forwarded-For`. Each proxy appends the address of its own client, so
+/// the last entry that is not a trusted proxy is the browser, and earlier entries may be forged. Returns
+/// `None` if the peer is not a trusted proxy or the header names no browser.
 fn forwarded_for(proxies: &[IpAddr], peer: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
     let trusted = |address: IpAddr| proxies.iter().any(|own| own.to_canonical() == address.to_canonical());
     if !trusted(peer) {
@@ -191,7 +196,8 @@ fn forwarded_for(proxies: &[IpAddr], peer: IpAddr, headers: &HeaderMap) -> Optio
     None
 }
 
-/// Nothing but our own files runs, loads or frames our pages. Pages talk to all nodes.
+/// Builds the content security policy. Pages may run and load only our own assets and cannot be framed, but
+/// may connect and submit forms to any node.
 fn policy(addresses: &[String]) -> HeaderValue {
     let sockets = addresses.iter().map(|address| address.replacen("http", "ws", 1));
     let nodes: String =
@@ -220,7 +226,7 @@ async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> R
     headers.entry(header::CONTENT_SECURITY_POLICY).or_insert_with(|| app.policy.clone());
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
-    // The next visitor must not see the last one's data by going back.
+    // The next user must not see the previous user's data through the Back button.
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     if app.settings.tls.is_some() {
         let year = HeaderValue::from_static("max-age=31536000");
@@ -229,8 +235,9 @@ async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> R
     response
 }
 
-/// A change, and an open connection, must be asked for by one of our own pages. Browsers say in `Origin` which page asks; a page of
-/// somebody else cannot change that.
+/// Middleware that prevents cross-site request forgery: state-changing requests and WebSocket upgrades must
+/// come from one of our own pages. It checks the `Origin` header, which browsers set and a foreign page
+/// cannot forge.
 async fn own_pages_only(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let safe = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
     let socket = request.headers().contains_key(header::UPGRADE);
@@ -255,7 +262,7 @@ pub struct Remote(pub SocketAddr);
 /// A connection of a browser.
 pub struct Io {
     stream: Wire,
-    /// Held while the connection is open: bounds how many are.
+    /// A permit held while the connection is open, which limits the number of connections.
     _place: OwnedSemaphorePermit,
 }
 
@@ -276,7 +283,8 @@ impl Connected<IncomingStream<'_, Secure>> for Remote {
     }
 }
 
-/// Requests that come without one have no address, in tests only.
+/// Returns the browser's IP address as text. It is empty if the request has no connection info, which happens
+/// only in tests.
 pub fn remote_of(info: Option<ConnectInfo<Remote>>) -> String {
     info.map(|ConnectInfo(Remote(address))| address.ip().to_string()).unwrap_or_default()
 }
@@ -304,7 +312,7 @@ async fn accepted(
     loop {
         match socket.accept().await {
             Ok((stream, remote)) => {
-                // Pages come in one piece; nothing gains by waiting for more.
+                // Pages are written in one piece, so Nagle's algorithm would only add delay.
                 let _ = stream.set_nodelay(true);
                 let _ = SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENT_FOR));
                 if let Ok(room) = room.clone().try_acquire_owned() {
@@ -319,7 +327,7 @@ async fn accepted(
     }
 }
 
-/// Shakes hands beside accepting, so that a silent browser keeps nobody waiting.
+/// A TLS listener. Handshakes run in separate tasks, so that a stalled browser does not block others.
 pub struct Secure {
     ready: mpsc::Receiver<(Io, SocketAddr)>,
     address: io::Result<SocketAddr>,
@@ -342,7 +350,7 @@ impl Secure {
                 tokio::spawn(async move {
                     let _permit = permit;
                     if let Ok(Ok(stream)) = tokio::time::timeout(HANDSHAKE_WITHIN, tls.accept(stream)).await {
-                        // The server is gone only when it stops.
+                        // Sending fails only when the server is stopping.
                         let _ = shaken
                             .send((Io { stream: Wire::Secure(Box::new(stream)), _place: connection }, remote))
                             .await;
@@ -406,7 +414,7 @@ impl AsyncWrite for Io {
     }
 }
 
-/// Is this request the script's own, which wants the middle of the page only?
+/// Returns true if the request comes from the page's script, which needs only the main content of the page.
 pub fn is_quiet(headers: &HeaderMap) -> bool {
     headers.contains_key(QUIET)
 }

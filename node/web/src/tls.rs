@@ -1,4 +1,5 @@
-//! The certificate that browsers see. It is read again when its file has changed, so that a renewed one needs no restart.
+//! The TLS certificate presented to browsers. It is reloaded when its file changes, so a renewal needs no
+//! restart.
 
 use okno_pki::{files, pair};
 use rustls::{
@@ -14,10 +15,10 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-/// How often the file's time is looked at.
+/// How often the certificate file's modification time is checked.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
 
-/// Certificate with its chain, and key: PEM.
+/// The paths of the PEM files that hold the certificate chain and the private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TlsFiles {
     pub certificate: PathBuf,
@@ -25,7 +26,7 @@ pub struct TlsFiles {
 }
 
 impl TlsFiles {
-    /// The certificates, if they can be used. The error names the file.
+    /// Loads and validates the files, and returns the certificate chain. An error names the offending file.
     pub fn chain(&self) -> Result<Vec<CertificateDer<'static>>, String> {
         self.load().map(|pair| pair.cert)
     }
@@ -43,7 +44,7 @@ impl TlsFiles {
         std::fs::metadata(&self.certificate).and_then(|file| file.modified()).ok()
     }
 
-    /// How a listener shakes hands with browsers.
+    /// Builds the TLS configuration for a listener that serves browsers.
     pub(crate) fn server(self) -> Result<Arc<ServerConfig>, String> {
         let held = Held { key: Arc::new(self.load()?), changed: self.changed(), looked: Instant::now() };
         let renewed = Renewed { files: self, held: Mutex::new(held) };
@@ -65,7 +66,8 @@ struct Held {
     looked: Instant,
 }
 
-/// Invariant: what is held is always complete; files that cannot be read never replace it.
+/// A certificate resolver that reloads the files when they change. It always holds a usable certificate and
+/// key, because files that fail to load never replace them.
 struct Renewed {
     files: TlsFiles,
     held: Mutex<Held>,

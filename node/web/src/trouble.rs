@@ -1,7 +1,9 @@
-//! How a call without a result is shown: in the page's own words, with what to do next, and without losing what was typed.
+//! Displays a failed call: a message in the page's language that says what to do next, without losing the
+//! user's input.
 //!
-//! The script puts the message above the form that was sent, marks its fields, and leaves the form alone. Without the script it is
-//! a page of its own, from which one goes back to the form.
+//! The script inserts the message above the submitted form, highlights the invalid fields and leaves the
+//! form's content unchanged. Without JavaScript the error is a separate page, from which the user goes back
+//! to the form.
 
 use crate::ui::{Language, page};
 use axum::{
@@ -17,20 +19,21 @@ use std::collections::BTreeMap;
 pub struct Trouble {
     pub l: Language,
     pub status: StatusCode,
-    /// Stable name, as in docs/client-developer/reasons.md; empty: the page's own check.
+    /// The stable reason code, as listed in docs/client-developer/reasons.md. It is empty if the page's own
+    /// validation failed.
     pub reason: String,
     pub text: String,
-    /// Name of a field in the form → what is wrong with it.
+    /// Validation messages by form field name.
     pub fields: BTreeMap<String, String>,
-    /// Facts that the cluster gave with its refusal.
+    /// The details that the cluster attached to its refusal.
     pub details: BTreeMap<String, String>,
 }
 
-/// What screens answer.
+/// The result of a screen handler: a response, or an error to display.
 pub type Shown<T = Response> = Result<T, Trouble>;
 
 impl Trouble {
-    /// A refusal of the page itself.
+    /// Creates an error for a check made by the page itself rather than by the cluster.
     pub fn new(l: Language, text: impl Into<String>) -> Self {
         Self {
             l,
@@ -42,7 +45,7 @@ impl Trouble {
         }
     }
 
-    /// The same, beside a field of the form.
+    /// Adds a message to display beside the given form field.
     #[must_use]
     pub fn at(mut self, field: &str, text: impl Into<String>) -> Self {
         self.fields.insert(field.to_owned(), text.into());
@@ -54,7 +57,8 @@ impl Trouble {
         Self { status: StatusCode::NOT_FOUND, ..Self::new(l, text) }
     }
 
-    /// Nobody is signed in, or not any more. The script asks for the password over the page and then goes on.
+    /// Creates the error for a missing or expired session. The script prompts for the password on top of the
+    /// page and then continues.
     pub fn sign_in(l: Language) -> Self {
         let text = l.t("Сеанс закончился, войдите снова", "The session has ended: sign in again");
         Self { status: StatusCode::UNAUTHORIZED, reason: "SESSION_OVER".to_owned(), ..Self::new(l, text) }
@@ -66,7 +70,8 @@ impl Trouble {
             return Self::sign_in(l);
         }
         let refused = error.class() == Class::Refused;
-        // The script repeats it with the same request id, at another node if need be: nothing is lost or done twice.
+        // The script retries with the same request id, on another node if necessary, so nothing is lost or
+        // done twice.
         let wait = l.t(
             "Система сейчас не отвечает. Ничего не потеряно, запрос повторится сам.",
             "The system does not answer now. Nothing is lost; the request is repeated by itself.",
@@ -85,7 +90,7 @@ impl Trouble {
         self.reason == reason
     }
 
-    /// The office works alone, and only the cluster has the answer.
+    /// Returns true if the call needs the cluster and the office is offline.
     pub fn waits_for_line(&self) -> bool {
         self.is("LINE_NEEDED")
     }

@@ -1,5 +1,6 @@
-//! Who is at the browser: language, session, device. Screens ask for a [`Visit`] (anybody), [`Signed`] (a person who has signed in) or
-//! [`Device`] (a kiosk, board or workstation), and call the cluster through it, on that person's or device's behalf.
+//! Request extractors that identify the browser's language, session and device. A screen takes a [`Visit`]
+//! (anyone), a [`Signed`] (a signed-in person) or a [`Device`] (a kiosk, board or workstation), and calls the
+//! cluster through it on that person's or device's behalf.
 
 use crate::{
     server::{App, Remote, remote_of},
@@ -14,34 +15,34 @@ use http::{HeaderMap, HeaderValue, header, request::Parts};
 use okno_client::{Call, Client, OnBehalf, v1};
 use std::{sync::Arc, time::Duration};
 
-/// A person's session.
+/// The name of the cookie that holds a person's session.
 const SESSION: &str = "okno-session";
-/// A device's key.
+/// The name of the cookie that holds a device's key.
 const DEVICE: &str = "okno-device";
 const LANGUAGE: &str = "okno-language";
-/// How a device was set up: what a board shows, whether a kiosk prints.
+/// The name of the cookie that holds a device's setup, such as what a board shows or whether a kiosk prints.
 const SETUP: &str = "okno-setup";
-/// A visit to ESIA that this browser has begun, and how long it may take.
+/// The name of the cookie that holds an ESIA sign-in in progress, followed by that cookie's lifetime.
 const ESIA: &str = "okno-esia";
 const ESIA_FOR: Duration = Duration::from_secs(15 * 60);
-/// Browsers keep a cookie for 400 days at most; a device renews its own.
+/// The lifetime of device cookies. Browsers retain a cookie for at most 400 days, so a device renews its own.
 const DEVICE_FOR: Duration = Duration::from_secs(400 * 24 * 3_600);
 
-/// Anybody's request.
+/// The context of any browser request, signed in or not: its cookies, language, address and path.
 #[derive(Clone)]
 pub struct Visit {
     pub app: Arc<App>,
     pub l: Language,
-    /// As `SignIn` gave it; empty: nobody has signed in.
+    /// The session token returned by `SignIn`, or empty if nobody is signed in.
     pub session: String,
     pub device: String,
-    /// How this device was set up, as its own screen wrote it in the form of a query; empty: not yet.
+    /// The device's setup, URL-encoded by the device's own screen. It is empty until the device is set up.
     pub setup: String,
-    /// The visit to ESIA that this browser has begun, in the form of a query; empty: none.
+    /// The URL-encoded state of the ESIA sign-in that this browser has started, or empty if there is none.
     pub esia: String,
     /// The browser's address.
     pub address: String,
-    /// What was asked for, to come back to.
+    /// The requested path and query, to return to after signing in.
     pub path: String,
 }
 
@@ -67,17 +68,18 @@ impl Visit {
         })
     }
 
-    /// The page is served by an office's machine from its own copy.
+    /// Returns true if an offline office server is serving the page from its replica.
     pub fn is_alone(&self) -> bool {
         self.app.settings.alone_ms().is_some()
     }
 
-    /// A call that needs nobody's session.
+    /// Calls the cluster without a session.
     pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
         call(&self.client_of("", ""), self.l, request).await
     }
 
-    /// A call of whoever has signed in, for what a page asks by itself: it does not keep the session from ending.
+    /// Calls the cluster as the signed-in person without extending the session. It is meant for requests that
+    /// a page makes by itself.
     pub async fn background<C: Call>(&self, request: C) -> Shown<C::Response> {
         if self.session.is_empty() {
             return Err(Trouble::sign_in(self.l));
@@ -85,7 +87,7 @@ impl Visit {
         call(&self.client_of(&self.session, ""), self.l, request).await
     }
 
-    /// Keeps a person's session in the browser, until it is closed.
+    /// Stores a person's session in a cookie that lasts until the browser is closed.
     pub fn keep_session(&self, response: &mut Response, session: &str) {
         self.keep(response, SESSION, session, None);
     }
@@ -94,12 +96,13 @@ impl Visit {
         self.keep(response, DEVICE, key, Some(DEVICE_FOR));
     }
 
-    /// `setup` is in the form of a query, which has no character that a cookie may not have.
+    /// Stores the device's setup in a cookie. `setup` must be URL-encoded, which makes it a valid cookie
+    /// value.
     pub fn keep_setup(&self, response: &mut Response, setup: &str) {
         self.keep(response, SETUP, setup, Some(DEVICE_FOR));
     }
 
-    /// `visit` is in the form of a query; empty: it is over.
+    /// Stores the URL-encoded state of an ESIA sign-in in a cookie. An empty `visit` removes the cookie.
     pub fn keep_esia(&self, response: &mut Response, visit: &str) {
         self.keep(response, ESIA, visit, Some(ESIA_FOR));
     }
@@ -108,7 +111,8 @@ impl Visit {
         self.keep(response, LANGUAGE, language.tag(), Some(DEVICE_FOR));
     }
 
-    /// Of the common domain, so that it counts at every node. An empty value removes it.
+    /// Sets a cookie for the common domain, so that every node receives it. An empty value removes the
+    /// cookie.
     fn keep(&self, response: &mut Response, name: &str, value: &str, age: Option<Duration>) {
         let age = if value.is_empty() { Some(Duration::ZERO) } else { age };
         let age = age.map(|age| format!("; Max-Age={}", age.as_secs())).unwrap_or_default();
@@ -116,7 +120,8 @@ impl Visit {
         let domain = if domain.is_empty() { String::new() } else { format!("; Domain={domain}") };
         let secure = if self.app.settings.tls.is_some() { "; Secure" } else { "" };
         let text = format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{domain}{age}");
-        // Sessions, keys and languages are of letters, digits and dots.
+        // Sessions, keys and language tags contain only letters, digits and dots, so they are valid in a
+        // header.
         if let Ok(text) = HeaderValue::try_from(text) {
             response.headers_mut().append(header::SET_COOKIE, text);
         }
@@ -139,24 +144,26 @@ async fn call<C: Call>(client: &Client, l: Language, request: C) -> Shown<C::Res
     }
 }
 
-/// A person who has signed in and has nothing left to do before work.
+/// The context of a request from a signed-in person. Outside `/account`, a person who must still change the
+/// password or set up a second factor is redirected there instead.
 #[derive(Clone)]
 pub struct Signed {
     pub visit: Visit,
     pub l: Language,
     pub me: v1::GetSessionResponse,
-    /// The workstation this browser is, if it was enrolled as one.
+    /// The workstation's session, if this browser is enrolled as a workstation.
     pub workstation: Option<v1::GetSessionResponse>,
     pub client: Client,
 }
 
 impl Signed {
-    /// A call of this person.
+    /// Calls the cluster on this person's behalf.
     pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
         call(&self.client, self.l, request).await
     }
 
-    /// Where the person works now: the workstation's office, or the first of the own.
+    /// Returns the office where the person is working: the workstation's office if the person is assigned to
+    /// it, and otherwise the person's first office.
     pub fn office(&self) -> Shown<&v1::Office> {
         let here = self.workstation.as_ref().and_then(|station| station.works_in.first());
         let own = |office: &&v1::Office| self.me.offices.contains(&office.code);
@@ -165,7 +172,7 @@ impl Signed {
         })
     }
 
-    /// The window this browser stands at; empty: none.
+    /// Returns the service window of this workstation, or an empty string if there is none.
     pub fn window(&self) -> &str {
         self.workstation.as_ref().map_or("", |station| station.window.as_str())
     }
@@ -174,7 +181,8 @@ impl Signed {
         self.me.role == role
     }
 
-    /// For screens of some roles only. The cluster would refuse the others as well; this says it sooner.
+    /// Fails unless the person has one of the given roles. The cluster enforces roles too, so this only
+    /// reports the refusal sooner.
     pub fn needs(&self, roles: &[&str]) -> Shown<()> {
         if roles.contains(&self.me.role.as_str()) {
             return Ok(());
@@ -186,7 +194,7 @@ impl Signed {
     }
 }
 
-/// A kiosk, board or workstation.
+/// The context of a request from an enrolled kiosk, board or workstation.
 #[derive(Clone)]
 pub struct Device {
     pub visit: Visit,
@@ -201,16 +209,16 @@ impl Device {
     }
 }
 
-/// Who a session is of; the session is marked as used.
+/// Looks up the owner of a session, and marks the session as used.
 async fn who(visit: &Visit, session: &str) -> Shown<v1::GetSessionResponse> {
     call(&visit.client_of(session, ""), visit.l, v1::GetSessionRequest {}).await
 }
 
-/// What a request gets instead of its screen.
+/// The response sent instead of a screen when the person or device cannot be authenticated.
 pub enum Instead {
     Page(Redirect),
     Trouble(Trouble),
-    /// Nobody stands at a device to open its page again: it does so itself.
+    /// An error page that reloads itself, because a device is unattended.
     Later(Trouble),
 }
 
@@ -245,7 +253,8 @@ where
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Instead> {
         let visit = Visit::of(Arc::from_ref(state), parts);
-        // A page that was opened goes to the sign-in and comes back; a form that was sent stays where it is.
+        // Page navigation is redirected to the sign-in page and back. A form submission gets an error, so
+        // that the form stays open.
         let asks = |visit: &Visit| match parts.method == http::Method::GET
             && !crate::server::is_quiet(&parts.headers)
         {
@@ -259,7 +268,7 @@ where
             return Err(asks(&visit));
         }
         let station = async {
-            // A browser whose key was revoked works on as an ordinary one.
+            // A workstation whose key was revoked continues as an ordinary browser.
             if visit.device.starts_with("workstation.") {
                 who(&visit, &visit.device).await.ok()
             } else {

@@ -22,7 +22,7 @@ use qrcode::{QrCode, render::svg};
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// Recovery codes of a second factor, and characters of one.
+/// The number of recovery codes issued with a second factor, followed by the length of each code.
 const CODES: usize = 10;
 const CODE_CHARACTERS: usize = 10;
 
@@ -104,10 +104,10 @@ pub fn wrong_password(signed: &Signed, mut trouble: Trouble, field: &str) -> Tro
     explained(&signed.visit, trouble)
 }
 
-/// The secret as authenticators take it: base 32 (RFC 4648) without padding.
+/// Encodes a secret as authenticator apps expect it: base 32 (RFC 4648) without padding.
 fn base32(secret: &[u8]) -> String {
     const ALPHABET: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-    // Five bytes are eight characters; the secret has twenty.
+    // Five bytes encode to eight characters. The secret has twenty bytes, so there is no remainder.
     let of_five = |five: &[u8]| {
         let bits = five.iter().fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
         (0..8)
@@ -151,7 +151,7 @@ async fn second_factor(signed: Signed) -> Markup {
 
 fn picture(l: Language, text: &str) -> Markup {
     match QrCode::new(text) {
-        // The renderer writes numbers and colours only.
+        // The SVG renderer emits only numbers and colours, so its output needs no escaping.
         Ok(code) => PreEscaped(code.render::<svg::Color<'_>>().min_dimensions(200, 200).build()),
         Err(_) => {
             html! { (l.t("Картинка не получилась, введите ключ.", "There is no picture: type the key.")) }
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn secrets_are_written_as_authenticators_read_them() {
-        // RFC 4648, section 10, joined to a length that needs no padding.
+        // Test vectors (see RFC 4648, section 10) of lengths that need no padding.
         assert_eq!(base32(b"fooba"), "MZXW6YTB");
         assert_eq!(base32(b"12345678901234567890"), "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ");
     }

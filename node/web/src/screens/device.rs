@@ -1,4 +1,5 @@
-//! Making a browser a kiosk, a board or a workstation: with the name and the one-time code that an administrator has given.
+//! Enrols a browser as a kiosk, board or workstation, using the name and one-time code issued by an
+//! administrator.
 
 use crate::{
     forms,
@@ -26,7 +27,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/device", get(show).post(enrol))
 }
 
-/// What the address may fill in, so that a device can be enrolled by a link.
+/// Query parameters that prefill the enrolment form, so that a device can be enrolled from a link.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Told {

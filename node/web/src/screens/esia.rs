@@ -1,6 +1,7 @@
-//! Signing in through ESIA, and linking the own account to it (R-I8).
+//! Signing in through ESIA, the state's single sign-on service, and linking one's own account to it (R-I8).
 //!
-//! A cookie ties ESIA's answer to the browser that asked: nobody is signed in, or linked, by somebody else's link.
+//! A cookie binds ESIA's response to the browser that started the flow, so nobody can be signed in or linked
+//! by following someone else's link.
 
 use super::{
     account::wrong_password,
@@ -28,7 +29,8 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
-/// A longer address to go on to is dropped: browsers keep 4 KB of a cookie.
+/// The maximum length of the URL to continue to after signing in. A longer one is dropped, because browsers
+/// limit a cookie to 4 KB.
 const TO_BYTES_MAX: usize = 1_000;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -39,21 +41,22 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/esia/unlink", post(unlink))
 }
 
-/// A visit to ESIA, as the cookie keeps it.
+/// The state of an ESIA authorisation flow, stored in a cookie.
 #[derive(Deserialize, Serialize, Default)]
 #[serde(default)]
 struct Errand {
-    /// To link the own account, not to sign in.
+    /// True if the flow links the person's account rather than signing in.
     link: bool,
-    /// It comes from signing out at ESIA.
+    /// True if the browser has just signed out of ESIA.
     fresh: bool,
     to: String,
-    /// Known to this browser alone.
+    /// A random secret known only to this browser.
     seed: String,
 }
 
 impl Errand {
-    /// What ESIA must say back. It does not give the seed away.
+    /// Returns the OAuth `state` value that ESIA must echo. It is a hash of the seed, so it does not reveal
+    /// the seed.
     fn state(&self) -> String {
         let mut bytes = [0; 16];
         bytes.copy_from_slice(&Sha256::digest(&self.seed)[..16]);
@@ -61,7 +64,7 @@ impl Errand {
     }
 }
 
-/// What ESIA says to the browser.
+/// The query parameters with which ESIA redirects the browser back.
 #[derive(Deserialize, Serialize, Default)]
 #[serde(default)]
 struct Said {
@@ -70,7 +73,8 @@ struct Said {
 }
 
 impl Said {
-    /// The errand that it answers with a code.
+    /// Returns the flow that this callback belongs to. Fails if the state does not match the browser's cookie
+    /// or ESIA sent no code.
     fn errand(&self, visit: &Visit) -> Shown<Errand> {
         let l = visit.l;
         let errand: Errand = serde_urlencoded::from_str(&visit.esia).unwrap_or_default();
@@ -88,7 +92,8 @@ impl Said {
     }
 }
 
-/// Under the form for the password. The target keeps the script from fetching what leads to another site.
+/// Renders the ESIA button below the password form. The `target` attribute stops the script from fetching the
+/// link, which leads to another site.
 pub fn offer(visit: &Visit, to: &str) -> Markup {
     let query = serde_urlencoded::to_string([("to", own(to))]).unwrap_or_default();
     html! { @if visit.app.settings.esia && !visit.is_alone() {
@@ -96,7 +101,7 @@ pub fn offer(visit: &Visit, to: &str) -> Markup {
     } }
 }
 
-/// On the page of the own account.
+/// Renders the ESIA section of the person's account page.
 pub fn section(signed: &Signed) -> Markup {
     let (l, oid) = (signed.l, signed.me.esia_oid);
     html! { @if signed.visit.app.settings.esia || oid != 0 {
@@ -114,7 +119,8 @@ pub fn section(signed: &Signed) -> Markup {
     } }
 }
 
-/// The browser comes from another site, so there is no form to go back to.
+/// Renders the error page of a failed ESIA flow. It has its own Back link, because the browser arrives from
+/// another site and has no form to return to.
 fn failed(l: Language, trouble: &Trouble, link: bool) -> Response {
     let title = l.t("Вход через Госуслуги", "ESIA");
     let content = html! {
@@ -146,8 +152,9 @@ async fn go(visit: Visit, Query(mut errand): Query<Errand>) -> Response {
     }
 }
 
-/// Signs out at ESIA, whose page has this address, and begins the link again. Else whoever was signed in there last at a shared
-/// workstation would be linked, unasked.
+/// Returns the URL that signs out of ESIA and then restarts the linking flow. `page` is ESIA's authorisation
+/// URL. Without this step, whoever last signed in to ESIA at a shared workstation would be linked without a
+/// prompt.
 fn sign_out_first(page: &str) -> String {
     #[derive(Deserialize, Default)]
     struct Ours {
@@ -162,7 +169,8 @@ fn sign_out_first(page: &str) -> String {
     format!("{esia}/idp/ext/Logout?{}", query.unwrap_or_default())
 }
 
-/// No script repeats what a link began.
+/// Rewords an error for the ESIA flow. A temporary failure tells the user to start again, because the script
+/// does not retry link navigation.
 fn again(visit: &Visit, trouble: Trouble) -> Trouble {
     if trouble.status.is_server_error() {
         let words = visit

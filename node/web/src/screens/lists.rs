@@ -1,14 +1,15 @@
-//! Lists that the cluster gives page by page.
+//! Reading of paginated lists from the cluster.
 
-/// All items of a list: `every!(signed.call, ListPeopleRequest { office: code.clone() }, people)`. The fields are worked out
-/// anew for each page. For lists that a person reads, not for archives.
+/// Fetches all pages of a list, e.g. `every!(signed.call, ListPeopleRequest { office: code.clone() },
+/// people)`. The field expressions are evaluated again for each page. Use it for lists short enough for a
+/// person to read, not for archives.
 macro_rules! every {
     ($who:ident.$call:ident, $Request:ident { $($field:ident: $value:expr),* $(,)? }, $items:ident) => {{
         let (mut all, mut page_token) = (Vec::new(), String::new());
         loop {
             let request = okno_client::v1::$Request {
                 $($field: $value,)*
-                // What every list allows.
+                // Every list call allows this page size.
                 page_size: 200,
                 page_token,
                 ..Default::default()

@@ -1,6 +1,8 @@
-//! Quality marks (R-I11): the five questions, as a kiosk and the page at home both ask them, and that page.
+//! Quality ratings (R-I11): the five questions shared by the kiosk and the public rating page, and that page
+//! itself.
 //!
-//! What was chosen travels in forms, never in an address: the next visitor does not find it by going back.
+//! The chosen ratings are sent in form bodies, never in a URL, so the next visitor cannot find them in the
+//! browser history.
 
 use super::applicant::frame;
 use crate::{
@@ -24,7 +26,7 @@ use okno_client::v1;
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// Name in forms and in the contract, and the question.
+/// The rating criteria: the field name in forms and in the API, and the question in Russian and English.
 pub const CRITERIA: [(&str, &str, &str); 5] = [
     ("time", "Срок оказания услуги", "How long the service took"),
     ("queue", "Ожидание в очереди", "The wait in the queue"),
@@ -37,7 +39,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/mark", get(begin).post(ask)).route("/mark/give", post(give))
 }
 
-/// Whatever the forms send; a mark that was not chosen is 0.
+/// The fields of all rating forms. A rating that was not chosen is 0.
 #[derive(Deserialize, Default)]
 #[serde(default)]
 pub struct Sent {
@@ -71,7 +73,7 @@ impl Sent {
         }
     }
 
-    /// Number and marks for the next form.
+    /// Renders hidden fields that pass the case number and the ratings on to the next form.
     pub fn carried(&self) -> Markup {
         let marks = [self.time, self.queue, self.staff, self.comfort, self.information];
         html! {
@@ -81,7 +83,7 @@ impl Sent {
     }
 }
 
-/// Nothing is chosen beforehand.
+/// Renders the five rating questions with no answer preselected.
 pub fn questions(l: Language) -> Markup {
     html! {
         p.hint { (l.t("1 — очень плохо, 5 — отлично. Сотрудник вашу оценку не увидит.", "1 is very bad, 5 is excellent. The officer will not see your marks.")) }
@@ -94,7 +96,7 @@ pub fn questions(l: Language) -> Markup {
     }
 }
 
-/// What a visitor agrees to by giving a number.
+/// Returns the consent text for a visitor who enters a phone number.
 pub fn consent(l: Language) -> &'static str {
     l.t(
         "Указав номер, вы соглашаетесь передать его федеральной системе «Ваш контроль»: она пришлёт СМС с опросом.",
@@ -106,7 +108,8 @@ pub fn thanks(l: Language) -> &'static str {
     l.t("Спасибо, оценка принята", "Thank you, your marks are in")
 }
 
-/// An officer has seen the receipt's code. It is at least not to be done from the desk.
+/// Refuses a rating from a staff session or a workstation. Officers have seen the code on the receipt, so
+/// this at least stops them from rating from their desk.
 fn not_of_staff(visit: &Visit) -> Shown<()> {
     if visit.session.is_empty() && !visit.device.starts_with("workstation.") {
         return Ok(());
@@ -118,7 +121,7 @@ fn not_of_staff(visit: &Visit) -> Shown<()> {
     Err(Trouble::new(visit.l, words))
 }
 
-/// A link may bring the number, never the code.
+/// The query of a link to the rating page. It may prefill the case number, but never the code.
 #[derive(Deserialize, Default)]
 #[serde(default)]
 struct Link {

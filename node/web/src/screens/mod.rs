@@ -66,7 +66,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(device::routes())
 }
 
-/// Where a role's work begins.
+/// Redirects to the start page of the person's role.
 async fn home(signed: Signed) -> Redirect {
     Redirect::to(match signed.me.role.as_str() {
         "administrator" => "/admin/people",
@@ -75,14 +75,14 @@ async fn home(signed: Signed) -> Redirect {
     })
 }
 
-/// An address with what it asks for; empty values are left out.
+/// Builds a URL from a path and query parameters, omitting parameters with empty values.
 fn address(path: &str, asks: &[(&str, &str)]) -> String {
     let asks: Vec<_> = asks.iter().filter(|(_, value)| !value.is_empty()).collect();
-    // Texts can always be written so.
+    // Encoding string pairs cannot fail.
     format!("{path}?{}", serde_urlencoded::to_string(asks).unwrap_or_default())
 }
 
-/// For addresses that nobody serves.
+/// The fallback handler, which returns the "no such page" error.
 pub async fn lost(visit: Visit) -> Response {
     Trouble::not_found(visit.l).into_response()
 }

@@ -1,13 +1,13 @@
-//! What codes stand for: people and services by name.
+//! Looks up the display names of people and services by id or code.
 
 use crate::{screens::lists::every, trouble::Shown, ui::Language, visit::Visit};
 use okno_client::v1;
 use std::collections::BTreeMap;
 
-/// Code or id → name.
+/// Display names by code or id.
 pub type Names = BTreeMap<String, String>;
 
-/// People who work in an office now.
+/// Returns the names of the people who currently work in an office.
 pub async fn people(visit: &Visit, office: &str) -> Shown<Names> {
     let people = every!(visit.background, ListPeopleRequest { office: office.to_owned() }, people);
     Ok(people.into_iter().map(|person| (person.person_id, person.name)).collect())
@@ -19,7 +19,7 @@ pub async fn services(visit: &Visit) -> Shown<Names> {
     Ok(services.into_iter().map(|service| (service.code, name(service.name.unwrap_or_default()))).collect())
 }
 
-/// The name, or the code of what has left or was never there.
+/// Returns the display name for a code, or the code itself if it is unknown or no longer exists.
 pub fn named<'a>(names: &'a Names, code: &'a str) -> &'a str {
     names.get(code).map_or(code, String::as_str)
 }
