@@ -1,11 +1,13 @@
-//! What calling the next of 5,000 waiting visitors costs: the cell's time (authorise, decide, fold, encode), the bytes
-//! of its commit, and the whole way through shards and actors. Prints a table; used for `docs/operator/performance.md`.
+//! Measures the cost of calling the next of 5,000 waiting visitors: the time in the cell (authorise, decide,
+//! fold, encode), the commit size, and the latency through shards and actors. Prints a table for
+//! `docs/operator/performance.md`.
 //!
 //! `cargo run --release -p okno-runtime --example call_next`
 //!
-//! The cell's time is all that an actor does for a command. Through the runtime a caller waits for more: the shard's mailbox,
-//! apply over the in-memory engine, the way back; there is neither disk nor network in it. 5,990 visitors wait at first, as
-//! many as six letters have numbers in a day, and calls are counted as long as 5,000 wait.
+//! The cell's time is all the work an actor does for a command. The runtime latency adds the shard's mailbox,
+//! apply on the in-memory engine and the reply; it includes no disk or network. The queue starts with 5,990
+//! visitors, about as many as six ticket prefixes allow in a day, and calls are measured while at least 5,000
+//! wait.
 
 #[path = "../tests/runtime/bench.rs"]
 #[allow(dead_code, reason = "shared with the tests, which use all of it")]
@@ -40,14 +42,14 @@ use std::{
 use world::{World, admin, anna};
 
 const OFFICE: &str = "tikhaya";
-/// Named by the office: a tenth of the visitors has it.
+/// The office's priority category. One visitor in ten belongs to it.
 const CATEGORY: &str = "veteran";
 const WINDOWS: usize = 30;
-/// What a call is measured among, at least.
+/// Calls are measured only while at least this many visitors wait.
 const WAITING: usize = 5_000;
 const TAKEN: usize = 5_990;
 const BATCH: usize = 64;
-/// What it must keep to.
+/// The budgets that a call must meet.
 const ACTOR_TIME_MAX: Duration = Duration::from_millis(5);
 const COMMIT_BYTES_MAX: usize = 8 * 1024;
 
@@ -77,7 +79,7 @@ fn window(turn: usize) -> String {
     (turn % WINDOWS + 1).to_string()
 }
 
-/// The `n`-th visitor's wish, letter by letter.
+/// Builds the `n`-th visitor's `TakeTicket` command, cycling through the six ticket prefixes.
 fn take(n: usize) -> Command {
     let (purpose, service) = [
         (Purpose::Apply, "paper"),
@@ -107,7 +109,7 @@ impl Costs {
     }
 }
 
-/// The queue's cell over a store of its own.
+/// A harness that runs the queue's cell on its own store, without shards.
 struct Alone {
     bench: bench::Bench<Queue>,
     requests: u64,
@@ -135,8 +137,8 @@ impl Alone {
     }
 }
 
-/// One entity without shards; every commit is applied, so that the cell that calls is one loaded from rows, as after a
-/// change of leadership.
+/// Measures the cell without shards. Every `TakeTicket` commit is applied first, so the cell that calls
+/// visitors is loaded from storage, as it is after a leader change.
 fn cell_alone() -> [Costs; 5] {
     let mut bench = bench::Bench::<Queue>::new(OFFICE);
     bench.env.worlds = furnished(&bench.env);
@@ -163,7 +165,7 @@ fn cell_alone() -> [Costs; 5] {
     [takes, loads, calls, begins, ends]
 }
 
-/// The fixture's catalogue with an office of thirty windows.
+/// Returns the fixture's catalogue and directory, extended by an office with thirty windows.
 fn furnished(env: &okno_runtime::cell::CellEnv) -> Arc<okno_runtime::world::Worlds> {
     use okno_domain::entity::{Entity, EventMeta};
     let world = env.worlds.current().expect("the fixture is right");
@@ -177,7 +179,7 @@ fn furnished(env: &okno_runtime::cell::CellEnv) -> Arc<okno_runtime::world::Worl
     Arc::new(okno_runtime::world::Worlds::fixed(catalogue, directory, env.worlds.level()))
 }
 
-/// Through the gateway, the shard's mailbox, the cell and apply, one call at a time.
+/// Measures calls, one at a time, through the gateway, the shard's mailbox, the cell and apply.
 async fn through_the_runtime() -> Costs {
     let world = World::new();
     world.furnish().await;

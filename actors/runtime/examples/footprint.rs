@@ -1,5 +1,5 @@
-//! What the runtime costs: memory of resident idle cases, CPU of a command beside log and apply. Prints a table;
-//! used for `docs/operator/performance.md`.
+//! Measures the runtime's overhead: memory per idle resident case, and CPU per command excluding the log and
+//! apply. Prints a table for `docs/operator/performance.md`.
 //!
 //! `cargo run --release -p okno-runtime --example footprint -- [cases] [commands]`
 
@@ -35,14 +35,14 @@ use world::{World, anna, document, settings};
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Resident memory of this process, bytes.
+/// Returns the resident memory of this process in bytes.
 fn resident() -> usize {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap_or("0 kB");
     line.trim().trim_end_matches(" kB").trim().parse::<usize>().unwrap_or(0) * 1_024
 }
 
-/// CPU time of each thread by name, in hundredths of a second.
+/// Returns CPU time by thread name, in hundredths of a second.
 fn cpu() -> BTreeMap<String, u64> {
     let mut by_name = BTreeMap::new();
     for task in fs::read_dir("/proc/self/task").into_iter().flatten().flatten() {
@@ -56,7 +56,7 @@ fn cpu() -> BTreeMap<String, u64> {
     by_name
 }
 
-/// Opens so many cases without a runtime, so that nothing but the store is left of it.
+/// Builds a store with `cases` open cases. It uses no runtime, so only the store stays in memory.
 fn store_of(cases: usize) -> (StateStore, Vec<EntityRef>) {
     let (env, anna) = (bench::env(FEATURE_LEVEL), bench::origin("operator", "anna"));
     let mut store = node::store();
@@ -64,7 +64,7 @@ fn store_of(cases: usize) -> (StateStore, Vec<EntityRef>) {
     store.apply(&[node::entry(1, 1, first)], 1).expect("applies");
     let mut opened = Vec::with_capacity(cases);
     for n in 0..cases {
-        // Made earlier than the requests of the calls below, so that the ids differ.
+        // An earlier timestamp keeps these request ids distinct from those of the calls below.
         let request = world::request_at(START_MS - 1_000, n as u64);
         let this = EntityRef { kind: Kind::Case, id: ids::case_id(&anna.principal, request) };
         let mut cell =
@@ -90,7 +90,7 @@ async fn main() {
     let world = World::on(Node::start_on(store), settings);
     world.furnish().await;
 
-    // A refused command each: it makes the case resident and stores nothing.
+    // A refused command makes each case resident without storing anything.
     let before = resident();
     for batch in opened.chunks(256) {
         let remove = AnyCommand::Case(case::Command::RemoveDocument { document: 9 });
@@ -100,7 +100,7 @@ async fn main() {
             assert!(matches!(result, CallResult::Refused(_)), "{result:?}");
         }
     }
-    // Idle residents give back what their work left allocated within half a minute.
+    // Idle actors release their leftover allocations within half a minute.
     tokio::time::sleep(std::time::Duration::from_secs(45)).await;
     let residents = world.runtime.figures().shards[0].residents;
     let grown = resident().saturating_sub(before);

@@ -1,19 +1,21 @@
-//! Lists of accounts: those for administrators need no index, because a region has some thousand.
+//! Account list queries. The administrators' lists need no index, because a region has only a few thousand
+//! accounts.
 
 use crate::query::{Query, after_prefix};
 use okno_domain::{account::Account, registry::Kind, rows};
 use okno_storage::{commit::EntityKey, error::StorageError};
 
-/// One page, by kind of holder and id.
+/// One page of accounts, ordered by holder kind and id.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AccountPage {
     pub accounts: Vec<Account>,
-    /// The id to go on behind; `None`: the list ends here.
+    /// The id after which the next page starts, or `None` on the last page.
     pub next: Option<String>,
 }
 
 impl Query {
-    /// The accounts that are linked to a person of ESIA; two at most, which is one too many.
+    /// Returns the accounts linked to the ESIA person `oid`. It returns at most two, which is enough to
+    /// detect a duplicate link.
     pub fn accounts_of_esia(&self, oid: u64) -> Result<Vec<Account>, StorageError> {
         let (snapshot, row) = (self.snapshot()?, rows::account_by_esia(oid));
         let mut accounts = Vec::new();
@@ -25,7 +27,7 @@ impl Query {
         Ok(accounts)
     }
 
-    /// Accounts whose id begins with `prefix`, behind the id `after`, at most `limit`.
+    /// Returns up to `limit` accounts whose id starts with `prefix`, beginning after the id `after`.
     pub fn accounts(
         &self,
         prefix: Option<&str>,

@@ -1,50 +1,57 @@
-//! Which workstations attend their windows (R-R1), as the leader knows it. Pure: reports and the time go in, what
-//! queues are to be told comes out. The node runs the task around it.
+//! The leader's record of which workstations are present at their windows (R-R1). The code is pure: it takes
+//! node reports and the time, and produces the presence changes to send to queues. The node runs it in a
+//! background task.
 //!
-//! Invariants: a workstation stays in `heard` until its lease has run out; `wanted` holds only the newest state that
-//! a queue does not know yet; a ledger not looked at for [`LOOK_WITHIN_MS`] may have missed reports and begins anew.
+//! Invariants:
+//! - A workstation stays in `heard` until its lease expires.
+//! - `wanted` holds only the newest state that a queue has not received yet.
+//! - A ledger that was not polled for [`LOOK_WITHIN_MS`] may have missed reports, so it resets.
 
 use okno_domain::refusal::{OFFICE_UNKNOWN, WINDOW_UNKNOWN};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Added to each lease, for reports on their way and workstations that change nodes, milliseconds.
+/// Grace period added to each lease, in milliseconds. It covers reports in transit and workstations that
+/// switch nodes.
 pub const GRACE_MS: u64 = 2_000;
-/// A leader looks more often than this. After a longer gap its own process stood still, and silence proves nothing.
+/// The longest allowed gap between polls. A longer gap means that the leader's own process was stalled, so
+/// missing reports prove nothing.
 pub const LOOK_WITHIN_MS: u64 = 3_000;
-/// Workstations tracked: more than the largest region has windows; bounds memory.
+/// The maximum number of tracked workstations. It bounds memory and exceeds the window count of the largest
+/// region.
 pub const HEARD_MAX: usize = 100_000;
 
-/// The queue will never take the command: the workstation's window or office is gone. Any other refusal is temporary
-/// (the queue is quarantined, the clocks have just moved on), and the command is sent again.
+/// Returns true if a queue's refusal of a presence update is permanent, because the window or office no
+/// longer exists. Any other refusal (a quarantined queue, a recent clock jump) is temporary, and the command
+/// is retried.
 pub fn is_final(reason: &str) -> bool {
     [WINDOW_UNKNOWN.code, OFFICE_UNKNOWN.code].contains(&reason)
 }
 
-/// What the leader knows. Times are monotonic, milliseconds.
+/// The leader's table of workstation leases. Times are monotonic milliseconds.
 #[derive(Debug, Default)]
 pub struct Ledger {
-    /// The term in which it is kept; `None`: this node does not lead and ignores reports.
+    /// The leadership term of this ledger. `None` means that this node does not lead and ignores reports.
     term: Option<u64>,
-    /// By workstation: until when it counts as present.
+    /// The time until which each workstation counts as present.
     heard: BTreeMap<String, u64>,
-    /// By workstation, what its queue is to be told: true, it is present; false, it is lost.
+    /// The presence change still to be sent to each workstation's queue: true for present, false for lost.
     wanted: BTreeMap<String, bool>,
-    /// When it last looked.
+    /// The time of the last poll.
     looked_ms: u64,
 }
 
 impl Ledger {
-    /// The term in which it is kept.
+    /// Returns the leadership term of this ledger, if any.
     pub const fn term(&self) -> Option<u64> {
         self.term
     }
 
-    /// How many workstations are tracked.
+    /// Returns the number of tracked workstations.
     pub fn heard(&self) -> usize {
         self.heard.len()
     }
 
-    /// What queues are to be told.
+    /// Returns the presence changes that queues have not received yet.
     pub const fn wanted(&self) -> &BTreeMap<String, bool> {
         &self.wanted
     }
@@ -55,7 +62,7 @@ impl Ledger {
         *self = Self { term: Some(term), heard, wanted: BTreeMap::new(), looked_ms: now_ms };
     }
 
-    /// Takes in a node's report: the workstations attached to it, each with the time left of its lease.
+    /// Records a node's report, which lists its attached workstations and the remaining time of their leases.
     pub fn hear(&mut self, standing: impl IntoIterator<Item = (String, u64)>, now_ms: u64) {
         if self.term.is_none() {
             return;
@@ -64,7 +71,7 @@ impl Ledger {
             let until = now_ms + left_ms + GRACE_MS;
             let room = self.heard.len() < HEARD_MAX;
             match self.heard.get_mut(&name) {
-                // The lease that the former node reported runs out by itself.
+                // A lease reported by the workstation's previous node simply expires.
                 Some(known) => *known = until.max(*known),
                 None if room => {
                     self.heard.insert(name.clone(), until);
@@ -75,8 +82,9 @@ impl Ledger {
         }
     }
 
-    /// Marks workstations as lost whose lease has run out. If the last look is too long ago (a stopped process finds
-    /// all leases run out), it forgets everything instead: its keeper then sees no term and begins anew.
+    /// Marks workstations with expired leases as lost. If the previous poll was too long ago, the ledger
+    /// resets instead, because a stalled process would find every lease expired. The background task then
+    /// sees no term and calls `begin` again.
     pub fn look(&mut self, now_ms: u64) {
         if now_ms.saturating_sub(self.looked_ms) > LOOK_WITHIN_MS {
             *self = Self::default();
@@ -91,7 +99,7 @@ impl Ledger {
         }
     }
 
-    /// The queue knows this state, or never will.
+    /// Records that the queue has received this presence state, or has refused it permanently.
     pub fn settled(&mut self, term: u64, name: &str, there: bool) {
         if self.term != Some(term) {
             return;
@@ -100,7 +108,8 @@ impl Ledger {
             Some(wanted) if *wanted == there => {
                 self.wanted.remove(name);
             }
-            // Sent before this ledger began anew and expected the workstation: its next report counts as a return.
+            // The loss was sent before the ledger was reset and began to expect the workstation, so its next
+            // report must count as a return.
             None if !there => {
                 self.heard.remove(name);
             }
@@ -123,7 +132,7 @@ mod tests {
         [(name.to_owned(), left_ms)]
     }
 
-    /// Time passes while the ledger looks as its keeper does.
+    /// Advances time, polling the ledger as its background task does.
     fn pass(ledger: &mut Ledger, from: u64, to: u64) {
         (from..to).step_by(500).chain([to]).for_each(|now| ledger.look(now));
     }
@@ -141,13 +150,13 @@ mod tests {
         ledger.settled(7, "w3", true);
         pass(&mut ledger, now, now + LEASE);
         assert!(ledger.wanted.is_empty(), "a full lease for everybody");
-        // The first and the third go on; of the second nothing was heard.
+        // w1 and w3 keep reporting; w2 is silent.
         let later = now + LEASE;
         ledger.hear(from("w1", LEASE), later);
         ledger.hear(from("w3", LEASE), later);
         ledger.look(later + GRACE_MS);
         assert_eq!(names(&ledger), [("w2", false)]);
-        // It is back before its queue was told: only the newest counts.
+        // w2 returns before its queue is notified, so only the newest state counts.
         ledger.hear(from("w2", LEASE), later + GRACE_MS);
         assert_eq!(names(&ledger), [("w2", true)]);
         ledger.settled(7, "w2", false);
@@ -165,7 +174,7 @@ mod tests {
         ledger.hear(from("w1", LEASE), 0);
         ledger.settled(1, "w1", true);
         ledger.hear(from("w1", LEASE), 10_000);
-        // The first node still reports what is left of the old lease.
+        // The first node still reports the remainder of the old lease.
         ledger.hear(from("w1", 3_000), 12_000);
         pass(&mut ledger, 0, 26_000);
         assert!(ledger.wanted.is_empty());
@@ -180,7 +189,7 @@ mod tests {
         ledger.hear(from("w1", LEASE), 0);
         ledger.settled(4, "w1", true);
         pass(&mut ledger, 0, LEASE);
-        // Stopped until long after the lease.
+        // The process stalls until long after the lease has expired.
         let resumed = 60_000;
         ledger.look(resumed);
         assert_eq!(
@@ -188,7 +197,7 @@ mod tests {
             (None, 0, 0),
             "the silence was its own"
         );
-        // Its queue knows the workstation as present, so it gets a full lease to report again.
+        // The queue considers the workstation present, so it gets a full lease in which to report again.
         ledger.begin(4, ["w1".to_owned()].into(), LEASE, resumed);
         pass(&mut ledger, resumed, resumed + LEASE);
         assert!(ledger.wanted.is_empty());
@@ -204,7 +213,7 @@ mod tests {
     fn a_loss_told_before_the_ledger_began_anew_is_made_good() {
         let mut ledger = Ledger::default();
         ledger.begin(4, ["w1".to_owned()].into(), LEASE, 0);
-        // The answer to a loss sent earlier arrives, and the workstation is present.
+        // The response to an earlier loss notification arrives while the workstation is present.
         ledger.settled(4, "w1", false);
         ledger.hear(from("w1", LEASE), 100);
         assert_eq!(names(&ledger), [("w1", true)]);

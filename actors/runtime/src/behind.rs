@@ -1,5 +1,5 @@
-//! Cases that are behind: they lack what came with a later feature level, or another production calendar counts by now.
-//! A node goes through them in the background.
+//! Queries for outdated cases: those that lack data introduced by a later feature level, and those whose
+//! deadlines were computed with a superseded production calendar. A node updates them in the background.
 
 use crate::{
     load::{load_share, load_state},
@@ -13,7 +13,7 @@ use okno_domain::{
 };
 use okno_storage::{commit::EntityKey, error::StorageError};
 
-/// The cases found, and the place to go on from; `None`: these were the last.
+/// The ids of the cases found, and the cursor of the next page (`None` on the last page).
 type Page = (Vec<String>, Option<ListCursor>);
 
 impl Snapshot {
@@ -24,7 +24,7 @@ impl Snapshot {
         limit: usize,
     ) -> Result<Page, StorageError> {
         self.behind(Table::CaseByOffice, (&[], &after_prefix(&[])), after, limit, |this| {
-            // The officer's part tells whether the others have their rows.
+            // The officer part alone shows whether the other parts have their index rows.
             let share =
                 load_share::<Case>(&self.view, this, |_| vec![("officer:".into(), "officer;".into())])?;
             Ok(share.is_some_and(|(case, _)| case.head().number.is_none() || !case.is_listed()))
@@ -38,7 +38,7 @@ impl Snapshot {
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<Page, StorageError> {
-        // From acceptance to the hand-over: the states lie side by side.
+        // The states from acceptance to hand-over are adjacent in the index.
         let from = rows::case_by_state_prefix(State::Accepted, None);
         let to = after_prefix(&rows::case_by_state_prefix(State::ReadyForIssue, None));
         self.behind(Table::CaseByState, (&from, &to), after, limit, |this| {

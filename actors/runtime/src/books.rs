@@ -1,4 +1,5 @@
-//! Lists of registers' entries, complaints and guides: a stretch of an index, and the entities behind it.
+//! List queries for register entries, complaints and guides. Each scans an index range and loads the entities
+//! that it points to.
 
 use crate::query::{ListCursor, Snapshot, after_prefix};
 use okno_domain::{
@@ -11,19 +12,20 @@ use okno_domain::{
 };
 use okno_storage::{commit::EntityKey, error::StorageError};
 
-/// Entities that one page looks at, some tens of milliseconds: a filter that matches little gives a short page.
+/// The maximum number of entities scanned for one page (some tens of milliseconds). A selective filter may
+/// therefore give a short page.
 const LOOKED_AT_MAX: usize = 1_000;
 
-/// One page of such a list.
+/// One page of register entries, complaints or guides.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Found<E> {
-    /// With their ids.
+    /// The matching entities, each with its id.
     pub items: Vec<(String, E)>,
-    /// `None`: the list ends here.
+    /// The cursor of the next page, or `None` on the last page.
     pub next: Option<ListCursor>,
 }
 
-/// Which complaints of an office a list holds: by the day of registration, both included.
+/// A filter that selects an office's complaints by registration date. Both bounds are inclusive.
 #[derive(Debug, Clone, Copy)]
 pub struct Complaints<'a> {
     pub office: &'a str,
@@ -43,7 +45,7 @@ impl Snapshot {
         let after =
             after.and_then(|after| Some((after.key.as_slice(), EntityKey::parse(&after.entity).ok()?)));
         let behind = after.as_ref().map(|(key, entity)| (*key, entity));
-        // One more than is looked at tells whether the list goes on.
+        // One extra row shows whether there is a next page.
         let rows = self.view.rows(table.number(), from, to, behind, LOOKED_AT_MAX + 1)?;
         let mut found = Found { items: Vec::new(), next: None };
         for (place, (key, entity)) in rows.iter().enumerate() {
@@ -59,7 +61,7 @@ impl Snapshot {
         Ok(found)
     }
 
-    /// An entry by its number, with its id.
+    /// Looks up a register entry by its number and returns it with its id.
     pub fn register_entry(
         &self,
         register: &str,
@@ -69,11 +71,12 @@ impl Snapshot {
         Ok(self.found((Table::EntryByNumber, &key, &after_prefix(&key)), None, 1, |_, _| true)?.items.pop())
     }
 
-    /// The entries that `wanted` lets through among those with a word that begins as the longest one asked; among all, the newest
-    /// first, if none is asked. `None`: the entry at which the page before ended was corrected, and the list must be read anew.
+    /// Searches a register. Returns the entries that pass `wanted` and contain a word that starts with the
+    /// longest search term. Without search terms it scans all entries, newest first. Returns `None` if the
+    /// entry that ended the previous page has since been corrected; the caller must then restart the list.
     ///
-    /// Keys spell what entries hold, and page tokens carry a place in clear: so a place names its word by where it stands among
-    /// those of the entry, and by the entry's revision.
+    /// Index keys contain the entries' text, and page tokens are not encrypted. The cursor therefore
+    /// identifies a word by its position in the entry and the entry's revision.
     pub fn register_entries(
         &self,
         register: &str,
@@ -105,7 +108,7 @@ impl Snapshot {
         let from = rows::entry_prefix(register, beginning);
         let range = (Table::EntryByWord, from.as_slice(), &after_prefix(&from)[..]);
         let mut found = self.found(range, revealed.as_ref(), limit, |key, entry: &Entry| {
-            // With several such words it stands at the first.
+            // An entry with several matching words is listed only under the first.
             let first = entry.words().iter().find(|word| word.starts_with(beginning));
             first.is_some_and(|word| key_of(entry, word) == key) && wanted(entry)
         })?;
@@ -120,7 +123,7 @@ impl Snapshot {
         Ok(Some(found))
     }
 
-    /// In the order of registration.
+    /// Lists complaints in order of registration.
     pub fn complaints(
         &self,
         which: Complaints<'_>,
@@ -133,7 +136,7 @@ impl Snapshot {
         self.found((table, &from, &to), after, limit, |_, _| true)
     }
 
-    /// By the code of their service, the general one first.
+    /// Lists guides by service code, with the general guide first.
     pub fn guides(
         &self,
         after: Option<&ListCursor>,

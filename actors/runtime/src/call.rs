@@ -1,4 +1,5 @@
-//! What the gateway is asked and what it answers, in types that keep the three honest outcomes apart (docs/contributor/rules.md).
+//! The gateway's request and result types. They keep apart the three ways in which a call can fail: refused,
+//! not applied and unknown ("three honest outcomes" in docs/contributor/rules.md).
 
 use crate::codec::Unwritable;
 use okno_domain::{
@@ -10,15 +11,17 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Instant};
 use uuid::Uuid;
 
-/// A command to an entity. The caller is the one its certificate names.
+/// A command to an entity. The caller's certificate determines the principal.
 #[derive(Debug, Clone)]
 pub struct Call {
     pub principal: Principal,
     /// Workstation id, or empty.
     pub workstation: String,
-    /// UUIDv7. With the principal it names the request, which is remembered for 7 days.
+    /// A UUIDv7 that, together with the principal, identifies the request. The cluster deduplicates requests
+    /// for 7 days.
     pub request_id: Uuid,
-    /// 1 for the caller's first attempt; larger when an earlier one may still arrive: a refusal is then remembered.
+    /// The attempt number, starting at 1. A larger number means that an earlier attempt may still arrive, so
+    /// a refusal is stored as the request's reply.
     pub attempt: u32,
     /// Hash of method and canonical body.
     pub hash: [u8; 32],
@@ -29,7 +32,7 @@ pub struct Call {
     pub trace: String,
 }
 
-/// A command to one of the cluster's own entities, for administrators (release, marker, level).
+/// An administrator's command to a system entity: release from quarantine, marker or feature level.
 #[derive(Debug, Clone)]
 pub struct SystemCall {
     pub principal: Principal,
@@ -42,20 +45,20 @@ pub struct SystemCall {
     pub trace: String,
 }
 
-/// How a call ended: done, or one of the three honest outcomes.
+/// The result of a call: done, refused, not applied or unknown.
 #[derive(Debug, Clone, PartialEq)]
 pub enum CallResult {
-    /// Committed and applied at `index`, now or when the request was first made.
+    /// The command was committed and applied at `index`, either now or on an earlier attempt.
     Done { reply: AnyReply, index: u64 },
-    /// A rule said no; nothing changed.
+    /// A rule rejected the command, and nothing changed.
     Refused(Refusal),
-    /// Nothing happened and nothing will: safe to retry.
+    /// The command did not and will not take effect, so it is safe to retry.
     NotApplied { reason: String, retry_after_ms: u64 },
-    /// Retry with the same request id.
+    /// The command may or may not take effect. The caller should retry with the same request id.
     Unknown { reason: String },
 }
 
-/// How a [`SystemCall`] ended.
+/// The result of a [`SystemCall`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum SystemResult {
     Done { index: u64 },
@@ -64,32 +67,32 @@ pub enum SystemResult {
     Unknown { reason: String },
 }
 
-/// Why nothing happened. `code` is what callers see.
+/// The reason why a command was not applied. Callers see it as the string from `code`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Cause {
     /// No leader, or leadership ended before the command was proposed.
     NoLeader,
     /// The shard or the raft thread is full.
     Overloaded,
-    /// The entity has as many commands under way as it may.
+    /// The entity has reached its limit of commands in flight.
     EntityBusy,
     /// The entity panicked; it is rebuilt from storage.
     EntityFailed,
-    /// The entity was rebuilt again and again while the command waited.
+    /// The entity was rebuilt repeatedly while the command waited.
     EntityRebuilding,
     /// The clock stepped forward and no majority of members agrees.
     ClockStep,
-    /// Replicated time is behind the clocks, as after a long stop; a time commit is on its way.
+    /// Replicated time lags the wall clocks, for example after a long shutdown. A time commit is in progress.
     TimeBehind,
     /// Too many messages already wait for the entity that this command would send one to.
     TargetBacklog,
     /// The caller's deadline passed while the command waited for its turn.
     DeadlinePassed,
-    /// The node is going down or closed.
+    /// The node is shutting down or has closed itself.
     Closed,
-    /// A disk fills up: nothing new is begun, or nothing is written at all.
+    /// A disk is filling up, so new work, or every write, is rejected.
     DiskFull,
-    /// The leader is about to go down for want of power: nothing new is begun on it.
+    /// The leader is about to lose power and accepts no new work.
     PowerFailing,
 }
 
@@ -111,12 +114,13 @@ impl Cause {
         }
     }
 
-    /// True for a bound that was reached (RESOURCE_EXHAUSTED rather than UNAVAILABLE).
+    /// Returns true if the cause is a reached limit, which maps to RESOURCE_EXHAUSTED rather than
+    /// UNAVAILABLE.
     pub const fn is_exhaustion(self) -> bool {
         matches!(self, Self::Overloaded | Self::EntityBusy | Self::TargetBacklog | Self::DiskFull)
     }
 
-    /// How long to wait before a retry.
+    /// Returns how long the caller should wait before retrying.
     pub const fn retry_after_ms(self) -> u64 {
         match self {
             Self::NoLeader | Self::TimeBehind => 200,
@@ -137,25 +141,25 @@ impl Cause {
     }
 }
 
-/// How a piece of work ended inside the runtime.
+/// The runtime's internal result for one unit of work: a call, a message or a timer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     Done {
-        /// A reply or a remembered refusal; absent when nobody asked (messages, timers).
+        /// The reply or the stored refusal. It is `None` for messages and timers, which have no caller.
         reply: Option<Record>,
         index: u64,
     },
     Refused(Refusal),
     NotApplied(Cause),
-    /// May or may not take effect; the text says why nobody knows.
+    /// The work may or may not take effect. The string explains why the outcome is unknown.
     Unknown(String),
     /// The entity is quarantined, for this reason.
     Quarantined(String),
-    /// The message was consumed or the timer fired or replaced before.
+    /// The message was already consumed, or the timer has already fired or been replaced.
     Gone,
 }
 
-/// A refusal without details.
+/// Builds a refusal without details.
 pub(crate) fn refusal(class: RefusalClass, reason: &str, ru: &str, en: &str) -> Refusal {
     Refusal { class, reason: reason.into(), text_ru: ru.into(), text_en: en.into(), details: BTreeMap::new() }
 }
@@ -165,7 +169,7 @@ pub(crate) fn with_detail(mut refusal: Refusal, key: &str, value: impl Into<Stri
     refusal
 }
 
-/// The refusal of what no commit can hold.
+/// Builds the refusal for a change that exceeds the maximum commit size.
 pub(crate) fn too_large() -> Refusal {
     with_detail(
         refusal(
@@ -179,7 +183,7 @@ pub(crate) fn too_large() -> Refusal {
     )
 }
 
-/// The refusal of what cannot be written at this feature level.
+/// Builds the refusal for a value that is too large or needs a higher feature level than `level`.
 pub(crate) fn unwritable(why: Unwritable, level: u32) -> Refusal {
     match why {
         Unwritable::TooLarge => too_large(),
@@ -231,7 +235,7 @@ pub(crate) fn quarantined(reason: &str) -> Refusal {
     )
 }
 
-/// The request id was used before for another request.
+/// Builds the refusal for a request id that was already used for a different request.
 pub fn reused() -> Refusal {
     refusal(
         RefusalClass::InvalidArgument,

@@ -1,11 +1,13 @@
-//! Domain types ↔ durable records. The only module of this crate that names an encoding.
+//! Converts between domain types and durable records. No other module of this crate depends on the encoding.
 //!
-//! A record is a tag (what it is, schema version) and a body; storage frames it with length and checksum. The numbers
-//! of all records stand in [`What::number`] and nowhere else. A body is the domain type itself in bincode with
-//! variable-length integers. The version says at which feature level it was written: 1 stands for all levels up to the
-//! first release's, then it is the level itself. A struct grows by fields marked with [`Since`], an enum at its end, and
-//! the new variant says from which level on it may be written (`Entity::level`, `Message::level`). Golden files of every
-//! version ever written decode for ever (frozen formats).
+//! A record is a tag (record type and schema version) and a body; storage adds a length and a checksum.
+//! [`What::number`] is the only place that assigns record type numbers. The body is the domain value in
+//! bincode with variable-length integers.
+//!
+//! The version is the feature level at which the record was written, except that 1 stands for all levels up
+//! to the first release. A struct is extended with fields marked [`Since`]. An enum is extended at its end,
+//! and each new variant declares the level from which it may be written (`Entity::level`, `Message::level`).
+//! Golden files of every version ever written must always decode (rule "frozen formats").
 //!
 //! [`Since`]: okno_domain::since::Since
 
@@ -18,15 +20,16 @@ use okno_storage::{
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-/// The version of records that have not grown since the first release, and of all that were written below level 4.
+/// The schema version of records that are unchanged since the first release, and of all records written below
+/// feature level 4.
 pub const FIRST_VERSION: u16 = 1;
 
-/// The version of what is written at a feature level.
+/// Returns the schema version of records written at a feature level.
 fn version_at(level: u32) -> u16 {
     if level <= BASE { FIRST_VERSION } else { u16::try_from(level).unwrap_or(u16::MAX) }
 }
 
-/// The level that a version stands for; `None`: no program up to this one wrote it.
+/// Returns the feature level of a schema version, or `None` if no release up to this one writes that version.
 fn level_of(version: u16) -> Option<u32> {
     match u32::from(version) {
         1 => Some(BASE),
@@ -34,7 +37,8 @@ fn level_of(version: u16) -> Option<u32> {
     }
 }
 
-/// What a record can be. Domain kinds number their own records; the rest belong to every kind.
+/// The type of a record. Each entity kind has its own root, part, event and reply types; the others are
+/// shared by all kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum What {
     Root(Kind),
@@ -43,23 +47,24 @@ pub enum What {
     Reply(Kind),
     /// A message between entities.
     Message,
-    /// A refusal remembered as the reply of its request.
+    /// A refusal stored as the reply to its request.
     Refusal,
     /// The timers an entity has set: the reserved part [`TIMERS_PART`].
     Timers,
-    /// Root, event and reply of the cluster's own entities (`sys/…`).
+    /// The root, event and reply of system entities (`sys/…`).
     SystemRoot,
     SystemEvent,
     SystemReply,
-    /// A note on power: [`crate::sys::PowerNote`].
+    /// A power event: [`crate::sys::PowerNote`].
     PowerNote,
-    /// A body kept beside an entity (`okno_domain::entity::Kept`): SHA-256, then the bytes as they were.
+    /// A payload stored beside an entity (`okno_domain::entity::Kept`): its SHA-256, then the unmodified
+    /// bytes.
     Body,
 }
 
 impl What {
-    /// The stable number of a record: `0x100 + 16 × number of the kind + place`; the kind 0 is everybody's.
-    /// Numbers below `0x100` are storage's own. Never reuse one.
+    /// Returns the stable record type number: `0x100 + 16 × kind number + place`, where kind 0 holds the
+    /// shared types. Numbers below `0x100` belong to storage. Never reuse a number.
     pub const fn number(self) -> u16 {
         const fn of(kind: Kind, place: u16) -> u16 {
             0x100 + 16 * kind.number() as u16 + place
@@ -80,13 +85,13 @@ impl What {
         }
     }
 
-    /// The tag of a record that has not grown since the first release.
+    /// Returns the tag of this record type in its first-release schema version.
     pub const fn tag(self) -> RecordTag {
         RecordTag { kind: self.number(), version: FIRST_VERSION }
     }
 }
 
-/// Why bytes did not become a value.
+/// An error from decoding a record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
     #[error("record type {found} where {expected} was expected")]
@@ -97,27 +102,28 @@ pub enum CodecError {
     Malformed { kind: u16, detail: String },
 }
 
-/// Why a value cannot be written.
+/// The reason why a value cannot be encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unwritable {
-    /// Larger than any commit may be.
+    /// The value exceeds the maximum commit size.
     TooLarge,
-    /// It has something that records get only at this feature level.
+    /// The value uses a field or variant that requires feature level `needed`.
     Level { needed: u32 },
 }
 
 fn options() -> impl Options {
-    // The limit keeps a damaged length from allocating; no record is larger than the commit that brought it.
+    // The limit stops a corrupt length from causing a huge allocation. No record is larger than its commit.
     bincode::DefaultOptions::new().with_varint_encoding().with_limit(COMMIT_BYTES_MAX as u64)
 }
 
-/// Encodes in the form of a feature level.
+/// Encodes a value in the format of the given feature level.
 pub fn encode_at<T: Serialize + ?Sized>(what: What, level: u32, value: &T) -> Result<Record, Unwritable> {
     let body = write(options(), level, Vec::with_capacity(256), value)?;
     Ok(Record { tag: RecordTag { kind: what.number(), version: version_at(level) }, body })
 }
 
-/// Encodes what has not grown since the first release. `None`: larger than any commit may be.
+/// Encodes a type that is unchanged since the first release. Returns `None` if it exceeds the maximum commit
+/// size.
 pub fn encode<T: Serialize + ?Sized>(what: What, value: &T) -> Option<Record> {
     encode_at(what, BASE, value).ok()
 }
@@ -150,7 +156,7 @@ fn decode_body<T: DeserializeOwned>(kind: u16, body: &[u8]) -> Result<T, CodecEr
     options().deserialize(body).map_err(|error| CodecError::Malformed { kind, detail: error.to_string() })
 }
 
-/// A body as its row keeps it: SHA-256 and the bytes, as they came.
+/// Encodes a payload for storage: its SHA-256, then the unmodified bytes.
 pub fn keep(body: &[u8]) -> Bytes {
     let mut kept = Vec::with_capacity(32 + body.len());
     kept.extend_from_slice(&okno_domain::exchange::sha256(body));
@@ -158,7 +164,7 @@ pub fn keep(body: &[u8]) -> Bytes {
     Bytes::from(kept)
 }
 
-/// The bytes of a kept body, checked against their SHA-256.
+/// Returns the bytes of a stored payload after verifying their SHA-256.
 pub fn kept(record: &Record) -> Result<Bytes, CodecError> {
     let kind = What::Body.number();
     let malformed = |detail: &str| CodecError::Malformed { kind, detail: detail.into() };
@@ -189,7 +195,8 @@ struct TimerV1 {
     generation: CommitId,
 }
 
-/// The reserved part: name → (due, generation), so that setting a name again deletes exactly the old row.
+/// Encodes the reserved timers part. It maps each name to its due time and generation, so that resetting a
+/// timer deletes exactly the old row.
 pub fn encode_timers(timers: &[TimerKey]) -> Option<Record> {
     let rows: Vec<TimerV1> = timers
         .iter()
@@ -211,30 +218,31 @@ pub fn decode_timers(entity: &EntityKey, record: &Record) -> Result<Vec<TimerKey
         .collect())
 }
 
-/// First byte of everything nodes exchange through a forward. A new form gets a new number, sent only once the
-/// feature level says that every member can read it.
+/// The format byte that starts a message forwarded between nodes. A new format gets a new number and is sent
+/// only once the feature level guarantees that every member can read it.
 const WIRE_FORM: u8 = 1;
 
-/// The form of a call to an entity from feature level 4 on: this byte, the level it was written at (four bytes, the
-/// highest first), and the call with the fields of that level.
+/// The format of a forwarded entity call from feature level 4 on: this byte, the level (four bytes,
+/// big-endian), and the call encoded at that level.
 const WIRE_FORM_LEVEL: u8 = 6;
 
-/// The form with the trace a call belongs to: this byte, the length of the trace, the trace, and then the call.
+/// The format of a call with trace context: this byte, the length of the trace, the trace, and the call.
 const WIRE_FORM_TRACED: u8 = 2;
 
-/// The form in which nodes tell the leader which workstations are attached to them (`okno.peer.v1.Attendance`). The node
-/// handles it, not the gateway.
+/// The format in which nodes report their attached workstations to the leader (`okno.peer.v1.Attendance`).
+/// The node handles it, not the gateway.
 pub const WIRE_FORM_ATTENDANCE: u8 = 4;
 
-/// The form of a change of members that a node was asked for and its leader is to make: this byte, then the first
-/// form, which the answer has alone. The node handles it too.
+/// The format of a membership change forwarded to the leader: this byte, then a message in format 1. The
+/// response is plain format 1. The node handles it, not the gateway.
 pub const WIRE_FORM_MEMBERS: u8 = 5;
 
-/// The form in which nodes tell the leader which offices' machines they have heard, from feature level 8 on: this byte, then
-/// the first form of a list of [`crate::office::Heard`]. The node handles it too.
+/// The format in which nodes report contacts with office servers to the leader, from feature level 8 on: this
+/// byte, then a list of [`crate::office::Heard`] in format 1. The node handles it, not the gateway.
 pub const WIRE_FORM_OFFICES: u8 = 7;
 
-/// Puts a trace before what [`encode_wire`] encoded; an empty one or one of more than 255 bytes is left out.
+/// Prepends trace context to the output of [`encode_wire`]. A trace that is empty or longer than 255 bytes is
+/// omitted.
 pub fn with_trace(payload: Bytes, trace: &str) -> Bytes {
     let Some(length) = u8::try_from(trace.len()).ok().filter(|length| *length > 0) else { return payload };
     let mut traced = Vec::with_capacity(2 + trace.len() + payload.len());
@@ -244,7 +252,7 @@ pub fn with_trace(payload: Bytes, trace: &str) -> Bytes {
     Bytes::from(traced)
 }
 
-/// Parts the trace from the call.
+/// Splits a traced payload into the trace and the call.
 fn split_trace(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let (trace, payload) = bytes
         .strip_prefix(&[WIRE_FORM_TRACED])?
@@ -253,17 +261,18 @@ fn split_trace(bytes: &[u8]) -> Option<(&str, &[u8])> {
     Some((std::str::from_utf8(trace).ok()?, payload))
 }
 
-/// The trace that a forwarded call belongs to.
+/// Returns the trace context of a forwarded call, if it has one.
 pub fn trace_of(bytes: &[u8]) -> Option<&str> {
     split_trace(bytes).map(|(trace, _)| trace)
 }
 
 fn wire_options() -> impl Options {
-    // Twice the largest commit: a command that cannot be committed is refused by the entity, not lost on the way.
+    // The limit is twice the commit size, so that an oversized command is refused by the entity rather than
+    // lost in transit.
     bincode::DefaultOptions::new().with_varint_encoding().with_limit(2 * COMMIT_BYTES_MAX as u64)
 }
 
-/// Encodes a call that one node's gateway sends to another's, as members read it at this feature level.
+/// Encodes a call between two gateways in the format of the given feature level.
 pub fn encode_wire_at<T: Serialize>(level: u32, value: &T) -> Result<Bytes, Unwritable> {
     let mut head = Vec::with_capacity(512);
     if level <= BASE {
@@ -275,7 +284,7 @@ pub fn encode_wire_at<T: Serialize>(level: u32, value: &T) -> Result<Bytes, Unwr
     write(wire_options(), level, head, value)
 }
 
-/// Encodes what nodes tell each other in the form of the first release. `None`: too large to carry.
+/// Encodes a message between nodes in the first-release format. Returns `None` if it is too large to send.
 pub fn encode_wire<T: Serialize>(value: &T) -> Option<Bytes> {
     encode_wire_at(BASE, value).ok()
 }
@@ -298,10 +307,10 @@ pub fn decode_wire<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     since::read_at(level, || wire_options().deserialize(body)).map_err(|error| malformed(error.to_string()))
 }
 
-/// The form of what nodes ask about deliveries of channels ([`crate::channels::wire`]).
+/// The format of requests about channel deliveries ([`crate::channels::wire`]).
 const WIRE_FORM_CHANNELS: u8 = 3;
 
-/// Encodes a question about deliveries, or what is said to it. `None`: too large to carry.
+/// Encodes a request or response about channel deliveries. Returns `None` if it is too large to send.
 pub fn encode_channels<T: Serialize>(value: &T) -> Option<Bytes> {
     let mut body = Vec::with_capacity(256);
     body.push(WIRE_FORM_CHANNELS);
@@ -309,7 +318,7 @@ pub fn encode_channels<T: Serialize>(value: &T) -> Option<Bytes> {
     Some(Bytes::from(body))
 }
 
-/// `None`: of another form.
+/// Decodes a request or response about channel deliveries. Returns `None` if the bytes are in another format.
 pub fn decode_channels<T: DeserializeOwned>(bytes: &[u8]) -> Option<Result<T, CodecError>> {
     bytes.strip_prefix(&[WIRE_FORM_CHANNELS]).map(|body| decode_body(0, body))
 }

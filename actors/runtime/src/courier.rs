@@ -1,16 +1,17 @@
-//! The courier's core: carries messages from the outbox to their target entities. Pure; the task around it is
-//! [`crate::shell::courier`].
+//! The pure core of the courier, which delivers messages from the outbox to their target entities.
+//! [`crate::shell::courier`] runs it.
 //!
-//! On leadership it walks the outbox once, then follows what applies. Each message is in flight at most once a
-//! term, first in first out per (source, target). The row is the backlog: per pair at most [`PAIR_MAX`] messages
-//! stand in memory, further ones are read when these are gone.
+//! When the node becomes leader, the courier scans the outbox once and then follows applied commits. Each
+//! message is in flight at most once per term, in FIFO order per (source, target) pair. The outbox holds the
+//! backlog: at most [`PAIR_MAX`] messages per pair are in memory, and more are read when those are gone.
 //!
 //! Invariants:
-//! - Of a pair only the oldest message is in flight.
-//! - A pair whose `more` is set holds a prefix of its rows; otherwise it holds all of them.
-//! - A message is forgotten only when it has left the outbox (applied, gone, buried) or leadership ended.
-//! - A pair is parked only by an answer to a message sent after the last change of quarantines: the end of the
-//!   quarantine that parks it is still to come.
+//! - Only the oldest message of a pair is in flight.
+//! - A pair with `more` set holds a prefix of its outbox rows; otherwise it holds all of them.
+//! - A message is dropped from memory only when it has left the outbox (applied, gone or dead-lettered) or
+//!   leadership has ended.
+//! - A pair is parked only by the response to a message sent after the last quarantine change. The
+//!   notification that ends this quarantine is therefore still to come.
 
 use crate::{
     call::{Answer, Cause},
@@ -27,23 +28,24 @@ use std::{
     sync::Arc,
 };
 
-/// Messages of one pair in memory: enough that reading the next ones is rare.
+/// The maximum number of messages in memory per pair. It is large enough to make refills rare.
 pub const PAIR_MAX: usize = 64;
-/// Messages under way at once: they fill the raft thread's batches without crowding out callers.
+/// The maximum number of messages in flight. It fills the raft thread's batches without crowding out callers.
 pub const IN_FLIGHT_MAX: usize = 256;
 /// Failed deliveries before a message is moved to the dead letters.
 pub const FAILURES_MAX: u32 = 8;
 /// Rows read from the outbox at a time.
 pub const PAGE: usize = 256;
-/// Messages that apply while the outbox is walked; beyond, it is walked once more.
+/// The maximum number of new messages buffered during an outbox scan. On overflow the scan is repeated.
 const STASH_MAX: usize = 16_384;
-/// Pauses after a failed or deferred delivery, milliseconds.
+/// Bounds of the backoff after a failed or deferred delivery, in milliseconds.
 const RETRY_MIN_MS: u64 = 100;
 const RETRY_MAX_MS: u64 = 30_000;
-/// Pause before deliveries that had no leader are tried again; leadership's end usually clears them first.
+/// The pause before retrying a delivery that found no leader. The end of leadership usually discards it
+/// first.
 const DEFERRED_MS: u64 = 50;
 
-/// What the core reads.
+/// The courier's read access to the outbox.
 pub trait OutboxReads {
     /// Messages with a key above `after`, in key order.
     fn outbox(&self, after: Option<&MessageKey>, limit: usize) -> Result<Vec<Message>, StorageError>;
@@ -57,17 +59,17 @@ impl OutboxReads for StateReader {
 
 #[derive(Debug)]
 pub enum Event {
-    /// The term in which this node leads and actors may run here; `None`: it does not lead.
+    /// The term in which this node leads and may run actors, or `None` if it does not lead.
     Role(Option<u64>),
-    /// Put into the outbox by applied commits, in order.
+    /// Applied commits added these messages to the outbox, in this order.
     Sent(Vec<Message>),
-    /// What came of a delivery.
+    /// The result of a delivery.
     Delivered(MessageKey, Answer),
-    /// What came of a burial.
+    /// The result of moving a message to the dead letters.
     Buried(MessageKey, Answer),
-    /// A quarantine began or ended somewhere.
+    /// Some entity entered or left quarantine.
     QuarantineMoved,
-    /// Something sent may have been missed: walk the outbox again.
+    /// Notifications of sent messages may have been missed, so the outbox must be scanned again.
     Missed,
     Tick,
 }
@@ -82,7 +84,7 @@ type PairKey = (EntityKey, EntityKey);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Head {
-    /// Its oldest message may go at this time.
+    /// The pair's oldest message may be sent from time `at`.
     Ready {
         at: u64,
     },
@@ -95,14 +97,15 @@ enum Head {
 #[derive(Debug)]
 struct Pair {
     waiting: VecDeque<Message>,
-    /// The outbox has more rows of this pair, behind the last of `waiting`.
+    /// The outbox has more rows of this pair after the last one in `waiting`.
     more: bool,
     head: Head,
-    /// A quarantine began or ended since the message in flight was sent: an answer that reports one may be outdated.
+    /// A quarantine began or ended after the message in flight was sent, so a "quarantined" response may be
+    /// stale.
     moved: bool,
     failures: u32,
-    /// The largest key taken in. Keys of a pair grow in the order they apply, so it shows which messages were taken
-    /// in already: they can come from rows (the walk, a later read) and from the stream of what applies.
+    /// The largest key seen so far. A message can arrive both from an outbox read and from the stream of
+    /// applied commits. A pair's keys increase in apply order, so this watermark detects duplicates.
     last: MessageKey,
 }
 
@@ -117,20 +120,21 @@ pub struct CourierFigures {
     pub buried: u64,
 }
 
-/// See the module.
+/// The state machine that delivers outbox messages to their target entities, in order per (source, target)
+/// pair.
 pub struct Courier {
     depths: Arc<Depths>,
     leading: bool,
-    /// Where the walk of the outbox stands; `None`: finished.
+    /// The position of the running outbox scan, or `None` if the scan has finished.
     walk: Option<Option<MessageKey>>,
     pairs: BTreeMap<PairKey, Pair>,
-    /// Under way, over all walks of this term.
+    /// The messages in flight, across all scans of this term.
     in_flight: BTreeSet<MessageKey>,
-    /// Left the outbox while it was walked.
+    /// The messages that left the outbox during the scan.
     left: BTreeSet<MessageKey>,
-    /// Applied while the outbox was walked: taken in after the walk.
+    /// The messages applied during the scan. They are inserted when it ends.
     stash: Vec<Message>,
-    /// The stash overflowed: the outbox is walked once more.
+    /// The stash overflowed, so the outbox must be scanned again.
     again: bool,
     figures: CourierFigures,
 }
@@ -211,7 +215,7 @@ impl Courier {
         Ok(())
     }
 
-    /// When [`Event::Tick`] is due; `None`: only an event changes anything.
+    /// Returns when the next [`Event::Tick`] is due, or `None` if only another event can change anything.
     pub fn next_wake(&self, now: u64) -> Option<u64> {
         if !self.leading {
             return None;
@@ -220,7 +224,7 @@ impl Courier {
             return Some(now);
         }
         if self.in_flight.len() >= IN_FLIGHT_MAX {
-            // Nothing may go before one of them is answered, and that is an event.
+            // Nothing can be sent until a delivery completes, and that arrives as an event.
             return None;
         }
         let ready = self.pairs.values().filter_map(|pair| match pair.head {
@@ -239,7 +243,7 @@ impl Courier {
         self.walk = Some(None);
     }
 
-    /// One page of the walk.
+    /// Reads the next page of the outbox scan.
     fn walk_on(&mut self, now: u64, reads: &dyn OutboxReads) -> Result<(), StorageError> {
         let Some(after) = self.walk.take() else { return Ok(()) };
         let page = reads.outbox(after.as_ref(), PAGE)?;
@@ -261,7 +265,7 @@ impl Courier {
         Ok(())
     }
 
-    /// Takes a message into its pair, once.
+    /// Adds a message to its pair, ignoring duplicates.
     fn insert(&mut self, message: Message, now: u64) {
         if self.left.contains(&message.key) {
             return;
@@ -282,7 +286,7 @@ impl Courier {
         self.depths.add(&message);
         if self.in_flight.contains(&message.key) {
             pair.head = Head::InFlight;
-            // Sent before this walk: changes of quarantines since then were not recorded.
+            // The message was sent before this scan, and quarantine changes since then were not recorded.
             pair.moved = true;
         }
         if pair.more || pair.waiting.len() >= PAIR_MAX {
@@ -342,14 +346,14 @@ impl Courier {
             self.figures.buried += 1;
             return self.forget(key, now);
         }
-        // The next failed delivery tries again.
+        // The next failed delivery retries the move to the dead letters.
         if let Some(pair) = self.pairs.get_mut(&(key.source.clone(), key.target.clone())) {
             pair.failures = FAILURES_MAX - 1;
             pair.head = Head::Ready { at: now + RETRY_MAX_MS };
         }
     }
 
-    /// The message has left the outbox.
+    /// Drops a message that has left the outbox.
     fn forget(&mut self, key: &MessageKey, now: u64) {
         if self.walk.is_some() {
             self.left.insert(key.clone());
@@ -367,7 +371,7 @@ impl Courier {
         }
     }
 
-    /// Reads the next messages of pairs that have run dry.
+    /// Reads more messages from the outbox for pairs that have none left in memory.
     fn refill(&mut self, now: u64, reads: &dyn OutboxReads) -> Result<(), StorageError> {
         if self.walk.is_some() {
             return Ok(());
@@ -390,7 +394,7 @@ impl Courier {
             let Some(pair) = self.pairs.get_mut(&(source.clone(), target.clone())) else { continue };
             pair.more = page.len() > PAIR_MAX;
             page.truncate(PAIR_MAX);
-            // Messages that the stream has not brought yet are counted here; when it brings them, they are skipped.
+            // Count messages that the applied stream has not delivered yet. They are skipped when it does.
             for message in page.iter().filter(|message| message.key > pair.last) {
                 self.depths.add(message);
             }
@@ -408,7 +412,7 @@ impl Courier {
 
     fn send(&mut self, now: u64, fx: &mut Vec<Effect>) {
         if self.walk.is_some() {
-            // The oldest of a pair is known only when the walk is over.
+            // A pair's oldest message is known only after the scan.
             return;
         }
         for pair in self.pairs.values_mut() {

@@ -1,5 +1,5 @@
-//! The gateway without its network: how a call becomes work, what travels between two gateways, when a call is tried
-//! again and what the caller is told. Pure; the gateway and the simulator run it.
+//! The gateway's pure logic, without networking: converting a call into work, the wire format between
+//! gateways, the retry policy and the caller's final result. Both the gateway and the simulator run it.
 
 use crate::{
     call::{self, Answer, CallResult, Cause},
@@ -19,33 +19,34 @@ use okno_storage::commit::{EntityKey, PRINCIPAL_BYTES_MAX, Record, RequestKey, R
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// How long a call waits for a leader before it is answered `NO_LEADER`: longer than an election at the default timings
-/// with a lost round, shorter than people's patience.
+/// How long a call waits for a leader before it fails with `NO_LEADER`. This covers an election with one lost
+/// round at default timings, and is still tolerable for a user.
 pub const LEADER_WAIT_MS: u64 = 4_000;
-/// Pause before the same leader is asked again.
+/// The initial pause before retrying on the same leader.
 const PAUSE_MS: u64 = 20;
 /// Longest pause between attempts.
 const PAUSE_MAX_MS: u64 = 200;
-/// The longest time a forwarded call may claim to have left.
+/// The upper limit on the remaining time that a forwarded call may claim.
 const LEFT_MAX_MS: u64 = 600_000;
-/// What a leader's answer to a forwarded call has for its way back: a twentieth of the time left, at most
-/// this.
+/// The upper limit on the time reserved for the leader's response to travel back. The reserve is otherwise a
+/// twentieth of the remaining time.
 const WAY_BACK_MAX_MS: u64 = 50;
 
-/// One call over as many attempts as are safe. One that is known not to have been applied is repeated with the same
-/// number; after an unknown outcome the next has a larger one, and a later "not applied" stays unknown.
+/// The retry state of one call. An attempt that is known not to have been applied is repeated with the same
+/// attempt number. After an unknown outcome the number increases, and any later "not applied" is reported as
+/// unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Course {
-    /// The number the next attempt carries.
+    /// The number of the next attempt.
     pub attempt: u32,
     unknown: Option<String>,
     leaderless_since: Option<u64>,
-    /// Why the last attempt was not applied.
+    /// The reason why the last attempt was not applied.
     hindrance: Option<Cause>,
     pause_ms: u64,
 }
 
-/// What follows from an attempt's end.
+/// The action to take after an attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     /// The call ends with this answer.
@@ -65,7 +66,8 @@ impl Course {
         }
     }
 
-    /// An attempt ended; `now` is monotonic, milliseconds.
+    /// Records the result of an attempt and decides whether to retry. `now` is monotonic time in
+    /// milliseconds.
     pub fn took(&mut self, answer: Answer, now: u64) -> Step {
         if let Answer::NotApplied(cause) = &answer {
             self.hindrance = Some(*cause);
@@ -78,17 +80,18 @@ impl Course {
                 }
             }
             Answer::NotApplied(Cause::EntityRebuilding | Cause::TimeBehind) => self.leaderless_since = None,
-            // An earlier attempt may have been carried out, and nobody remembers it any more.
+            // An earlier attempt may have been applied, and its record has expired.
             Answer::Refused(refusal) if refusal.reason == REQUEST_ID_EXPIRED && self.unknown.is_some() => {
                 return Step::End(Answer::Unknown(REQUEST_ID_EXPIRED.into()));
             }
-            // A leader of the release before. No later attempt can learn more.
+            // A leader on the previous release responds this way. Further attempts cannot learn more.
             Answer::Unknown(reason) if reason == REQUEST_ID_EXPIRED => {
                 return Step::End(Answer::Unknown(reason));
             }
             Answer::Unknown(reason) => {
                 self.leaderless_since = None;
-                // This attempt may still arrive: with a larger number, a refusal of the next one is remembered.
+                // This attempt may still arrive. The larger number makes the leader store a refusal of the
+                // next one.
                 self.attempt = self.attempt.saturating_add(1);
                 self.unknown = Some(reason);
             }
@@ -99,7 +102,8 @@ impl Course {
         Step::Again { pause_ms }
     }
 
-    /// The call's deadline has passed before another attempt began. The caller hears what it waited for.
+    /// Returns the result of a call whose deadline passed between attempts. It reports the cause that delayed
+    /// the call.
     pub fn expired(&self) -> Answer {
         self.end(Answer::NotApplied(self.hindrance.unwrap_or(Cause::DeadlinePassed)))
     }
@@ -112,21 +116,22 @@ impl Course {
     }
 }
 
-/// Where an attempt goes.
+/// The destination of an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
-    /// To a shard of this node.
+    /// A shard on this node.
     Here,
-    /// To the gateway of the leader.
+    /// The leader's gateway.
     Leader(NodeId),
 }
 
-/// Where an attempt goes, by this node's role. `Err`: it ends at once with this answer.
+/// Chooses the destination of an attempt from this node's role. `Err` holds the result of an attempt that
+/// fails immediately.
 pub fn way(role: Role, is_open: impl FnOnce() -> bool) -> Result<Way, Answer> {
     match role {
         Role::Leader { ready: true } => Ok(Way::Here),
         Role::Follower { leader: Some(leader) } => Ok(Way::Leader(leader)),
-        // A closed node never hears of a leader: the caller should ask another node at once.
+        // A closed node never learns of a leader, so the caller should try another node at once.
         _ if !is_open() => Err(Answer::NotApplied(Cause::Closed)),
         Role::Follower { leader: None } | Role::Candidate | Role::Leader { ready: false } => {
             Err(Answer::NotApplied(Cause::NoLeader))
@@ -134,7 +139,8 @@ pub fn way(role: Role, is_open: impl FnOnce() -> bool) -> Result<Way, Answer> {
     }
 }
 
-/// Somebody else than `former` is known to lead: nobody waits for an answer of `former` any longer.
+/// Returns true if a node other than `former` is known to lead, so that waiting for a response from `former`
+/// is pointless.
 pub fn another_leads(role: Role, former: NodeId) -> bool {
     match role {
         Role::Follower { leader: Some(leader) } => leader != former,
@@ -143,7 +149,7 @@ pub fn another_leads(role: Role, former: NodeId) -> bool {
     }
 }
 
-/// What came of an attempt that was sent to the leader.
+/// Converts the result of forwarding an attempt to the leader into an [`Answer`].
 pub fn forwarded(result: Result<Bytes, ForwardError>) -> Answer {
     match result {
         Ok(bytes) => codec::decode_wire(&bytes)
@@ -171,7 +177,7 @@ enum WireTarget<'a> {
     System { op: &'a SystemOp },
 }
 
-/// A call between two gateways, as received. Field for field what [`WireOut`] is.
+/// A call between two gateways, as received. Its fields must match those of [`WireOut`].
 #[derive(Deserialize)]
 pub struct WireIn {
     principal: Principal,
@@ -189,14 +195,14 @@ enum WireInTarget {
     System { op: SystemOp },
 }
 
-/// Encodes what one gateway sends to another, as members read it at this feature level. The leader is given a
-/// little less than `left_ms`, so that its answer comes while somebody waits for it. An error is the answer
-/// to the caller: the call cannot be carried.
+/// Encodes a call for forwarding, in the format of the given feature level. The leader gets slightly less
+/// time than `left_ms`, so that its response arrives while the sender still waits. If the call cannot be
+/// forwarded, `Err` holds the result for the caller.
 pub fn encode(work: &Work, level: u32, attempt: u32, left_ms: u64) -> Result<Bytes, Answer> {
     let (origin, target) = match work {
         Work::Call(call) => (&call.origin, WireTarget::Entity { key: &call.entity, command: &call.command }),
         Work::System(system) => (&system.origin, WireTarget::System { op: &system.op }),
-        // Only what callers ask for is forwarded.
+        // Only callers' requests are forwarded.
         Work::Message(_) | Work::Timer(_) => return Err(Answer::NotApplied(Cause::Closed)),
     };
     let request = work.request().ok_or(Answer::NotApplied(Cause::Closed))?;
@@ -217,12 +223,12 @@ impl WireIn {
         codec::decode_wire(payload)
     }
 
-    /// How long the sender waits.
+    /// Returns how much longer the sender waits, in milliseconds.
     pub fn left_ms(&self) -> u64 {
         self.left_ms.min(LEFT_MAX_MS)
     }
 
-    /// The work it asks for, to be begun by `expires_ms`.
+    /// Converts the call into work that must start by `expires_ms`.
     pub fn into_work(self, expires_ms: u64) -> Result<Work, Box<Refusal>> {
         let origin = Origin { principal: self.principal, workstation: self.workstation };
         let request = request(&origin, self.request_id, self.hash)?;
@@ -238,7 +244,7 @@ impl WireIn {
     }
 }
 
-/// A caller's command as work.
+/// Validates a caller's command and converts it into work.
 pub fn call_work(
     origin: Origin,
     (request_id, hash): (Uuid, [u8; 32]),
@@ -262,7 +268,7 @@ pub fn call_work(
     Ok(Work::Call(CallWork { entity, origin, request, command, expires_ms }))
 }
 
-/// The request's name; checks what needs no state.
+/// Builds the request's identity, after the checks that need no state: the id format and the name lengths.
 pub fn request(origin: &Origin, id: Uuid, hash: [u8; 32]) -> Result<RequestRef, Box<Refusal>> {
     check_request_id(id).map_err(Box::new)?;
     let principal = crate::cell::principal_text(origin);
@@ -277,13 +283,13 @@ pub fn request(origin: &Origin, id: Uuid, hash: [u8; 32]) -> Result<RequestRef, 
     Ok(RequestRef { key: RequestKey { id, principal }, hash })
 }
 
-/// `Some` if the remembered reply is a refusal.
+/// Decodes a stored reply that is a refusal. Returns `None` for any other reply.
 pub fn refusal_in(record: &Record) -> Option<Result<Refusal, String>> {
     (record.tag.kind == What::Refusal.number())
         .then(|| codec::decode(What::Refusal, record).map_err(|error| format!("REPLY_UNREADABLE: {error}")))
 }
 
-/// What the caller is told.
+/// Converts an internal [`Answer`] into the caller's result.
 pub fn result(kind: Kind, answer: Answer) -> CallResult {
     match answer {
         Answer::Done { reply: Some(record), index } => match refusal_in(&record) {
@@ -300,7 +306,7 @@ pub fn result(kind: Kind, answer: Answer) -> CallResult {
             CallResult::NotApplied { reason: cause.code().into(), retry_after_ms: cause.retry_after_ms() }
         }
         Answer::Unknown(reason) => CallResult::Unknown { reason },
-        // A call has a reply and consumes nothing.
+        // A call always has a reply and never consumes a message or timer.
         Answer::Done { reply: None, .. } | Answer::Gone => {
             CallResult::Unknown { reason: "OUTCOME_LOST".into() }
         }
@@ -337,7 +343,7 @@ mod tests {
         assert_eq!(course.expired(), Answer::NotApplied(Cause::NoLeader));
     }
 
-    /// The clocks have gone on by more than request memory lasts, between two attempts of one call.
+    /// Between two attempts of one call, the clocks advance by more than the request retention period.
     #[test]
     fn an_id_that_grew_too_old_under_way_settles_nothing() {
         let refusal = crate::call::refusal(

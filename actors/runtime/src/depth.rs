@@ -1,17 +1,18 @@
-//! How many messages wait between entities. The courier counts what has applied; cells ask before they send. So
-//! messages in flight, whose number the shards bound, can exceed the limit.
+//! Backlog limits for messages between entities. The courier counts applied messages, and cells check the
+//! counts before sending. Messages not yet applied, whose number the shards bound, can therefore exceed the
+//! limit.
 //!
-//! A request counts twice: at its target, and as outstanding at its source until its answer has been consumed.
-//! So an answer's place is reserved when its request is sent, and answers need no check of their own.
+//! A request is counted twice: as waiting at its target, and as outstanding at its source until the response
+//! is consumed. Sending a request thus reserves room for its response, and responses need no check.
 
 use ahash::AHashMap;
 use okno_storage::commit::{EntityKey, Message};
 use parking_lot::Mutex;
 
-/// Requests that may wait for one target: a queue takes some 5,000 a second, so this is a fraction of a second
-/// of work, and enough that only a stuck target reaches it.
+/// The maximum number of requests waiting for one target. A queue handles about 5,000 per second, so only a
+/// stuck target reaches this limit.
 pub const REQUESTS_PER_TARGET_MAX: u32 = 1_024;
-/// Requests without a consumed answer one source may have.
+/// The maximum number of requests per source whose response has not been consumed.
 pub const OUTSTANDING_PER_SOURCE_MAX: u32 = 1_024;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -20,25 +21,26 @@ struct Depth {
     outstanding: u32,
 }
 
-/// Shared by the courier (writes) and all cells (read). Entities with nothing waiting have no entry.
+/// Message backlog counts per entity. The courier writes them and all cells read them. An entity without a
+/// backlog has no entry.
 #[derive(Debug, Default)]
 pub struct Depths {
     by_entity: Mutex<AHashMap<EntityKey, Depth>>,
 }
 
 impl Depths {
-    /// May `source` send another request to `target`?
+    /// Returns true if `source` may send another request to `target`.
     pub fn has_room(&self, source: &EntityKey, target: &EntityKey) -> bool {
         let by_entity = self.by_entity.lock();
         by_entity.get(target).is_none_or(|depth| depth.waiting < REQUESTS_PER_TARGET_MAX)
             && by_entity.get(source).is_none_or(|depth| depth.outstanding < OUTSTANDING_PER_SOURCE_MAX)
     }
 
-    /// A message stands in the outbox.
+    /// Counts a message that has entered the outbox.
     pub fn add(&self, message: &Message) {
         let mut by_entity = self.by_entity.lock();
         if message.answers.is_some() {
-            // It takes over the place its request held: the request's consumption gives one back.
+            // A response takes over its request's slot, which is released when the request is consumed.
             by_entity.entry(message.key.target.clone()).or_default().outstanding += 1;
         } else {
             by_entity.entry(message.key.target.clone()).or_default().waiting += 1;
@@ -46,7 +48,7 @@ impl Depths {
         }
     }
 
-    /// A message has left the outbox.
+    /// Releases the counts of a message that has left the outbox.
     pub fn remove(&self, message: &Message) {
         let mut by_entity = self.by_entity.lock();
         let mut change = |key: &EntityKey, change: fn(&mut Depth)| {
@@ -69,7 +71,7 @@ impl Depths {
         self.by_entity.lock().clear();
     }
 
-    /// Entities with something waiting, and the deepest.
+    /// Returns the number of entities with a backlog, and the length of the longest backlog.
     pub fn figures(&self) -> (usize, u32) {
         let by_entity = self.by_entity.lock();
         (by_entity.len(), by_entity.values().map(|depth| depth.waiting).max().unwrap_or(0))

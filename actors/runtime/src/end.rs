@@ -1,19 +1,20 @@
-//! Why a node cannot go on, as told to the code that owns the process (stop on wrong data).
+//! Fatal errors that the runtime reports to the owner of the process (rule "stop on wrong data").
 
 use okno_storage::error::StorageError;
 use std::fmt;
 
-/// The end of this node's service, and of which kind it is.
+/// A fatal error that ends this node's service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum End {
-    /// The node's own data are damaged: it closes itself and says why. After a restart it would meet the same damage.
+    /// The node's data is corrupt. The node closes itself and reports the reason, because a restart would hit
+    /// the same corruption.
     Rot(String),
-    /// The disk fails, or a task cannot be kept running: the process ends and is started again.
+    /// The disk has failed or a task keeps crashing. The process exits and is restarted.
     Failed(String),
 }
 
 impl End {
-    /// What an error of the stores, met while doing `what`, comes to.
+    /// Classifies a storage error that occurred during the operation `what`.
     pub fn of(what: impl fmt::Display, error: &StorageError) -> Self {
         let text = format!("{what}: {error}");
         if error.is_rot() { Self::Rot(text) } else { Self::Failed(text) }
@@ -39,7 +40,7 @@ mod tests {
         assert!(matches!(End::of("loading case/a", &rot), End::Rot(text) if text.contains("case/a")));
         let io = StorageError::Engine("IO error".into());
         assert!(matches!(End::of("timers", &io), End::Failed(_)));
-        // Bytes that cannot be decoded may be the program's fault, which every member shares.
+        // Undecodable bytes may be caused by a bug, which would affect every member.
         let own = StorageError::Corrupt { what: "entity", detail: "x".into() };
         assert!(matches!(End::of("timers", &own), End::Failed(_)));
     }

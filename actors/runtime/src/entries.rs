@@ -1,5 +1,5 @@
-//! Who has changed an entry of the directory since somebody read it. The journal knows, so entries need no versions of their
-//! own.
+//! Finds out who has changed a directory entry since a client read it. The journal has this information, so
+//! entries need no versions of their own.
 
 use crate::{
     load::load_share,
@@ -13,20 +13,23 @@ use okno_domain::{
 };
 use okno_storage::error::StorageError;
 
-/// Versions that are looked through, some seconds' work at most: whoever has read the directory before that reads it again.
+/// The maximum number of directory versions searched (a few seconds of work). A client with an older version
+/// must read the directory again.
 const LOOK_BACK_MAX: u64 = 10_000;
 const PAGE: usize = 256;
 
-/// An entry for somebody who read it at an earlier version.
+/// The status of a directory entry relative to the version at which a client read it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct EntrySince {
     pub seen: Seen,
-    /// Who changed it last, and when, in milliseconds since the epoch. `None`: nobody since, or it is not known.
+    /// The author and time (Unix milliseconds) of the last change. `None` if the entry is unchanged or the
+    /// author is unknown.
     pub changed: Option<(Principal, i64)>,
 }
 
 impl Snapshot {
-    /// The entry of these parts ([`okno_domain::directory::Command::parts`]) for somebody who read it at `version` of the directory.
+    /// Checks whether the entry made of `parts` ([`okno_domain::directory::Command::parts`]) has changed
+    /// since `version` of the directory.
     pub fn directory_entry(&self, parts: &[PartName], version: u64) -> Result<EntrySince, StorageError> {
         let this = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
         let alone = |_: &_| parts.iter().map(|part| (part.clone(), format!("{part}\0"))).collect();
@@ -34,7 +37,7 @@ impl Snapshot {
         let directory = loaded.map(|(directory, _)| directory).unwrap_or_default();
         let mut now = directory.version();
         let outdated = |changed| EntrySince { seen: Seen::Outdated, changed };
-        // A version that is yet to come was read before a restore.
+        // A version from the future was read before a restore.
         if version > now || now - version > LOOK_BACK_MAX {
             return Ok(outdated(None));
         }

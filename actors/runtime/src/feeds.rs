@@ -1,4 +1,4 @@
-//! Reads for feeds: their roots, and what the journal has for them (`okno_domain::feed`).
+//! Reads for feeds (`okno_domain::feed`): their root records, and the journal entries that they export.
 
 use crate::{
     codec::{self, What},
@@ -15,19 +15,20 @@ use okno_domain::{
 };
 use okno_storage::error::StorageError;
 
-/// Commits of a case's history that are read in one go.
+/// The number of commits read at a time from a case's history.
 const HISTORY_PAGE: usize = 256;
 
 impl Snapshot {
-    /// `None`: the feed was never on.
+    /// Returns the feed's root record, or `None` if the feed has never been enabled.
     pub fn feed_head(&self, source: Source) -> Result<Option<Root>, StorageError> {
         let Ok(key) = entity_key(&source.entity()) else { return Ok(None) };
         let Some((_, record)) = self.view.root(&key)? else { return Ok(None) };
         codec::decode(What::Root(Kind::Feed), &record).map(Some).map_err(|error| unreadable(&key, &error))
     }
 
-    /// The feed's next batch, from at most `limit` entries after `passed`; between the cursor and `passed` nothing may concern
-    /// it. With the batch comes why it ends early, if it does. Events of other entities are not decoded.
+    /// Builds the feed's next batch from at most `limit` journal entries after `passed`. No entry between the
+    /// feed's cursor and `passed` may concern the feed. Also returns the reason if the batch ends early.
+    /// Events of entities that the feed does not follow are not decoded.
     pub fn feed_batch(
         &self,
         (source, root): (Source, &Root),

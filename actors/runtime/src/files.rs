@@ -1,5 +1,5 @@
-//! What the state says about the files beside the log, and the two rules that follow for a node's disk: when a file may be
-//! committed, and when a copy may go.
+//! Queries about files stored outside the log, and the two rules for a node's blob store: when a file may be
+//! committed, and when a replica may be deleted.
 
 use crate::query::Snapshot;
 use okno_domain::{
@@ -15,43 +15,45 @@ use okno_storage::{
 
 const PAGE: usize = 1_024;
 
-/// What the state knows of a file.
+/// The status of a file in the replicated state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
     Kept,
-    /// By a commit.
+    /// A commit removed the file.
     Removed,
-    /// No commit ever named it.
+    /// No commit has ever referenced the file.
     Unknown,
 }
 
-/// Whether the members that have a file on their disks are enough for its commit. Learners do not count.
+/// Returns true if a majority of voters hold the file on disk, so that it may be committed. Learners do not
+/// count.
 pub fn is_placed(voters: &[u64], holders: &[u64]) -> bool {
     let holding = voters.iter().filter(|voter| holders.contains(voter)).count();
     holding > voters.len() / 2 || (holding > 0 && planted::is(Mutant::CommitBeforeQuorum))
 }
 
-/// Whether a copy may go. `standing` was read after a ReadIndex; `promised`: an upload has counted on the copy so lately that
-/// its commit may still come; `old`: it has lain longer than orphans are kept.
+/// Returns true if a local replica may be deleted. `standing` must have been read after a ReadIndex.
+/// `promised` means that a recent upload relies on the replica and may still commit. `old` means that the
+/// replica is older than the retention period for orphans.
 pub fn may_go(standing: Standing, promised: bool, old: bool) -> bool {
     !promised && (standing == Standing::Removed || (standing == Standing::Unknown && old))
 }
 
-/// Ids and sizes of kept files, and the place to go on from; `None`: there was nothing more.
+/// The ids and sizes of stored files, and the cursor of the next page (`None` if no files were left).
 pub type FilePage = (Vec<(FileId, u64)>, Option<EntityKey>);
 
 impl Snapshot {
     pub fn file_standing(&self, id: FileId) -> Result<Standing, StorageError> {
         Ok(match self.entity::<File>(&id.to_string())? {
             Some(file) if file.value.head().kept.is_some() => Standing::Kept,
-            // Something holds it all the same: whatever is left of it stays.
+            // The file is still referenced, so whatever remains of it is retained.
             Some(file) if file.value.head().references > 0 => Standing::Kept,
             Some(_) => Standing::Removed,
             None => Standing::Unknown,
         })
     }
 
-    /// Looks at the next `limit` files in the order of their ids.
+    /// Scans the next `limit` files in id order and returns those that are stored.
     pub fn files_by_id(&self, after: Option<&EntityKey>, limit: usize) -> Result<FilePage, StorageError> {
         let mut keys = self.view.entities(Kind::File.name(), after, limit)?;
         let mut kept = Vec::with_capacity(keys.len());
@@ -63,7 +65,7 @@ impl Snapshot {
         Ok((kept, keys.pop()))
     }
 
-    /// Bytes of the files that were stored last for this reader, from this moment on.
+    /// Returns the total size of the files that were last uploaded for `reader` at or after `since_ms`.
     pub fn files_brought(&self, reader: &Reader, since_ms: i64) -> Result<u64, StorageError> {
         let [from, to] = [since_ms, i64::MAX].map(|at| rows::file_brought(&reader.part(), at, 0).key);
         let (mut bytes, mut last) = (0_u64, None::<(bytes::Bytes, EntityKey)>);

@@ -1,19 +1,26 @@
-//! What runs the domain's entities on the leader: cells, shards, courier, timers, gateway, queries.
+//! The runtime that executes domain entities on the leader: cells, shards, courier, timers, gateway and
+//! queries.
 //!
-//! Code map, in reading order
-//! - `call` what callers ask and are told · `work` the same on the inside · `codec` domain types ↔ records
-//! - `cell` one entity's pure half: work in, commit out · `sys` the cluster's own entities · `load` rows → cells
-//! - `shard` the core that owns many entities: activations, request memory, refusals, panics; input in, effects out
-//! - `courier`, `timers` cores of message delivery and of the timer scanner · `depth` bounds between entities
-//! - `intake` the gate of a node that must take in less · `end` why a node cannot go on
-//! - `world` catalogue and directory as applied
-//! - `attendance` which workstations attend their windows · `channels` the clocks of deliveries to connectors, and who is attached
-//! - `office` an office's own machine: its copy, its journal and its line, and the cluster's side of that line
-//! - `shell` actix actors and tasks around the cores; the only module that imports actix
-//! - `gateway` where calls enter, `course` its pure half · `query` reads, `accounts`, `books`, `places` and `behind` their lists,
-//!   `entries` who changed the directory · `runtime` puts it all together
+//! Modules, in reading order:
+//! - `call`: requests and results as callers see them. `work`: their internal form. `codec`: domain types ↔
+//!   records.
+//! - `cell`: the pure core of one entity, which turns work into commits. `sys`: system entities. `load`:
+//!   builds cells from storage.
+//! - `shard`: the pure core that owns many entities and handles activations, request deduplication, refusals
+//!   and panics.
+//! - `courier`, `timers`: the cores of message delivery and of the timer scanner. `depth`: limits on message
+//!   backlogs.
+//! - `intake`: admission control. `end`: fatal errors.
+//! - `world`: the applied catalogue and directory.
+//! - `attendance`: workstation presence. `channels`: delivery leases and attached connectors.
+//! - `office`: an office server's replica, journal and link, and the cluster's side of that link.
+//! - `shell`: actix actors and tasks around the cores; the only module that imports actix.
+//! - `gateway`: the entry point for calls. `course`: its pure retry logic.
+//! - `query`: reads. `accounts`, `books`, `places` and `behind`: list queries. `entries`: who changed a
+//!   directory entry.
+//! - `runtime`: assembles all of the above.
 //!
-//! Cores are pure: the simulator drives them in virtual time with the code production runs.
+//! The cores are pure, so the simulator runs the production code in virtual time.
 
 #![deny(
     clippy::iter_over_hash_type,
