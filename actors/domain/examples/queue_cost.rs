@@ -1,5 +1,5 @@
-//! What a call among 5,000 waiting costs an actor: decide, fold, encode. A measurement, not a test:
-//! `cargo run --release -p okno-domain --example queue_cost`.
+//! Measures the time an actor needs to decide, fold and encode a command in a queue with 5,000 waiting
+//! tickets. This is a benchmark, not a test: `cargo run --release -p okno-domain --example queue_cost`.
 
 use bincode::Options;
 use okno_domain::{
@@ -28,7 +28,8 @@ struct Desk {
 }
 
 impl Desk {
-    /// Decides, folds and encodes; answers with the time it took and the bytes of events, root and changed parts.
+    /// Decides, folds and encodes a command. Returns the elapsed time and the encoded size of the events,
+    /// root and changed parts.
     #[expect(clippy::disallowed_methods, reason = "a measurement reads the clock")]
     fn run(&mut self, command: &Command) -> Option<(Duration, usize)> {
         self.now_ms += 1_000;
@@ -115,7 +116,8 @@ fn main() {
         taken.extend(desk.run(&take));
     }
     show("take a ticket", taken);
-    // Four letters have 3,996 numbers a day: the other half is of groups that no purpose has.
+    // The four ticket prefixes allow only 3,996 numbers a day, so the other half uses prefixes that belong to
+    // no purpose.
     let sample = desk.queue.tickets().next().expect("just taken").clone();
     for n in 0..WAITING / 2 {
         let group = ['А', 'Б', 'В'][n % 3];

@@ -1,27 +1,28 @@
-//! Who may do what: what is not allowed here is denied. Asked on the leader before it decides (deny by default).
+//! Authorisation rules. The leader checks them before it decides a command, and denies everything that is not
+//! expressly allowed.
 //!
-//! A command's row ([`crate::command`]) says which kinds of certificate may give it; the finer rules, which know people
-//! and offices, are these:
+//! A command's specification ([`crate::command`]) lists the certificate kinds that may issue it. The finer
+//! rules, which depend on people and offices, are:
 //!
 //! | Principal | Cases | Queue | Directory, catalogue | Channels |
 //! |---|---|---|---|---|
-//! | operator: officer, head | everything, in their offices | everything, in their offices; ending the day: heads | – | parked letters |
+//! | operator: officer, head | everything, in their offices | everything, in their offices; ending the day: heads | – | parked inbound messages |
 //! | operator: administrator | – | – | everything | everything but a connector's work |
 //! | operator: auditor; auditor | – | – | – (reads only) | – (reads only) |
 //! | admin | – | – | everything | everything but a connector's work |
-//! | workstation | – | tickets, bookings; calling, for the window it stands at | – | – |
-//! | kiosk | – | tickets, bookings, in the office that names it | – | – |
-//! | connector | open, add documents, what authorities answer | bookings; outside queue systems | – | work and letters, where the settings name it |
+//! | workstation | – | tickets, bookings; calling, for its own window | – | – |
+//! | kiosk | – | tickets, bookings, in the office that lists it | – | – |
+//! | connector | open, add documents, record authorities' answers | bookings; external queue systems | – | work and inbound messages, if the settings list it |
 //! | portal | open, add documents, withdraw | bookings | – | – |
-//! | node | – | workstations lost and back | – | leases that ran out |
+//! | node | – | report workstations lost and back | – | report expired leases |
 //! | board | – | – | – | – |
 //!
-//! Accounts are opened and closed by who keeps the directory, and otherwise changed by their holders; drafts belong to the officers of their
-//! office. A `web` certificate signs people and devices in, and nothing else.
+//! Administrators open and close accounts; all other account changes are made by the holder. Drafts belong to
+//! the officers of their office. A `web` certificate can only sign people and devices in.
 //!
-//! Whoever may open a case for an applicant may say where they want word of it.
+//! Any caller that may open a case for an applicant may also set where the applicant is notified about it.
 //!
-//! An operator is a person of the directory; the first directory is loaded by an `admin`.
+//! An operator is a person listed in the directory, so the first directory must be loaded by an `admin`.
 
 use crate::{
     directory::{Person, Role, Window},
@@ -29,12 +30,12 @@ use crate::{
     refusal::{ACCESS_DENIED, OFFICE_FOREIGN, PERSON_UNKNOWN, refuse},
 };
 
-/// The refusal of everything that is not allowed expressly.
+/// Returns the `ACCESS_DENIED` refusal, used for everything that is not expressly allowed.
 pub fn denied(context: &Context<'_>) -> Refusal {
     refuse(ACCESS_DENIED).with("principal", context.origin.principal.kind.clone())
 }
 
-/// The caller keeps directory, catalogue and channels.
+/// Checks that the caller is an administrator, who manages the directory, catalogue and channels.
 pub fn administrator(context: &Context<'_>) -> Result<(), Refusal> {
     match context.origin.principal.kind.as_str() {
         "admin" => Ok(()),
@@ -43,7 +44,8 @@ pub fn administrator(context: &Context<'_>) -> Result<(), Refusal> {
     }
 }
 
-/// The caller is a person who may place what machines cannot: an officer, a head, or an administrator.
+/// Checks that the caller is an officer, a head or an administrator. These people may assign what cannot be
+/// assigned automatically.
 pub fn staff(context: &Context<'_>) -> Result<(), Refusal> {
     match context.origin.principal.kind.as_str() {
         "admin" => Ok(()),
@@ -55,7 +57,7 @@ pub fn staff(context: &Context<'_>) -> Result<(), Refusal> {
     }
 }
 
-/// The caller is an operator who works with visitors in this office.
+/// Checks that the caller is an officer or head of this office.
 pub fn officer_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     let person = person(context)?;
     match person.role {
@@ -69,7 +71,7 @@ pub fn officer_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     }
 }
 
-/// The caller heads this office.
+/// Checks that the caller is a head of this office.
 pub fn head_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     officer_of(context, office)?;
     match person(context)?.role {
@@ -80,7 +82,7 @@ pub fn head_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     }
 }
 
-/// The window the calling workstation stands at, which must be of this office.
+/// Returns the window of the calling workstation. Refuses if there is none or it belongs to another office.
 pub fn workstation_of<'a>(context: &Context<'a>, office: &str) -> Result<&'a Window, Refusal> {
     let window = context
         .directory
@@ -89,7 +91,7 @@ pub fn workstation_of<'a>(context: &Context<'a>, office: &str) -> Result<&'a Win
     if window.office == office { Ok(window) } else { Err(refuse(OFFICE_FOREIGN).with("office", office)) }
 }
 
-/// The calling kiosk gives out tickets in this office.
+/// Checks that the calling kiosk is one of this office's kiosks.
 pub fn kiosk_of(context: &Context<'_>, office: &str) -> Result<(), Refusal> {
     let office = context.directory.office(office).ok_or_else(|| denied(context))?;
     if office.kiosks.contains(&context.origin.principal.id) {

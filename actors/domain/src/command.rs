@@ -1,9 +1,10 @@
-//! What a command is: by which method it comes, who may give it, whether it begins or completes work, and from which
-//! feature level on there is one.
+//! Command specifications. A [`Row`] states a command's gRPC methods, who may issue it, whether it begins or
+//! completes work, and the feature level it requires.
 //!
-//! All of that is one row, beside the command itself (`rows!`); the compiler names a command that has none. From the rows
-//! follow the node's table of methods, the gate that closes when a disk fills up or power fails, and the first check of
-//! `Entity::authorise`. Finer rules, which know people, offices and windows, stand there.
+//! Specifications are declared next to their commands with `rows!`, and a command without one does not
+//! compile. They drive the node's method table, the intake gate that closes when a disk fills up or power
+//! fails, and the first check in `Entity::authorise`. That method also applies the finer rules about people,
+//! offices and windows.
 
 use crate::{
     access,
@@ -11,62 +12,63 @@ use crate::{
     level,
 };
 
-/// Kinds of certificate that may give a command, as [`Principal::kind`](crate::entity::Principal) names them.
+/// The certificate kinds that may issue a command, as named in [`Principal::kind`](crate::entity::Principal).
 pub type Callers = &'static [&'static str];
 
-/// Those who work at or with a window.
+/// Callers that operate a service window.
 pub const WINDOW: Callers = &["operator", "workstation"];
-/// Where a visitor gets a ticket.
+/// Callers that can issue a ticket to a visitor.
 pub const HALL: Callers = &["operator", "workstation", "kiosk"];
-/// Where a visitor makes an appointment.
+/// Callers that can book an appointment for a visitor.
 pub const BOOKING: Callers = &["operator", "workstation", "kiosk", "connector", "portal"];
-/// Those through whom an applicant speaks.
+/// Callers that act on an applicant's behalf.
 pub const APPLICANT: Callers = &["operator", "portal", "connector"];
 pub const OPERATOR: Callers = &["operator"];
 pub const CONNECTOR: Callers = &["connector"];
-/// Those who keep directory, catalogue and channels; an operator needs the role for it.
+/// Callers that manage the directory, catalogue and channels. An operator also needs the appropriate role.
 pub const KEEPERS: Callers = &["operator", "admin"];
-/// The cluster's own nodes. No certificate of a client has this kind.
+/// The cluster's own nodes. No client certificate has this kind.
 pub const NODE: Callers = &["node"];
 
-/// Whether a command adds work or helps to finish it. When a disk fills up or power fails, what people have begun can
-/// still be finished.
+/// Classifies a command as adding work or helping to finish it. When a disk fills up or power fails, new work
+/// is rejected, but work in progress can still be finished.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
-    /// Begins something that others must then finish, or stores a lot.
+    /// The command begins work that others must then finish, or stores a lot of data.
     New,
-    /// Continues or ends work that was begun, or is small and needed to run the office.
+    /// The command continues or ends existing work, or is small and needed to run the office.
     Completion,
 }
 
-/// What a command is.
+/// The specification of a command: its methods, permitted callers, class and feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Row {
-    /// The gRPC methods it comes by, as paths; empty: no client gives it.
+    /// The paths of the gRPC methods that issue the command. Empty if no client issues it.
     pub methods: &'static [&'static str],
     pub callers: Callers,
     pub class: Class,
-    /// Below this feature level it is refused, and never sent to another node, whose program might not know it.
+    /// The required feature level. Below it, the command is refused and never forwarded to another node,
+    /// whose binary might not know it.
     pub level: u32,
 }
 
-/// The row of a command that begins something.
+/// Returns the specification of a command that begins new work.
 pub const fn begins(methods: &'static [&'static str], callers: Callers) -> Row {
     Row { methods, callers, class: Class::New, level: level::BASE }
 }
 
-/// The row of a command that goes on with what was begun.
+/// Returns the specification of a command that continues or completes existing work.
 pub const fn completes(methods: &'static [&'static str], callers: Callers) -> Row {
     Row { methods, callers, class: Class::Completion, level: level::BASE }
 }
 
 impl Row {
-    /// The same, for a command that came with a later feature level.
+    /// Sets the required feature level, for a command introduced after the base level.
     pub const fn since(self, level: u32) -> Self {
         Self { level, ..self }
     }
 
-    /// Refuses callers of other kinds, and everybody below the command's level.
+    /// Refuses the command if the caller's kind is not permitted or the cluster's feature level is too low.
     pub fn check(&self, context: &Context<'_>) -> Result<(), Refusal> {
         if !self.callers.contains(&context.origin.principal.kind.as_str()) {
             return Err(access::denied(context));
@@ -75,14 +77,14 @@ impl Row {
     }
 }
 
-/// Gives the commands of a kind their rows.
+/// Declares the specification of every command of an entity kind.
 macro_rules! rows {
     ($Command:ident { $($command:pat => $row:expr,)+ }) => {
         impl $Command {
-            /// The rows of all commands of this kind.
+            /// The specifications of all commands of this entity kind.
             pub const ROWS: &[$crate::command::Row] = &[$($row),+];
 
-            /// What this command is.
+            /// Returns this command's specification.
             pub const fn row(&self) -> $crate::command::Row {
                 match self {
                     $($command => $row,)+

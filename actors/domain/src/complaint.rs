@@ -1,8 +1,13 @@
-//! A complaint out of court (досудебная жалоба; R-C16, 210-ФЗ 11.1 and 11.2): `complaint/<uuid>`.
+//! An out-of-court complaint (досудебная жалоба; R-C16, 210-ФЗ 11.1 and 11.2), stored as the entity
+//! `complaint/<uuid>`.
 //!
-//! Invariants: its number is the next of its office and year; it ends once, by a decision or by being forwarded, and only the
-//! office's head ends it, since it may be about any officer; while it is open its deadline follows the production calendar of
-//! now, and the deadline at its end stays.
+//! Invariants:
+//!
+//! - Complaints are numbered consecutively per office and year.
+//! - A complaint ends once, by a decision or by being forwarded. Only the office's head may end it, since it
+//!   may be about any officer.
+//! - While it is open, its deadline follows the current production calendar. The deadline is frozen when it
+//!   ends.
 
 use crate::{
     access,
@@ -21,14 +26,15 @@ use crate::{
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
-/// Characters of a name, an address or a reference.
+/// The maximum length of a name, address or reference, in characters.
 pub const LINE_MAX: usize = 300;
-/// Characters of the complaint itself, and of its answer.
+/// The maximum length of a complaint's text and of its answer, in characters.
 pub const TEXT_MAX: usize = 10_000;
-/// How long ago a complaint may have been registered on paper; more is a slip of the pen.
+/// The maximum number of days by which a complaint's registration may be backdated. An earlier date is
+/// treated as a typo.
 const BACK_DAYS_MAX: i32 = 366;
 
-/// What is complained of: the items of 210-ФЗ 11.1, in their order.
+/// The ground of a complaint. The variants follow the items of 210-ФЗ 11.1, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Ground {
     RegistrationLate,
@@ -37,32 +43,33 @@ pub enum Ground {
     DocumentsRefused,
     ServiceRefused,
     ExtraPayment,
-    /// Errors in what was issued were not corrected, or not in time.
+    /// Errors in an issued document were not corrected, or not in time.
     CorrectionRefused,
     IssueWrong,
     Suspended,
-    /// Something was asked for that the first refusal did not name.
+    /// The applicant was asked for something that the first refusal did not mention.
     NewDemands,
     Other,
 }
 
 impl Ground {
-    /// From the day of registration (210-ФЗ 11.2, part 6).
+    /// Returns the term for deciding a complaint on this ground, counted from its registration (210-ФЗ 11.2,
+    /// part 6).
     pub const fn term(self) -> Term {
         Term::working(if matches!(self, Self::DocumentsRefused | Self::CorrectionRefused) { 5 } else { 15 })
     }
 }
 
-/// What the officer writes down.
+/// The content of a complaint, as entered by the officer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lodged {
     pub office: String,
-    /// A person's name, or an organisation's.
+    /// The name of the person or organisation that complains.
     pub complainant: String,
-    /// Where the answer goes: address, e-mail, telephone.
+    /// The postal address, e-mail address or telephone number for the answer.
     pub contact: String,
     pub ground: Ground,
-    /// The body, office or person whose act it is; may be empty.
+    /// The authority, office or person complained about. May be empty.
     pub against: String,
     pub text: String,
     pub case: Option<CaseNamed>,
@@ -70,7 +77,7 @@ pub struct Lodged {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CaseNamed {
-    /// Empty: it is a case that whoever recorded the complaint may not read.
+    /// The case id. Empty if the officer who recorded the complaint may not read that case.
     pub id: String,
     pub number: Option<CaseNumber>,
 }
@@ -80,9 +87,9 @@ pub enum Outcome {
     Upheld,
     PartlyUpheld,
     Rejected,
-    /// The rules allow it for a complaint that is abusive or cannot be read.
+    /// The complaint is left unanswered, which the rules allow if it is abusive or illegible.
     Unanswered,
-    /// It is another body's to decide; its term begins anew there.
+    /// Another authority must decide the complaint. Its term starts again there.
     Forwarded {
         to: String,
     },
@@ -91,16 +98,16 @@ pub enum Outcome {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
     pub outcome: Outcome,
-    /// What the complainant is told, with reasons (210-ФЗ 11.2, parts 8 to 8.2).
+    /// The reasoned answer to the complainant (210-ФЗ 11.2, parts 8 to 8.2).
     pub answer: String,
-    /// Outgoing number of the answer or the covering letter; may be empty.
+    /// The outgoing number of the answer or the covering letter. May be empty.
     pub reference: String,
-    /// As the head says.
+    /// The date of the decision, as entered by the head.
     pub on: Date,
-    /// When it was written down.
+    /// The time at which the decision was recorded.
     pub at_ms: i64,
     pub by: Principal,
-    /// As it stood on that day.
+    /// The deadline as calculated when the complaint ended.
     pub deadline: Option<Deadline>,
 }
 
@@ -115,20 +122,20 @@ pub struct Recorded {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
     pub recorded: Option<Recorded>,
-    /// Within office and year, from 1; 0: on its way.
+    /// The complaint's number within its office and year, from 1. It is 0 until assigned.
     pub number: u64,
     pub ended: Option<Ended>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// `on`: the day of registration, if it was not today.
+    /// Records a complaint. `on` is the registration date, if it is not today.
     Record { lodged: Box<Lodged>, on: Option<Date> },
-    /// `on`: the day of the decision, if it was not today.
+    /// Ends the complaint. `on` is the date of the decision, if it is not today.
     End { outcome: Outcome, answer: String, reference: String, on: Option<Date> },
 }
 
-// Nobody who complains is sent away.
+// Recording counts as completion, so that a complainant is not turned away while new work is blocked.
 rows! { Command {
     Self::Record { .. } => completes(&["/okno.v1.ComplaintService/RecordComplaint"], OPERATOR).since(level::PAPERS),
     Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::PAPERS),
@@ -141,19 +148,19 @@ pub enum Event {
     Ended(Box<Ended>),
 }
 
-/// It has none.
+/// A complaint has no parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Complaint(Box<Root>);
 
-/// How a complaint stands against its term.
+/// A complaint's deadline and whether it was missed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Standing {
-    /// `None`: the production calendar of a year on the way is not loaded.
+    /// The deadline. `None` if the production calendar is not loaded for a year that the term spans.
     pub deadline: Option<Deadline>,
-    /// Its last day is over and it is open, or it was ended after that day.
+    /// True if the complaint is still open after its last day, or was ended after that day.
     pub overdue: bool,
 }
 
@@ -166,7 +173,7 @@ impl Complaint {
         &self.0
     }
 
-    /// `12/2026`; empty: on its way.
+    /// Returns the display number, e.g. `12/2026`, or an empty string until a number is assigned.
     pub fn number(&self) -> String {
         let recorded = self.0.recorded.as_ref().filter(|_| self.0.number != 0);
         recorded.map_or_else(String::new, |recorded| format!("{}/{}", self.0.number, recorded.on.year()))
@@ -203,7 +210,7 @@ impl Complaint {
         }
         let by = context.origin.principal.clone();
         let recorded = Recorded { lodged: lodged.clone(), on, at_ms: context.now_ms, by };
-        // No register's code has a colon.
+        // This id cannot collide with a register's, because register codes contain no colon.
         let sends = vec![place_wanted(format!("complaints:{}:{}", lodged.office, on.year()))];
         Ok(Decision { sends, ..quietly(vec![Event::Recorded(Box::new(recorded))], ()) })
     }
@@ -227,7 +234,7 @@ impl Entity for Complaint {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         match command {
-            // Its id follows from the request, so this is the same request again.
+            // The id is derived from the request, so this is a retry.
             Command::Record { .. } if self.exists() => Ok(quietly(Vec::new(), ())),
             Command::Record { lodged, on } => Self::record(lodged, *on, context),
             Command::End { .. } if self.0.ended.is_some() => Err(refuse(COMPLAINT_CLOSED)),

@@ -1,12 +1,15 @@
-//! The contract between the pure domain and whoever runs it.
+//! The contract between the pure domain and the runtime that executes it.
 //!
-//! An entity is a state machine: `decide` turns a command, message or timer into events (or a refusal) and touches
-//! nothing; `evolve` folds one event into the state and cannot fail. Time, ids and randomness come in through
-//! [`Context`] and live on in events. State is a small root plus parts; a commit writes the root and the parts its
-//! events touched (small roots, many parts).
+//! An entity is a state machine. `decide` turns a command, message or timer into events or a refusal, without
+//! side effects. `evolve` folds one event into the state and cannot fail. Time, ids and randomness enter
+//! through [`Context`] and are recorded in events. State consists of a small root plus parts. A commit writes
+//! the root and only the parts that its events touched (rule "small roots, many parts").
 //!
-//! Laws, each a property test: `load(root, parts) == fold(events)`; an event's `touched` names every part whose
-//! value it changes; only the rows of the root and of touched parts may change with an event.
+//! Property tests check these invariants:
+//!
+//! - `load(root, parts) == fold(events)`.
+//! - An event's `touched` lists every part whose value it changes.
+//! - An event changes only the rows of the root and of the touched parts.
 
 use crate::{
     catalogue::Catalogue,
@@ -22,7 +25,7 @@ use uuid::Uuid;
 
 pub use crate::registry::Kind;
 
-/// Names an entity: its kind and its id within the kind.
+/// Identifies an entity by its kind and its id within that kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct EntityRef {
     pub kind: Kind,
@@ -35,18 +38,18 @@ impl fmt::Display for EntityRef {
     }
 }
 
-/// Name of a part within its entity, e.g. `ticket:А015`. No NUL.
+/// The name of a part within its entity, e.g. `ticket:А015`. It must not contain NUL.
 pub type PartName = String;
 
-/// Who calls, as established by the certificate.
+/// The caller's identity, as established by its certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Principal {
-    /// Kind of the identity: operator, workstation, kiosk, board, connector, portal, auditor, admin, node.
+    /// The kind of identity: operator, workstation, kiosk, board, connector, portal, auditor, admin or node.
     pub kind: String,
     pub id: String,
 }
 
-/// Where a command comes from: recorded with every step (R-C2).
+/// The caller and workstation that issued a command. It is recorded with every step (R-C2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     pub principal: Principal,
@@ -54,28 +57,31 @@ pub struct Origin {
     pub workstation: String,
 }
 
-/// What surrounds a decision. Everything impure that a decision may use is here.
+/// The environment of a decision. It holds every impure input that a decision may use.
 pub struct Context<'a> {
     /// The deciding entity.
     pub this: &'a EntityRef,
-    /// Stamped by the leader, milliseconds since the Unix epoch; never before an earlier decision of this entity. In
-    /// [`Entity::retell`] it is the time in the office, which may be.
+    /// The time stamped by the leader, in milliseconds since the Unix epoch. It is never before an earlier
+    /// decision of this entity, except in [`Entity::retell`], where it is the office's time of the offline
+    /// action.
     pub now_ms: i64,
     pub origin: &'a Origin,
-    /// Derives from the request: the same on a retry. Use with [`Context::fresh_id`].
+    /// An id derived from the request, so a retry has the same one. Use it through [`Context::fresh_id`].
     pub request_id: Uuid,
-    /// Services, terms and production calendars as applied.
+    /// The applied state of the catalogue: services, terms and production calendars.
     pub catalogue: &'a Catalogue,
-    /// Offices, windows and people as applied.
+    /// The applied state of the directory: offices, windows and people.
     pub directory: &'a Directory,
-    /// The replicated feature level: what every member can read, and so may be written; see [`crate::level`].
+    /// The replicated feature level. Only data that every member can read at this level may be written; see
+    /// [`crate::level`].
     pub level: u32,
-    /// The beginning of every fencing token that this decision gives out.
+    /// The prefix of every fencing token that this decision issues.
     pub fence: Fence,
 }
 
-/// The leadership that decides: deliveries handed out under an older one are outdated. A restored cluster has a
-/// higher generation, so that tokens of the cluster it came from do not count.
+/// Identifies the leadership under which a decision is made. Deliveries dispatched under an older fence are
+/// outdated. A restored cluster has a higher generation, which invalidates the tokens of the original
+/// cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Fence {
     pub generation: u64,
@@ -83,55 +89,59 @@ pub struct Fence {
 }
 
 impl Context<'_> {
-    /// The `n`-th id of this decision: a function of the request id alone, so that a retry makes the same.
+    /// Returns the `n`-th id of this decision. It depends only on the request id, so a retry produces the
+    /// same id.
     pub fn fresh_id(&self, n: u32) -> Uuid {
         crate::ids::derived(self.request_id, n)
     }
 
-    /// The `n`-th random number of this decision: evenly spread, and the same on a retry.
+    /// Returns the `n`-th pseudo-random number of this decision. It is evenly distributed, and the same on a
+    /// retry.
     pub fn chance(&self, n: u32) -> u64 {
         let [high, low] = [0, 8].map(|at| {
             let bytes = *self.fresh_id(n).as_bytes();
             bytes[at..at + 8].iter().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte))
         });
-        // Some bits of an id are fixed: mixed, so that none of the result's are.
+        // Some bits of a UUID are fixed. Mix them so that no bit of the result is.
         (high ^ low.rotate_left(32)).wrapping_mul(0x9E37_79B9_7F4A_7C15)
     }
 }
 
-/// What is known about an event besides its content; the same at decision and whenever the journal is folded.
+/// An event's time and origin. They are the same at decision time and whenever the journal is folded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EventMeta {
     pub time_ms: i64,
     pub origin: Origin,
 }
 
-/// A message to another entity: delivered exactly once, in order per (source, target).
+/// A message to another entity. It is delivered exactly once, in order per (source, target).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Send {
     pub target: EntityRef,
     pub message: Message,
 }
 
-/// A timer of this entity. Setting a name again replaces it.
+/// Sets or clears a timer of this entity. Setting an existing name replaces that timer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TimerChange {
     Set { name: String, due_ms: i64 },
     Clear { name: String },
 }
 
-/// What follows from a command, message or timer.
+/// The result of deciding a command, message or timer.
 #[derive(Debug, Clone)]
 pub struct Decision<E: Entity> {
-    /// May be empty: nothing changes, the reply is still committed and remembered.
+    /// The events to fold. If there are none, the state is unchanged, but the reply is still committed and
+    /// remembered.
     pub events: Vec<E::Event>,
     pub reply: E::Reply,
     pub sends: Vec<Send>,
-    /// Setting one takes at least one event: what is set is part of the stored state. Clearing does not.
+    /// The timer changes. Setting a timer requires at least one event, because set timers are part of the
+    /// stored state. Clearing one does not.
     pub timers: Vec<TimerChange>,
 }
 
-/// Which kind of error a caller gets.
+/// The category of error that a refusal is reported as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum RefusalClass {
     InvalidArgument,
@@ -140,29 +150,30 @@ pub enum RefusalClass {
     PermissionDenied,
 }
 
-/// A rule said no. Reason codes are stable, SCREAMING_SNAKE_CASE, and listed in `docs/client-developer/reasons.md`.
+/// The rejection of an input by a business rule. Reason codes are stable, SCREAMING_SNAKE_CASE, and listed in
+/// `docs/client-developer/reasons.md`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     pub class: RefusalClass,
     pub reason: String,
-    /// For people: Russian first, English on request.
+    /// The human-readable message in Russian, the default language. English is shown on request.
     pub text_ru: String,
     pub text_en: String,
-    /// Field path → what was expected there, or other facts about the refusal.
+    /// Maps a field path to what was expected there, or holds other facts about the refusal.
     pub details: BTreeMap<String, String>,
 }
 
-/// A row of a table or index that queries read; its stored key also holds the entity.
+/// A row of a table or index that queries read. Its stored key also includes the entity.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Row {
     pub table: Table,
-    /// Ordered bytes; made by `crate::rows` helpers.
+    /// The order-preserving key, built by the `crate::rows` helpers.
     pub key: Vec<u8>,
 }
 
 pub use crate::rows::Table;
 
-/// What led to a decision, for [`Entity::kept`].
+/// The input that led to a decision, passed to [`Entity::kept`].
 #[derive(Debug)]
 pub enum Input<'a, E: Entity> {
     Command(&'a E::Command),
@@ -170,18 +181,18 @@ pub enum Input<'a, E: Entity> {
     Timer,
 }
 
-/// A body that lies beside the state: it is written or removed with the commit, in a row of its own ([`Table::Body`]),
-/// never stands in an event and is never loaded with the entity. Events name it by number and SHA-256
-/// ([`crate::exchange::BodyRef`]).
+/// A write or removal of a body: a payload stored outside the entity's state, in its own row
+/// ([`Table::Body`]), as part of the commit. A body never appears in an event and is never loaded with the
+/// entity. Events refer to it by number and SHA-256 ([`crate::exchange::BodyRef`]).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Kept<'a> {
-    /// Given once by the entity, never again.
+    /// The body's number, which the entity assigns and never reuses.
     pub number: u64,
-    /// `None`: it is removed.
+    /// The bytes to store, or `None` to remove the body.
     pub body: Option<&'a [u8]>,
 }
 
-/// A kind of entity.
+/// An event-sourced state machine. Each entity kind implements this trait.
 pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     const KIND: Kind;
     type Command: Clone + fmt::Debug + PartialEq + Serialize + DeserializeOwned + std::marker::Send;
@@ -190,54 +201,60 @@ pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     type Root: Clone + fmt::Debug + PartialEq + Serialize + DeserializeOwned;
     type Part: Clone + fmt::Debug + PartialEq + Serialize + DeserializeOwned;
 
-    /// The state before the first event. `id` is the entity's id.
+    /// Returns the state of the entity `id` before its first event.
     fn empty(id: &str) -> Self;
-    /// False until the first event; a command on what does not exist decides itself what that means.
+    /// Returns false until the first event. Each command decides for itself how to treat an entity that does
+    /// not exist.
     fn exists(&self) -> bool;
     fn decide(&self, command: &Self::Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal>;
-    /// A message of another entity. A refusal is committed and goes back to the source as [`Message::Refused`].
+    /// Decides a message from another entity. A refusal is committed and returned to the source as
+    /// [`Message::Refused`].
     fn receive(
         &self,
         source: &EntityRef,
         message: &Message,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal>;
-    /// A timer of this entity is due. It is gone once the decision commits.
+    /// Decides what happens when one of this entity's timers is due. The timer is removed when the decision
+    /// commits.
     fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal>;
-    /// Folds one event. Cannot fail; may panic only on a bug, which is caught before anything leaves.
+    /// Folds one event into the state. It cannot fail. A panic is a bug, and is caught before any effect of
+    /// the decision is visible.
     fn evolve(&mut self, event: &Self::Event, meta: &EventMeta);
-    /// The parts whose value the event may change; the root is always written.
+    /// Returns the parts whose value the event may change. The root is always written.
     fn touched(event: &Self::Event) -> Vec<PartName>;
     fn root(&self) -> Self::Root;
-    /// `None`: the part is not (or no longer) there.
+    /// Returns the named part, or `None` if it does not exist.
     fn part(&self, name: &str) -> Option<Self::Part>;
     fn load(id: &str, root: Self::Root, parts: Vec<(PartName, Self::Part)>) -> Self;
-    /// The rows the root (`None`) or a part contributes. Bounded: at most 9 each.
+    /// Returns the index rows of the root (`None`) or of a part, at most 9 each.
     fn rows(&self, part: Option<&str>) -> Vec<Row>;
-    /// The bodies that a decision's commit writes and removes; asked before its events are folded.
+    /// Returns the bodies that a decision's commit writes and removes. Called before its events are folded.
     fn kept<'a>(&self, _input: &Input<'a, Self>, _events: &'a [Self::Event]) -> Vec<Kept<'a>> {
         Vec::new()
     }
-    /// The feature level from which on the event may be written.
+    /// Returns the lowest feature level at which the event may be written.
     fn level(_event: &Self::Event) -> u32 {
         level::BASE
     }
-    /// What a decision of an office that works alone rests on; asked before its events are folded.
+    /// Returns the preconditions of a decision that an office makes offline. Called before its events are
+    /// folded.
     fn footing(&self, _command: Option<&Self::Command>) -> Footing {
         Footing::default()
     }
-    /// Takes in what an office has done to this entity alone ([`crate::outpost`]). `context` has the time, the origin and the
-    /// request id of then, and catalogue and directory of now. A refusal becomes a task that keeps the entry.
+    /// Replays an action that an office performed on this entity while offline ([`crate::outpost`]).
+    /// `context` has the action's original time, origin and request id, but the current catalogue and
+    /// directory. A refusal becomes a task that retains the journal entry.
     fn retell(&self, _told: &Told<'_>, _context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
         Err(refuse(MESSAGE_UNEXPECTED).with("message", "told"))
     }
-    /// The reply of a decision that answers nobody (messages, timers).
+    /// Returns the placeholder reply for decisions without a caller (messages and timers).
     fn no_reply() -> Self::Reply;
-    /// May this principal give this command to this entity? What is not allowed is denied. Called on the leader
-    /// before it decides, never for messages and timers.
+    /// Checks that the principal may issue this command to this entity, denying by default. Called on the
+    /// leader before it decides a command, and never for messages or timers.
     fn authorise(&self, command: &Self::Command, context: &Context<'_>) -> Result<(), Refusal>;
 }
 
-/// Shared, immutable worlds for contexts.
+/// An immutable catalogue, shared between decision contexts.
 pub type SharedCatalogue = Arc<Catalogue>;
 pub type SharedDirectory = Arc<Directory>;

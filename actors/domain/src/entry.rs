@@ -1,8 +1,11 @@
-//! An entry of a register (R-C12): `entry/<register>:<digest>`. See [`crate::register`].
+//! An entry of a register (R-C12), stored as the entity `entry/<register>:<digest>`. See [`crate::register`].
 //!
-//! Invariants: an entry is never removed, and one that was struck out changes no more; the journal has every form it had, with
-//! the reason; it stands in lists from the moment at which its register has given it a number; its id tells nothing of a case,
-//! whose id is the secret behind a receipt's code.
+//! Invariants:
+//!
+//! - An entry is never removed, and cannot change once it is struck out.
+//! - The journal holds every revision, with the reason for it.
+//! - An entry appears in lists once its register has assigned it a number.
+//! - Its id reveals nothing about a case id, which is the secret behind a receipt's code.
 
 use crate::{
     access,
@@ -22,35 +25,37 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Forms that an entry may have had; it can still be struck out.
+/// The maximum number of revisions of an entry. An entry at the limit can still be struck out.
 pub const REVISIONS_MAX: u64 = 100;
-/// Characters of a reason.
+/// The maximum length of a reason, in characters.
 pub const REASON_MAX: usize = 1_000;
-/// A part has at most 9 rows, so the words that an entry is found by are shared out among parts: its first 144 different ones.
+/// A part has at most 9 rows, so an entry's search words are spread across parts. Only its first 144 distinct
+/// words are indexed.
 const WORDS_PER_PART: usize = 9;
 const WORD_PARTS: usize = 16;
 
-/// The id of the entry that a case or a request makes in a register.
+/// Returns the id of the entry that a case or a request creates in a register.
 pub fn entry_id(register: &str, made_by: &str) -> String {
     let digest = sha256(format!("okno/entry/1 {made_by}").as_bytes());
     let digest: String = digest[..16].iter().map(|byte| format!("{byte:02x}")).collect();
     format!("{register}:{digest}")
 }
 
-/// What stands in one column.
+/// The value of one column of a register entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Value {
     pub column: String,
     pub text: String,
-    /// The personal data that its column took from cases when it was written; `None`: none.
+    /// The personal data that the column was filled from when the value was written, if any.
     pub personal: Option<Source>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct NewEntry {
-    /// Whose officers look after it; empty: an administrator's certificate made it.
+    /// The office whose officers maintain the entry. Empty if it was created with an administrator's
+    /// certificate.
     pub office: String,
-    /// Id of the case whose result it is; empty: it was written by hand.
+    /// The id of the case whose result the entry records. Empty if it was entered by hand.
     pub case: String,
     pub values: Vec<Value>,
 }
@@ -58,24 +63,25 @@ pub struct NewEntry {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
     pub content: NewEntry,
-    /// Within the register, from 1; 0: on its way.
+    /// The entry's number within the register, from 1. It is 0 until assigned.
     pub number: u64,
-    /// 1 when it is made, and one more with every correction and with striking it out.
+    /// The revision. It starts at 1 and increases with every correction and when the entry is struck out.
     pub revision: u64,
     pub made_ms: i64,
     pub changed_ms: i64,
-    /// Why it was struck out; `None`: it stands.
+    /// The reason the entry was struck out, or `None` if it is active.
     pub struck: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// `values`: as typed, by the code of their column.
+    /// Adds an entry. `values` maps column codes to the text as typed.
     Add {
         office: String,
         values: BTreeMap<String, String>,
     },
-    /// Columns that are not named stay. `revision`: what it rests on; 0: whatever is there.
+    /// Corrects the given columns and leaves the others. `revision` is the expected current revision, or 0 to
+    /// skip that check.
     Correct {
         values: BTreeMap<String, String>,
         reason: String,
@@ -90,7 +96,7 @@ rows! { Command {
     Self::Add { .. } => begins(&["/okno.v1.RegisterService/AddRegisterEntry"], KEEPERS).since(level::PAPERS),
     Self::Correct { .. } =>
         begins(&["/okno.v1.RegisterService/CorrectRegisterEntry"], KEEPERS).since(level::PAPERS),
-    // What was published by mistake must go, however full the disk is.
+    // An entry published by mistake must be removable even when the disk is full.
     Self::Strike { .. } =>
         completes(&["/okno.v1.RegisterService/StrikeRegisterEntry"], KEEPERS).since(level::PAPERS),
 } }
@@ -103,7 +109,7 @@ pub enum Event {
     Struck { reason: String },
 }
 
-/// `words:0` to `words:15`: they hold nothing, and carry rows.
+/// The parts `words:0` to `words:15`. They hold no data and exist only to own search index rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Words,
@@ -113,7 +119,7 @@ pub enum Part {
 pub struct Entry {
     id: Box<str>,
     root: Root,
-    /// Follows from the root.
+    /// The search words, derived from the root.
     words: Vec<String>,
 }
 
@@ -122,12 +128,12 @@ impl Entry {
         &self.root
     }
 
-    /// The code of its register.
+    /// Returns the code of the entry's register.
     pub fn register(&self) -> &str {
         self.id.split_once(':').map_or("", |(register, _)| register)
     }
 
-    /// What it is found by, in the order of keys; none before it has a number.
+    /// Returns the entry's search words in key order. There are none until it has a number.
     pub fn words(&self) -> &[String] {
         &self.words
     }
@@ -186,7 +192,7 @@ impl Entity for Entry {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let definition = self.definition(context)?;
         match command {
-            // Its id follows from the request, so this is the same request again.
+            // The id is derived from the request, so this is a retry.
             Command::Add { .. } if self.exists() => Ok(quietly(Vec::new(), ())),
             Command::Add { .. } if definition.closed => {
                 Err(refuse(REGISTER_CLOSED).with("register", self.register()))
@@ -294,7 +300,8 @@ impl Entity for Entry {
 
     fn no_reply() {}
 
-    /// Officers look after the entries of their office; an administrator's certificate, which brings lists in, after all.
+    /// Officers may change their own office's entries. An administrator's certificate, used to import lists,
+    /// may change any entry.
     fn authorise(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         command.row().check(context)?;
         let office = match command {

@@ -1,35 +1,40 @@
-//! What cases and integration channels tell each other: requests, answers, letters from outside, and the bodies they
-//! speak of (R-I1, R-I2, R-C11).
+//! The data that cases and integration channels exchange: requests, answers, inbound messages and their
+//! bodies (R-I1, R-I2, R-C11).
 //!
-//! A body — the bytes that leave for or came from an outside system — is written once, by whoever had it first: a case
-//! keeps what it sends, a channel what its connectors bring. Everybody else has a [`BodyRef`], which names the holder, the
-//! number there, and the SHA-256 by which the bytes prove themselves whenever they are read back.
+//! A body is the bytes sent to or received from an external system. It is stored once, by the entity that had
+//! it first: a case stores what it sends, and a channel stores what its connectors submit. All others hold a
+//! [`BodyRef`], which gives the holder, the body's number there, and the SHA-256 against which the bytes are
+//! verified on every read.
 
 use crate::{entity::EntityRef, file::FileId, since::Since};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
-/// Bytes of one body. Three of them fit one commit; larger ones would need a store outside the log.
+/// The maximum size of a body, in bytes. Three fit in one commit; larger bodies would need a store outside
+/// the log.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
-/// Characters of a code: of a channel, a kind of request, an ordering key.
+/// The maximum length of a channel code, request kind or ordering key, in characters.
 pub const CODE_MAX: usize = 64;
-/// Characters of a line for people: subject, outside id.
+/// The maximum length of a subject or external id, in characters.
 pub const LINE_MAX: usize = 300;
-/// Characters of a summary, a reason or a report of progress.
+/// The maximum length of a summary, reason or progress report, in characters.
 pub const TEXT_MAX: usize = 2_000;
-/// How deep requests may lie within requests: a case's is 0, and what its connector asks of another channel 1.
+/// The maximum nesting depth of requests. A case's request has depth 0, and a subrequest that its connector
+/// sends to another channel has depth 1.
 pub const DEPTH_MAX: u8 = 3;
-/// Requests that may be made on account of one request. With [`DEPTH_MAX`] this bounds what one answer can name.
+/// The maximum number of subrequests per request. Together with [`DEPTH_MAX`], it bounds how many bodies one
+/// answer can refer to.
 pub const SUBREQUESTS_MAX: usize = 8;
-/// Bodies that one answer may name besides its own: those of failed attempts, and of the requests made on its
-/// account. Deeper ones that do not fit are kept for good rather than forgotten too early.
+/// The maximum number of bodies an answer may refer to besides its own: those of failed attempts and of
+/// subrequests. Deeper bodies that do not fit are retained forever rather than deleted too early.
 pub const OTHERS_MAX: usize = 24;
-/// Files that one answer or letter may name, and as many that a message gathers while it waits.
+/// The maximum number of files that an answer or inbound message may refer to. The same limit applies to the
+/// files that a message accumulates while it waits.
 pub const FILES_MAX: usize = 32;
 
-/// Bytes of a message as an outside system gets or sent them. They are encoded at once, not one by one, and no log shows
-/// them: they hold personal data.
+/// The raw bytes of a message sent to or received from an external system. They are serialized as one byte
+/// string, and hidden from logs because they contain personal data.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Content(pub Vec<u8>);
 
@@ -74,23 +79,23 @@ pub fn sha256(bytes: &[u8]) -> [u8; 32] {
     Sha256::digest(bytes).into()
 }
 
-/// A digest as people compare it: hexadecimal.
+/// Formats a digest as hexadecimal.
 pub fn hex(digest: &[u8; 32]) -> String {
     digest.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Where a body lies and what it must be.
+/// A reference to a stored body: its location, digest and size.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BodyRef {
-    /// The entity in whose rows it stands.
+    /// The entity in whose rows the body is stored.
     pub holder: EntityRef,
-    /// Within the holder; never used again.
+    /// The body's number within the holder. It is never reused.
     pub number: u64,
     pub sha256: [u8; 32],
     pub bytes: u32,
 }
 
-/// What was read back is not what was kept.
+/// The error returned when a body that was read back differs from what was stored.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("body {number} of {holder} should be {expected}, and is {found}")]
 pub struct Disproved {
@@ -106,12 +111,12 @@ impl BodyRef {
             holder: holder.clone(),
             number,
             sha256: content.sha256(),
-            // Bounded long before: BODY_BYTES_MAX.
+            // The size was already checked against BODY_BYTES_MAX.
             bytes: u32::try_from(content.0.len()).unwrap_or(u32::MAX),
         }
     }
 
-    /// Are these the bytes that were kept (R-I2)?
+    /// Verifies that `bytes` match the stored body's digest and size (R-I2).
     pub fn prove(&self, bytes: &[u8]) -> Result<(), Disproved> {
         let found = sha256(bytes);
         if found == self.sha256 && usize::try_from(self.bytes) == Ok(bytes.len()) {
@@ -126,40 +131,41 @@ impl BodyRef {
     }
 }
 
-/// A request to a channel's outside system: of a case, or of a channel on account of such a request.
+/// A request to a channel's external system. It comes from a case, or from another channel as a subrequest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChannelRequest {
-    /// Our message id, the idempotency key outside: `<case>.<request>`, and for requests within requests
-    /// `<id>.<n>`.
+    /// Our message id, which the external system uses as the idempotency key. It is `<case>.<request>`, or
+    /// `<id>.<n>` for a subrequest.
     pub id: String,
-    /// The case it is made for.
+    /// The id of the case that the request is made for.
     pub case: String,
-    /// What is asked, in a word the connector knows.
+    /// The kind of request, as a code that the connector understands.
     pub kind: String,
-    /// Requests with the same key keep their order where the channel orders by key; empty: none.
+    /// The ordering key, or empty. If the channel orders by key, requests with the same key are delivered in
+    /// order.
     pub key: String,
     pub subject: String,
     pub body: BodyRef,
-    /// An answer is of no use later.
+    /// The time after which an answer is no longer useful.
     pub expires_ms: Option<i64>,
-    /// See [`DEPTH_MAX`].
+    /// The nesting depth; see [`DEPTH_MAX`].
     pub depth: u8,
 }
 
 /// How a request ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// The outside system did what was asked.
+    /// The external system fulfilled the request.
     Answered,
-    /// It will never do it.
+    /// The external system rejected the request permanently.
     Rejected { reason: String },
-    /// Nobody answered in time.
+    /// No answer arrived in time.
     Expired,
-    /// A person gave it up.
+    /// A person discarded the request.
     Discarded { reason: String },
-    /// Whoever asked needed it no longer.
+    /// The requester no longer needed the answer.
     Withdrawn,
-    /// The channel did not take it; a reason code.
+    /// The channel did not accept the request. `reason` is a reason code.
     Refused { reason: String },
 }
 
@@ -175,7 +181,7 @@ impl Outcome {
         }
     }
 
-    /// Why it was not answered; empty where the name says it all.
+    /// Returns why the request was not answered, or an empty string if the outcome carries no reason.
     pub fn reason(&self) -> &str {
         match self {
             Self::Answered | Self::Expired | Self::Withdrawn => "",
@@ -188,55 +194,56 @@ impl Outcome {
     }
 }
 
-/// The one answer to a [`ChannelRequest`].
+/// The single, final answer to a [`ChannelRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChannelAnswer {
-    /// Of the request.
+    /// The id of the request being answered.
     pub id: String,
     pub outcome: Outcome,
-    /// For people: what the answer says.
+    /// A human-readable summary of the answer.
     pub summary: String,
     pub body: Option<BodyRef>,
-    /// Bodies of failed attempts, of requests made on its account and of their answers: kept as long as this one. At most
-    /// [`OTHERS_MAX`].
+    /// The bodies of failed attempts, of subrequests and of their answers, at most [`OTHERS_MAX`]. They are
+    /// retained as long as the answer's own body.
     pub others: Vec<BodyRef>,
-    /// The connector that answered; empty: none did.
+    /// The connector that answered. Empty if none did.
     pub connector: String,
-    /// Files that the bodies name: whoever keeps those holds these. At most twice [`FILES_MAX`].
+    /// The files that the bodies refer to, at most twice [`FILES_MAX`]. The entity that retains the bodies
+    /// also holds these files.
     #[serde(with = "Since::<7>")]
     pub files: Vec<FileId>,
 }
 
-/// A message that came from outside unasked.
+/// An inbound message: one that an external system sent without being asked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Letter {
-    /// Within the channel.
+    /// The message's number within the channel.
     pub number: u64,
-    /// As its sender calls it.
+    /// The id that the sender gave the message.
     pub outside_id: String,
-    /// What it is, in a word the process knows.
+    /// The kind of message, as a code that the receiving process understands.
     pub kind: String,
     pub subject: String,
     pub body: BodyRef,
     pub received_ms: i64,
-    /// The connector that brought it.
+    /// The connector that submitted the message.
     pub connector: String,
-    /// Files that the body names; at most [`FILES_MAX`].
+    /// The files that the body refers to, at most [`FILES_MAX`].
     #[serde(with = "Since::<7>")]
     pub files: Vec<FileId>,
 }
 
-/// The case a message id belongs to.
+/// Returns the id of the case that a message id belongs to.
 pub fn case_of(id: &str) -> &str {
     id.split_once('.').map_or(id, |(case, _)| case)
 }
 
-/// The id of the `n`-th request within a request (or a case).
+/// Returns the id of the `n`-th request made within the request or case `id`.
 pub fn within(id: &str, n: impl fmt::Display) -> String {
     format!("{id}.{n}")
 }
 
-/// The request an id lies within, and its place there.
+/// Splits a request id into its parent's id and its number within the parent.
 pub fn parent_of(id: &str) -> Option<(&str, u32)> {
     let (parent, n) = id.rsplit_once('.')?;
     Some((parent, n.parse().ok()?))

@@ -1,8 +1,9 @@
-//! A region's template of a printed form, with all its versions: `form/<code>`, or `form/<code>:<service>` for one service's own.
-//! What a template says is not known here: the node that is called has tried it.
+//! A region's template for a printed form, with all its versions. The entity is `form/<code>`, or
+//! `form/<code>:<service>` for a service-specific template. The template text is opaque here: the node that
+//! received the call has already validated it.
 //!
-//! Invariants: versions are numbered from 1 without a gap, and never change or go; their texts lie beside the state, each under
-//! its version's number; the last version is in force.
+//! Invariants: versions are numbered from 1 without gaps, and are never changed or removed. Each text is
+//! stored as a body under its version's number. The latest version is in force.
 
 use crate::{
     access,
@@ -18,10 +19,11 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// Versions of one template: one a week for twenty years. Texts end one earlier, so that there is always a way back.
+/// The maximum number of versions of a template: one a week for twenty years. The last is reserved for a
+/// reset, so that one is always possible.
 pub const VERSIONS_MAX: u32 = 1_000;
 
-/// The entity of a form's template; `service` is empty for the one of all services.
+/// Returns the entity of a form's template. `service` is empty for the template shared by all services.
 pub fn form_ref(form: &str, service: &str) -> EntityRef {
     let id = if service.is_empty() { form.to_owned() } else { format!("{form}:{service}") };
     EntityRef { kind: Kind::Form, id }
@@ -37,11 +39,11 @@ pub struct Root {
     pub versions: u32,
 }
 
-/// An event, and the part `version:0001`.
+/// One version of a template. It is used both as an event and as a part, e.g. `version:0001`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     pub number: u32,
-    /// UTF-8. `None`: back to what holds without a template of the region's.
+    /// The template text in UTF-8. `None` resets the form to the default that applies without this template.
     pub text: Option<BodyRef>,
     pub note: String,
     pub at_ms: i64,
@@ -53,7 +55,7 @@ pub enum Command {
     Put {
         text: Content,
         note: String,
-        /// The last version that its author saw; `None`: whatever is there.
+        /// The latest version that the author saw, or `None` to skip the check for concurrent changes.
         seen: Option<u32>,
     },
     Reset,
@@ -61,7 +63,7 @@ pub enum Command {
 
 rows! { Command {
     Self::Put { .. } => begins(&["/okno.v1.FormService/PutForm"], KEEPERS).since(level::PAPERS),
-    // A bad template can be taken back even when the disk is full.
+    // A bad template can be reset even when the disk is full.
     Self::Reset => completes(&["/okno.v1.FormService/ResetForm"], KEEPERS).since(level::PAPERS),
 } }
 
@@ -73,12 +75,12 @@ pub enum Event {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     None,
-    /// The last one.
+    /// The number of the latest version.
     Version(u32),
 }
 
 impl Form {
-    /// The oldest first.
+    /// Returns all versions, oldest first.
     pub fn versions(&self) -> &[Version] {
         &self.versions
     }

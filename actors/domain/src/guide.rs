@@ -1,9 +1,11 @@
-//! What officers, portals and a call centre are told about a service (R-C15): its technological scheme, checklists and reference
-//! answers. One entity for each service, `guide/<service>`, and `guide/-` for what holds for all.
+//! Reference material about a service for officers, portals and call centres (R-C15): its technological
+//! scheme, checklists and standard answers. Each service has an entity `guide/<service>`, and `guide/-`
+//! applies to all services.
 //!
-//! A guide is a plain text that people write in any editor. A line such as `# Вопрос: Сколько ждать?` begins an article.
+//! A guide is plain text that can be written in any editor. A line such as `# Вопрос: Сколько ждать?` begins
+//! an article.
 //!
-//! Invariant: the text is kept as it was written, and [`articles`] can read it.
+//! Invariant: the text is stored as written, and [`articles`] can parse it.
 
 use crate::{
     access,
@@ -18,9 +20,9 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// The id of the guide that belongs to no service.
+/// The id of the guide that applies to all services.
 pub const GENERAL: &str = "-";
-/// Bytes of a guide in UTF-8: some fifteen pages.
+/// The maximum size of a guide in UTF-8 bytes, about fifteen pages.
 pub const TEXT_BYTES_MAX: usize = 64 * 1024;
 pub const ARTICLES_MAX: usize = 200;
 
@@ -31,7 +33,7 @@ pub enum ArticleKind {
     Answer,
 }
 
-/// What people write before the colon of a heading.
+/// The keywords accepted before the colon of a heading, with the article kind that each begins.
 const HEADINGS: [(&str, ArticleKind); 9] = [
     ("Схема", ArticleKind::Scheme),
     ("Технологическая схема", ArticleKind::Scheme),
@@ -47,13 +49,13 @@ const HEADINGS: [(&str, ArticleKind); 9] = [
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Article<'a> {
     pub kind: ArticleKind,
-    /// Of an answer: the question.
+    /// The article's title. For an answer, this is the question.
     pub title: &'a str,
-    /// Paragraphs; of a checklist, its items without the marks before them.
+    /// The article's paragraphs or, for a checklist, its items without their bullets.
     pub lines: Vec<&'a str>,
 }
 
-/// Reads a guide. A refusal names the line.
+/// Parses a guide into articles. A refusal gives the number of the invalid line.
 pub fn articles(text: &str) -> Result<Vec<Article<'_>>, Refusal> {
     let fault = |line: usize, russian: &str, english: &str| {
         wrong("text", &format!("Строка {line}: {russian}"), &format!("line {line}: {english}"))
@@ -99,16 +101,17 @@ pub struct Guide {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// Empty: it was taken away.
+    /// The guide's text. Empty if the guide was removed.
     pub text: String,
-    /// Counts its changes.
+    /// The number of changes made to the guide.
     pub revision: u64,
     pub changed_ms: i64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// An empty text takes the guide away. `revision`: what the change rests on; `None`: whatever is there.
+    /// Replaces the text; an empty text removes the guide. `revision` is the expected current revision, or
+    /// `None` to skip that check.
     Put { text: String, revision: Option<u64> },
 }
 
@@ -127,7 +130,7 @@ pub struct Reply {
     pub articles: u32,
 }
 
-/// It has none.
+/// A guide has no parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {}
 
@@ -136,7 +139,7 @@ impl Guide {
         &self.root
     }
 
-    /// The code of its service; empty: it holds for all.
+    /// Returns the code of the guide's service, or an empty string for the general guide.
     pub fn service(&self) -> &str {
         if &*self.id == GENERAL { "" } else { &self.id }
     }

@@ -1,10 +1,10 @@
-//! Ids that are made from request ids, so that a retry of a request makes the same ones.
+//! Ids derived from request ids, so that a retried request produces the same ids.
 
 use crate::entity::Principal;
 use sha2::{Digest, Sha256};
 use uuid::{Builder, Uuid};
 
-/// The `n`-th id that follows from a request: name-based over SHA-256 (UUID version 8).
+/// Returns the `n`-th id derived from a request, a name-based UUID (version 8) using SHA-256.
 pub fn derived(request_id: Uuid, n: u32) -> Uuid {
     let mut hash = Sha256::new();
     hash.update(b"okno/derived/1");
@@ -13,8 +13,8 @@ pub fn derived(request_id: Uuid, n: u32) -> Uuid {
     from_digest(&hash.finalize())
 }
 
-/// The id of the case that a request opens. Requests are known by principal and request id together, so two
-/// principals that happen to use one request id open two cases.
+/// Returns the id of the case that a request opens. A request is identified by principal and request id
+/// together, so two principals that happen to use the same request id open two cases.
 pub fn case_id(principal: &Principal, request_id: Uuid) -> String {
     let mut hash = Sha256::new();
     hash.update(b"okno/case/1");
@@ -25,8 +25,9 @@ pub fn case_id(principal: &Principal, request_id: Uuid) -> String {
     from_digest(&hash.finalize()).to_string()
 }
 
-/// Six digits that stand on the receipt beside the case's number, and prove to the applicant's page that somebody holds it.
-/// They follow from the case's id, which is random and shown to nobody outside.
+/// Returns the six-digit code printed on the receipt next to the case number. The applicant's page accepts it
+/// as proof of holding the receipt. It is derived from the case id, which is random and never shown to
+/// outsiders.
 pub fn receipt_code(case_id: &str) -> String {
     let digest = Sha256::new().chain_update(b"okno/receipt/1").chain_update(case_id.as_bytes()).finalize();
     let number = digest[..8].iter().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte));

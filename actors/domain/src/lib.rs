@@ -1,11 +1,14 @@
-//! The pure domain: what cases, queues, the catalogue and the directory decide and how their states fold. It does not
-//! know that it is replicated. No I/O, no clock, no randomness.
+//! The pure domain logic: the decisions of cases, queues, the catalogue, the directory and other entities,
+//! and how events change their state. This crate knows nothing about replication and uses no I/O, clock or
+//! randomness.
 //!
-//! Reading order: [`entity`] is the contract with whoever runs an entity, [`registry`] the one list of kinds;
-//! [`case`], [`queue`], [`catalogue`], [`directory`], [`channel`], [`account`], [`draft`], [`file`](mod@file), [`form`], [`transfer`],
-//! [`register`], [`entry`], [`complaint`] and [`guide`] are the kinds; [`exchange`] is what cases and
-//! channels tell each other. A new kind is one module and one
-//! registry line; a new command is one variant with its row ([`command`]), and the compiler names the rest.
+//! Start with [`entity`], the contract between an entity and its runtime, and [`registry`], the list of
+//! entity kinds. The main kinds are [`case`], [`queue`], [`catalogue`], [`directory`], [`channel`],
+//! [`account`], [`draft`], [`file`](mod@file), [`form`], [`transfer`], [`register`], [`entry`], [`complaint`]
+//! and [`guide`]. [`exchange`] defines the data that cases and channels send each other.
+//!
+//! A new kind needs one module and one registry line. A new command needs one variant and its specification
+//! ([`command`]). The compiler reports the remaining places to update.
 
 #![deny(
     clippy::iter_over_hash_type,

@@ -1,7 +1,8 @@
-//! Messages between entities: delivered exactly once, in order per (source, target).
+//! Messages between entities. They are delivered exactly once, in order per (source, target).
 //!
-//! Every request has one answer: the one named beside it, or [`Message::Refused`] when the target refuses. The order of
-//! the variants is part of the encoding: new ones come last, and say in [`Message::level`] from when on they may be sent.
+//! Every request gets one answer: the one named in its documentation, or [`Message::Refused`] if the target
+//! refuses it. The order of the variants is part of the encoding, so new variants go last and declare their
+//! feature level in [`Message::level`].
 
 use crate::{
     exchange::{ChannelAnswer, ChannelRequest, Letter},
@@ -14,82 +15,88 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Everything one entity can tell another.
+/// A message from one entity to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// The target refused a message: the runtime answers the source with this. Never itself answered.
+    /// The runtime sends this to the source when the target refuses a message. It is never answered.
     Refused { reason: String, of: Box<Message> },
     /// Case → queue: a case was opened from a ticket. Answered by [`Message::TicketLinked`].
     CaseOpened { ticket: TicketRef },
-    /// Queue → case: the ticket knows its case.
+    /// Queue → case: the ticket is now linked to the case.
     TicketLinked { ticket: TicketRef },
-    /// Case → queue of its office: it came without an officer (R-C13). Answered by [`Message::OfficerGiven`].
+    /// Case → its office's queue: the case arrived without an officer and needs one (R-C13). Answered by
+    /// [`Message::OfficerGiven`].
     OfficerWanted,
-    /// Queue → case.
+    /// Queue → case: this officer is assigned to the case.
     OfficerGiven { officer: String },
-    /// Case → queue: this officer has taken it over. Answered by [`Message::OfficerNoted`].
+    /// Case → queue: this officer has taken the case over. Answered by [`Message::OfficerNoted`].
     OfficerTook { officer: String },
-    /// Case → queue: nobody works on it any more. Answered by [`Message::OfficerNoted`].
+    /// Case → queue: the case no longer needs an officer. Answered by [`Message::OfficerNoted`].
     CaseDone,
-    /// Queue → case.
+    /// Queue → case: acknowledges a change in the officer's workload.
     OfficerNoted,
-    /// Case → channel, channel → channel: a request for the outside. Answered by [`Message::ChannelAnswer`], once, as
-    /// late as it may be.
+    /// Case or channel → channel: a request for an external system. Answered once by
+    /// [`Message::ChannelAnswer`], possibly much later.
     ChannelRequest(Box<ChannelRequest>),
-    /// Channel → who asked: what came of it.
+    /// Channel → requester: the final outcome of a request.
     ChannelAnswer(Box<ChannelAnswer>),
-    /// Channel → who asked: how it gets on. Answered by nothing.
+    /// Channel → requester: a progress report on a request. It is not answered.
     ChannelProgress { id: String, text: String },
-    /// Case → channel: the answer is needed no longer. Answered by the request's own [`Message::ChannelAnswer`].
+    /// Case → channel: the answer is no longer needed. Answered by the request's own
+    /// [`Message::ChannelAnswer`].
     RequestWithdrawn { id: String },
-    /// Channel → case: a message from outside. Answered by [`Message::LetterTaken`].
+    /// Channel → case: an inbound message from an external system. Answered by [`Message::LetterTaken`].
     ChannelLetter(Box<Letter>),
-    /// Case → channel: the case has it.
+    /// Case → channel: the case has accepted the inbound message.
     LetterTaken { number: u64 },
-    /// Case → channel: bodies need not be kept any longer (R-I2). Answered by [`Message::BodiesForgotten`].
+    /// Case → channel: these bodies may be deleted (R-I2). Answered by [`Message::BodiesForgotten`].
     ForgetBodies { numbers: Vec<u64> },
-    /// Channel → case: they are gone.
+    /// Channel → case: the bodies have been deleted.
     BodiesForgotten { count: u32 },
-    /// Case → queue of its office: it has no number yet. Answered by [`Message::NumberGiven`].
+    /// Case → its office's queue: the case needs a case number. Answered by [`Message::NumberGiven`].
     NumberWanted,
-    /// Queue → case.
+    /// Queue → case: the case number assigned to it.
     NumberGiven { number: CaseNumber },
     /// Queue → directory: the office has no case numbers left. Answered by [`Message::BlockGiven`].
     BlockWanted,
-    /// Directory → queue: the places `from` to `to`, the last one excluded, of a series.
+    /// Directory → queue: a block of case numbers, the positions `from..to` of a series.
     BlockGiven { series: u64, from: u64, to: u64 },
-    /// Anybody → file: the source names it, and the officers of this office may read it. Answered by [`Message::FileNoted`].
+    /// Any entity → file: the source refers to the file, and this office's officers may read it. Answered by
+    /// [`Message::FileNoted`].
     FileHeld { office: String },
-    /// Anybody → file: the source names it no longer. Answered by [`Message::FileNoted`].
+    /// Any entity → file: the source no longer refers to the file. Answered by [`Message::FileNoted`].
     FileReleased,
-    /// File → who told it.
+    /// File → source: acknowledges a hold or release.
     FileNoted,
-    /// Between cases, entries of registers, complaints, and the books that number them.
+    /// A message between cases, register entries, complaints and the registers that number them.
     Register(crate::register::Word),
-    /// Transfer register → case. Answered by [`Message::TransferReport`].
+    /// Transfer register → case: an order concerning its handover. Answered by [`Message::TransferReport`].
     TransferOrder(Box<transfer::Order>),
-    /// Case → transfer register: where it stands, when it was told something or somebody has moved it.
+    /// Case → transfer register: the case's handover status, sent after an order or after somebody changed
+    /// it.
     TransferReport(Box<transfer::Report>),
-    /// Outpost → case, queue, draft or account: what the office did to it alone. It goes to `Entity::retell`, not to `receive`.
-    /// Answered by [`Message::Retold`].
+    /// Office sync state → case, queue, draft or account: an action that the office performed on it offline.
+    /// It is passed to `Entity::retell` instead of `receive`. Answered by [`Message::Retold`].
     Told(Arc<outpost::Entry>),
-    /// Its answer, with a task if a person has to look.
+    /// Confirms that an offline action was replayed. It includes the conflict if a person has to review it.
     Retold(Option<Arc<outpost::Finding>>),
-    /// Outpost → queue: the office's machine keeps the hall from now on, or no longer. Answered by [`Message::AloneNoted`].
+    /// Office sync state → queue: the office server takes over the hall (`true`) or returns it (`false`).
+    /// Answered by [`Message::AloneNoted`].
     Alone(bool),
-    /// Queue → outpost.
+    /// Queue → office sync state: acknowledges the change of the hall's owner.
     AloneNoted(bool),
-    /// Outpost → queue: the machine that kept the hall was given up, with tickets that nobody knows. Answered as `Alone(false)` is.
+    /// Office sync state → queue: the office server that owned the hall was abandoned, and the tickets it
+    /// issued are unknown. Answered like `Alone(false)`.
     HallLost,
 }
 
-/// What a message means for the flow between two entities.
+/// The role of a message in flow control between two entities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MessageRole {
-    /// Will be answered: the place of the answer is reserved when it is sent.
+    /// The message will be answered. Room for the answer is reserved when it is sent.
     Request,
-    /// Answers a request or reports on one: never answered, and never refused for depth, at once or later. An entity
-    /// that answers later bounds how many requests it holds.
+    /// The message answers a request or reports on it, at once or later. It is never answered, and never
+    /// refused for queue depth. An entity that answers later must bound how many requests it holds.
     Answer,
 }
 
@@ -130,12 +137,13 @@ impl Message {
         }
     }
 
-    /// Its target may have no room for it: the source goes on without, and asks again later.
+    /// Returns true if the message may be dropped when its target has no room. The source then continues
+    /// without it and asks again later.
     pub const fn can_be_left_out(&self) -> bool {
         matches!(self, Self::NumberWanted)
     }
 
-    /// What logs and dead letters call it.
+    /// Returns the message's name in logs and dead letters.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Register(word) => word.name(),
@@ -172,7 +180,7 @@ impl Message {
         }
     }
 
-    /// The feature level from which on it may be sent.
+    /// Returns the lowest feature level at which the message may be sent.
     pub fn level(&self) -> u32 {
         match self {
             Self::Refused { of, .. } => of.level(),

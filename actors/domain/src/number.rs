@@ -1,39 +1,41 @@
-//! The short number of a case, which stands on receipts and is told on the telephone (R-I11, R-I13).
+//! The short case number, which is printed on receipts and quoted on the telephone (R-I11, R-I13).
 //!
-//! Eleven digits: the series of the cluster, nine digits that count within it, and a check digit. The series is the
-//! cluster's generation, which every restore and every forced recovery raises: a number that was given after the backup is not given
-//! again. From generation 10 on numbers have twelve digits.
+//! It has eleven digits: the series, a nine-digit counter within the series, and a check digit. The series is
+//! the cluster's generation, which every restore and forced recovery increases, so a number issued after the
+//! backup is never issued again. From generation 10 on, numbers have twelve digits.
 //!
-//! The directory gives numbers to offices in blocks, and an office's queue gives them to its cases (`queue/numbers.rs`).
+//! The directory allocates numbers to offices in blocks, and each office's queue assigns them to its cases
+//! (`queue/numbers.rs`).
 
 use crate::typed;
 use serde::{Deserialize, Serialize};
 use std::{fmt, str::FromStr};
 
-/// Numbers of one series: a large region accepts ten million cases a year.
+/// The count of case numbers in one series. A large region accepts ten million cases a year.
 const SERIES: u64 = 1_000_000_000;
-/// Numbers that an office is given at a time.
+/// The count of case numbers allocated to an office at a time.
 pub const BLOCK: u64 = 1_000;
-/// Blocks of one series.
+/// The number of blocks in one series.
 pub const BLOCKS_MAX: u64 = SERIES / BLOCK;
-/// Longest text worth reading, in bytes: separators included.
+/// The maximum length of a text parsed as a case number, in bytes, including separators.
 const TEXT_BYTES_MAX: usize = 40;
 
-/// A number with its check digit. It sorts by series and then in the order in which blocks were given out.
+/// A case number, including its check digit. Numbers sort by series, then in the order in which blocks were
+/// allocated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CaseNumber(u64);
 
-/// Why a text is no case number.
+/// The reason a text is not a valid case number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NotANumber {
-    /// Other characters than digits and separators, or too few or too many digits.
+    /// The text has characters other than digits and separators, or too few or too many digits.
     Form,
-    /// A digit is wrong, or two neighbours changed places.
+    /// The check digit does not match: a digit is wrong, or two adjacent digits are swapped.
     CheckDigit,
 }
 
 impl CaseNumber {
-    /// The number at a place within a series. `None`: the series ends before it.
+    /// Returns the case number at a position within a series, or `None` if either is out of range.
     pub fn of(series: u64, place: u64) -> Option<Self> {
         let body = series.checked_mul(SERIES)?.checked_add(place)?;
         if series == 0 || place >= SERIES {
@@ -44,7 +46,7 @@ impl CaseNumber {
 }
 
 impl CaseNumber {
-    /// As it stands in keys: in the order of the numbers.
+    /// Encodes the number for use in keys, preserving numeric order.
     pub fn to_bytes(self) -> [u8; 8] {
         self.0.to_be_bytes()
     }
@@ -56,7 +58,7 @@ impl fmt::Display for CaseNumber {
     }
 }
 
-/// As people type it: spaces, hyphens and a number sign do not matter.
+/// Parses a number as people type it, ignoring spaces, hyphens and a number sign.
 impl FromStr for CaseNumber {
     type Err = NotANumber;
 
@@ -77,8 +79,9 @@ impl FromStr for CaseNumber {
     }
 }
 
-/// Damm's algorithm finds every single wrong digit and every exchange of two neighbours. The table is the quasigroup of
-/// order 10 from H. M. Damm, "Total anti-symmetrische Quasigruppen", 2004.
+/// Computes the check digit with Damm's algorithm, which detects every single wrong digit and every swap of
+/// adjacent digits. The table is the quasigroup of order 10 from H. M. Damm, "Total anti-symmetrische
+/// Quasigruppen", 2004.
 fn check_digit(number: u64) -> u8 {
     const TABLE: [[u8; 10]; 10] = [
         [0, 3, 1, 7, 5, 9, 8, 6, 4, 2],
@@ -101,7 +104,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// The example of the algorithm's descriptions.
+    /// Checks the example used in published descriptions of the algorithm.
     #[test]
     fn the_check_digit_of_572_is_4() {
         assert_eq!(check_digit(572), 4);
@@ -134,7 +137,7 @@ mod tests {
             swapped.swap(at, (at + 1) % text.len());
             for slip in [wrong, swapped] {
                 let slip = String::from_utf8(slip).expect("digits");
-                // The last and the first digit are no neighbours.
+                // The last and the first digit are not adjacent.
                 if slip != text && at + 1 < text.len() {
                     prop_assert!(slip.parse::<CaseNumber>().is_err(), "{} for {}", slip, text);
                 }

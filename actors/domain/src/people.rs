@@ -1,10 +1,10 @@
-//! Applicants (R-C10): persons, persons who are no citizens, sole traders, legal entities, representatives of
-//! foreign legal entities, and authorised representatives with a power of attorney.
+//! Applicants (R-C10): citizens, non-citizens, sole traders, legal entities, representatives of foreign legal
+//! entities, and authorised representatives with a power of attorney.
 //!
-//! Texts that may be missing are empty. Numbers are kept as they were given; [`applicant_key`] compares by what
-//! counts in them. What is checked and how strictly: `crate::validators`, `crate::case::check`.
+//! A missing optional text is an empty string. Identifiers are stored as entered, and [`applicant_key`]
+//! compares only their letters and digits. Validation is in `crate::validators` and `crate::case::check`.
 //!
-//! `fields`: an applicant as a form · `found`: what one is looked for by
+//! `fields` maps an applicant to form fields, and `found` builds the keys for searching by name.
 
 mod fields;
 mod found;
@@ -24,7 +24,7 @@ pub struct PersonName {
     pub middle_name: String,
 }
 
-/// Proof of identity. `kind`: one of [`Self::KINDS`].
+/// An identity document. `kind` is one of [`Self::KINDS`].
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct IdentityDocument {
     pub kind: String,
@@ -52,7 +52,7 @@ pub struct Contact {
     pub address: String,
 }
 
-/// A citizen.
+/// An applicant who is a Russian citizen.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Person {
     pub name: PersonName,
@@ -61,22 +61,22 @@ pub struct Person {
     pub inn: String,
     pub identity: Option<IdentityDocument>,
     pub contact: Contact,
-    /// As the passport spells it.
+    /// The place of birth, as written in the passport.
     #[serde(with = "Since::<4>")]
     pub birth_place: String,
 }
 
-/// A person who is no citizen.
+/// An applicant who is a foreign national or stateless.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ForeignPerson {
     pub name: PersonName,
     pub birth_date: Option<Date>,
-    /// ISO 3166-1 alpha-3; empty for a person without citizenship.
+    /// The country of citizenship (ISO 3166-1 alpha-3). Empty for a stateless person.
     pub citizenship: String,
     pub identity: Option<IdentityDocument>,
     pub snils: String,
     pub contact: Contact,
-    /// As the identity document spells it.
+    /// The place of birth, as written in the identity document.
     #[serde(with = "Since::<4>")]
     pub birth_place: String,
 }
@@ -95,7 +95,7 @@ pub struct LegalEntity {
     pub inn: String,
     pub kpp: String,
     pub ogrn: String,
-    /// Who acts for it without a power of attorney, and as what.
+    /// The person who may act for the legal entity without a power of attorney.
     pub head: PersonName,
     pub head_position: String,
     pub contact: Contact,
@@ -105,26 +105,26 @@ pub struct LegalEntity {
 pub struct PowerOfAttorney {
     pub number: String,
     pub issued_on: Option<Date>,
-    /// Last day it is valid; `None` when it names none.
+    /// The last day of validity, or `None` if the document states none.
     pub valid_until: Option<Date>,
     pub certified_by: String,
 }
 
-/// Who comes for a foreign legal entity.
+/// A person who applies on behalf of a foreign legal entity.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ForeignEntityRepresentative {
     pub name: PersonName,
     pub identity: Option<IdentityDocument>,
     /// The legal entity that is represented.
     pub organisation: String,
-    /// ISO 3166-1 alpha-3.
+    /// The legal entity's country (ISO 3166-1 alpha-3).
     pub country: String,
     pub registration_number: String,
     pub authority: PowerOfAttorney,
     pub contact: Contact,
 }
 
-/// Acts with a power of attorney for the applicant named in `principal`.
+/// A person who acts under a power of attorney for the applicant in `principal`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuthorisedRepresentative {
     pub name: PersonName,
@@ -132,7 +132,7 @@ pub struct AuthorisedRepresentative {
     pub identity: Option<IdentityDocument>,
     pub authority: PowerOfAttorney,
     pub contact: Contact,
-    /// Not an authorised representative again: refused as `APPLICANT_INVALID`.
+    /// The represented applicant. Another authorised representative here is refused with `APPLICANT_INVALID`.
     pub principal: Box<Applicant>,
 }
 
@@ -147,7 +147,8 @@ pub enum Applicant {
 }
 
 impl Applicant {
-    /// Whose right to the service counts: the principal's where somebody represents one.
+    /// Returns the kind of applicant that determines eligibility for a service. For a representative, it is
+    /// the principal's kind.
     pub fn receiver_kind(&self) -> ReceiverKind {
         match self {
             Self::Person(_) => ReceiverKind::Person,
@@ -159,7 +160,7 @@ impl Applicant {
         }
     }
 
-    /// Who is called the applicant in lists: the principal where somebody represents one.
+    /// Returns the applicant's name for lists. For a representative, it is the principal's name.
     pub fn display_name(&self) -> String {
         match self {
             Self::Person(person) => person.name.display(),
@@ -171,7 +172,8 @@ impl Applicant {
         }
     }
 
-    /// The numbers an applicant is found by, the strongest first; a representative's come after the principal's.
+    /// Returns the identifiers by which the applicant can be found, most reliable first. A representative's
+    /// come after the principal's.
     pub fn identifiers(&self) -> Vec<String> {
         let mut found = Vec::new();
         self.collect_identifiers(&mut found);
@@ -196,7 +198,7 @@ impl Applicant {
                 ]);
             }
             Self::AuthorisedRepresentative(representative) => {
-                // Checked input nests once; what came otherwise is not followed deeper.
+                // Validated input nests only once. Do not follow deeper nesting in other input.
                 if !matches!(*representative.principal, Self::AuthorisedRepresentative(_)) {
                     representative.principal.collect_identifiers(into);
                 }
@@ -225,9 +227,9 @@ fn joined(identity: Option<&IdentityDocument>) -> String {
     identity.map_or_else(String::new, |document| format!("{}{}", document.series, document.number))
 }
 
-/// The key an applicant's cases are listed by: of СНИЛС, ИНН, ОГРН, or series and number of the identity
-/// document, whichever is asked for; letters and digits count, separators do not. Hashed, so that keys (which
-/// logs and tools show) do not spell personal data. `None`: nothing in it counts.
+/// Returns the index key for an applicant's cases, given a СНИЛС, ИНН, ОГРН, or the series and number of an
+/// identity document. Only letters and digits count. The key is hashed, because logs and tools display keys
+/// and must not reveal personal data. Returns `None` if the text has no letter or digit.
 pub fn applicant_key(text: &str) -> Option<ApplicantKey> {
     let mut counts = false;
     let mut hash = Sha256::new();

@@ -1,24 +1,26 @@
-//! Planted faults in the domain's own rules: the simulator shows that it notices them. `okno-storage` names and
-//! chooses them (`planted.rs`); the domain does not import it, so the runtime passes the choice on.
-//! Compiled in only with the feature `mutants`, which no shipped binary has; without it [`is`] is `false` at compile time.
+//! Mutants: bugs injected into the domain's rules to show that the simulator detects them. `okno-storage`
+//! names and selects mutants. The domain does not import that crate, so the runtime passes the selection on.
+//!
+//! Mutants are compiled only with the feature `mutants`, which no shipped binary has. Without it, [`is`] is
+//! `false` at compile time.
 
-/// Every planted fault of the domain.
+/// A bug that can be injected into the domain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Fault {
-    /// A verdict counts whatever its token (`channel::work`).
+    /// A connector's verdict is accepted regardless of its token (`channel::work`).
     AcceptOldToken = 1,
-    /// No timer is set for a ticket that is put off (`queue::tickets`).
+    /// No timer is set for a deferred ticket (`queue::tickets`).
     LoseDeferredTimer,
-    /// Priority goes before everybody, however long they have waited (`queue::tickets`).
+    /// Priority tickets are always called first, however long others have waited (`queue::tickets`).
     CallUnbounded,
-    /// A lapse counts whichever leader's clock it is (`channel::work`).
+    /// A lease expiry is accepted regardless of which leader's clock reported it (`channel::work`).
     HeedFormerClock,
-    /// Entries that were told before are passed on again (`outpost::telling`).
+    /// Journal entries that were already synced are forwarded again (`outpost::telling`).
     IgnoreCursor,
-    /// The hall comes back whether or not entities have answered (`outpost::telling`).
+    /// The hall returns to the cluster before all entities have answered (`outpost::telling`).
     ReuniteUnsettled,
-    /// A machine that was given up counts as admitted (`outpost::machines`).
+    /// An abandoned office server is treated as admitted (`outpost::machines`).
     HeedGivenUp,
 }
 
@@ -29,12 +31,12 @@ mod chosen {
 
     static CHOSEN: AtomicU8 = AtomicU8::new(0);
 
-    /// Chooses the planted fault of this process, or none.
+    /// Selects the active mutant for this process, or none.
     pub fn choose(fault: Option<Fault>) {
         CHOSEN.store(fault.map_or(0, |fault| fault as u8), Ordering::Relaxed);
     }
 
-    /// Is this the planted fault?
+    /// Returns true if `fault` is the active mutant.
     #[inline]
     pub fn is(fault: Fault) -> bool {
         CHOSEN.load(Ordering::Relaxed) == fault as u8
@@ -44,7 +46,7 @@ mod chosen {
 #[cfg(feature = "mutants")]
 pub use chosen::{choose, is};
 
-/// Is this the planted fault? Never, in this build.
+/// Always returns false, because this build has no mutants.
 #[cfg(not(feature = "mutants"))]
 #[inline(always)]
 pub const fn is(_fault: Fault) -> bool {
