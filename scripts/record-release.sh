@@ -1,5 +1,5 @@
 #!/bin/sh
-# Keeps what a release writes and answers, for later ones to be tested with (tests/e2e/tests/released.rs): its contracts in
+# Keeps what a release writes and answers, for later ones to be tested with (tests/e2e/tests/releases/released.rs): its contracts in
 # proto/released/NAME.binpb, a small data directory and the answers on it in tests/data/released/NAME. Nothing of it is ever
 # changed. Usage, on the commit that is released: make record NAME=<its short hash>
 #

@@ -1,8 +1,7 @@
 //! Faults that end a process, seen through the injected [`Fatal`](okno_cluster::Fatal): a disk that fails, a disk
 //! that hangs, a panic.
 
-mod support;
-
+use crate::support::{Disk, TestNode, commit, eventually, init, leader, proposal};
 use bytes::Bytes;
 use okno_cluster::{
     NodePhase, Quarantine, REMEDY_REBUILD,
@@ -19,7 +18,6 @@ use okno_storage::{
 };
 use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;
-use support::{Disk, TestNode, commit, eventually, init, leader, proposal};
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Mood {

@@ -2,8 +2,9 @@
 //! database, removed nodes close themselves.
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
-mod support;
-
+use crate::support::{
+    Disk, HomeDisk, TestNode, commit, eventually, free_address, init, init_home, leader, proposal, settings,
+};
 use bytes::Bytes;
 use okno_cluster::{
     ChangeError, Changed, ClusterSettings, FEATURE_LEVEL, Moved, NodePhase,
@@ -25,9 +26,6 @@ use std::{
         atomic::{AtomicU64, Ordering::Relaxed},
     },
     time::{Duration, Instant},
-};
-use support::{
-    Disk, HomeDisk, TestNode, commit, eventually, free_address, init, init_home, leader, proposal, settings,
 };
 
 /// A log so short that whoever joins lacks its beginning.

@@ -5,8 +5,7 @@
 //! log where it said, `NotApplied` nowhere; logs agree; a linearizable read sees everything answered before it began;
 //! and after all is healed the cluster makes progress.
 
-mod world;
-
+use crate::world::{Seen, World};
 use bytes::Bytes;
 use okno_cluster::{
     api::{Lane, Proposal, ProposalOutcome, ReadError, Role},
@@ -15,7 +14,6 @@ use okno_cluster::{
 use rand::{Rng, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, BTreeSet};
-use world::{Seen, World};
 
 /// Some seconds on one core; `OKNO_SEEDS` asks for more.
 const SEEDS: u64 = 300;

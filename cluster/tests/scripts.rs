@@ -1,8 +1,7 @@
 //! Plays scripts on a virtual cluster of drivers. The transcripts under `scripts/` are reviewed by people; set
 //! `UPDATE_GOLDENFILES=1` to write them anew.
 
-mod world;
-
+use crate::world::World;
 use bytes::Bytes;
 use goldenscript::{Command, Runner};
 use okno_cluster::{
@@ -19,7 +18,6 @@ use okno_storage::{
 use raft::eraftpb::{Entry, Message, MessageType};
 use std::{error::Error, fmt::Write as _};
 use uuid::Uuid;
-use world::World;
 
 impl Runner for World {
     fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {

@@ -2,8 +2,9 @@
 //! handshakes, hashes.
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
-mod support;
-
+use crate::support::{
+    Disk, PATIENCE, TestNode, commit, eventually, init, init_one, lane, leader, marker, proposal,
+};
 use bytes::Bytes;
 use okno_cluster::{
     ForwardError, MemberAlarm, NodePhase, TransferError,
@@ -15,7 +16,6 @@ use okno_storage::{
     memory::MemoryEngine,
 };
 use std::time::{Duration, Instant};
-use support::{Disk, PATIENCE, TestNode, commit, eventually, init, init_one, lane, leader, marker, proposal};
 
 fn soon() -> Instant {
     Instant::now() + PATIENCE

@@ -5,7 +5,7 @@
 //! index it was answered with, on all members; majorities of successive sets of voters overlap; and once all is healed the
 //! cluster makes progress and all members are equal.
 
-use crate::world::{World, add};
+use super::world::{World, add};
 use okno_cluster::{
     api::{ProposalOutcome, Role},
     core::event::Event,
@@ -108,11 +108,11 @@ impl Play {
         let Some(packet) = self.world.net.remove(at) else { return };
         let lost = self.world.cuts.contains(&packet.way()) || self.rng.gen_bool(0.05);
         match packet {
-            crate::world::Packet::Copy { message, .. } if lost => {
+            super::world::Packet::Copy { message, .. } if lost => {
                 // A sender knows that a transfer broke off.
                 self.world.feed(message.from, vec![Event::Sent { to: message.to, installed: false }]);
             }
-            crate::world::Packet::Told { to, about, .. } if lost => {
+            super::world::Packet::Told { to, about, .. } if lost => {
                 self.world.feed(to, vec![Event::Sent { to: about, installed: false }]);
             }
             _ if lost => {}

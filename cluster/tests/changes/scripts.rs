@@ -1,7 +1,7 @@
 //! Plays scripts. The transcripts under `scripts/members/` are reviewed by people; set `UPDATE_GOLDENFILES=1` to write
 //! them anew.
 
-use crate::world::{World, add};
+use super::world::{World, add};
 use goldenscript::{Command, Runner};
 use okno_cluster::{api::Role, core::event::Event};
 use okno_storage::members::MemberChange;

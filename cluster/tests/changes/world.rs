@@ -6,7 +6,7 @@
 
 mod members;
 
-use crate::show::{show_change, show_table};
+use super::show::{show_change, show_table};
 use okno_cluster::{
     api::{Lane, NodeId, Proposal, ProposalOutcome, Role, Settled},
     core::{

@@ -1,6 +1,5 @@
 //! Three whole nodes in one process: real threads, real streams over loopback TCP, stores in memory.
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
-#![allow(dead_code, reason = "each test binary uses its part")]
 
 use bytes::Bytes;
 use futures::future::BoxFuture;

@@ -1,6 +1,5 @@
 //! A virtual cluster of drivers: real logs and identities in memory, a network of queues, time that moves only when
 //! told to. Played by scripts and by random steps.
-#![allow(dead_code, reason = "each test binary uses its part")]
 
 use bytes::Bytes;
 use okno_cluster::{

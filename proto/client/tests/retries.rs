@@ -1,8 +1,7 @@
 //! The retry driver against scripted nodes behind mutual TLS: which class a call ends in, and that every
 //! attempt carries the same request id, under a number that grows with what ended unknown.
 
-mod support;
-
+use crate::support::{Node, Pki, Step, break_key, client, client_with, dead_address, expired, later, status};
 use okno_client::{
     CallError, CallOptions, CaseWatch, Class, Effect, Problem, Route, TlsFiles, new_request_id,
     retry::{Reading, Said},
@@ -12,7 +11,6 @@ use std::{
     collections::HashMap,
     time::{Duration, Instant},
 };
-use support::{Node, Pki, Step, break_key, client, client_with, dead_address, expired, later, status};
 use tonic::Code;
 use tonic_types::{ErrorDetails, StatusExt};
 

@@ -1,12 +1,10 @@
 //! Apply is a function of (state, entry) alone: against a naive model, over any split into batches, with cold
 //! caches and after crashes.
 
-mod common;
-
-use bytes::Bytes;
-use common::{
-    apply_all, asked, bare, choices, entity, entry, genesis, make_log, moving, open, request, system,
+use crate::common::{
+    self, apply_all, asked, bare, choices, entity, entry, genesis, make_log, moving, open, request, system,
 };
+use bytes::Bytes;
 use okno_storage::{
     commit::{
         Body, Commit, CommitId, FenceReason, Message, MessageKey, Outcome, RequestKey, RowChange, SystemOp,

@@ -4,10 +4,8 @@
 //! and keeping it leaves — as version 1 wrote them. They are read here with today's code and compared with what
 //! was meant. A file is never changed; a new version adds one. `OKNO_WRITE_GOLDEN=1` writes those that are missing.
 
-mod common;
-
-use common::{
-    apply_all, asked, bare, entity, entry, genesis, inline, members, moving, record, request, system,
+use crate::common::{
+    self, apply_all, asked, bare, entity, entry, genesis, inline, members, moving, record, request, system,
 };
 use okno_storage::{
     commit::{

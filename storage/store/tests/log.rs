@@ -1,7 +1,6 @@
 //! Raft's log: contiguity, conflicting tails, limits, restarts; with the cache and without it.
 
-mod common;
-
+use crate::common;
 use bytes::Bytes;
 use okno_storage::{
     engine::{Batch, Cf, Engine, Sync},

@@ -1,9 +1,7 @@
 //! The table of members: what may change, that it is written with its entry, and that it is replicated.
 
-mod common;
-
+use crate::common::{self, entry, members, system};
 use bytes::Bytes;
-use common::{entry, members, system};
 use okno_storage::{
     commit::SystemOp,
     log::{EntryKind, LogEntry},

@@ -1,9 +1,7 @@
 //! A new cluster from what is left: rows, journal and chain go on, everything that says who is new.
 #![cfg(feature = "rocksdb")]
 
-mod common;
-
-use common::{apply_all, founded_log, genesis, identity_of, members};
+use crate::common::{self, apply_all, founded_log, genesis, identity_of, members};
 use okno_storage::{
     chain_step,
     identity::{FileIdentityMedium, Identity, IdentityRecord},

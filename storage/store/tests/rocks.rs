@@ -2,9 +2,7 @@
 //! the write order.
 #![cfg(feature = "rocksdb")]
 
-mod common;
-
-use common::{apply_all, choices, genesis, make_log, open, settle_configuration};
+use crate::common::{self, apply_all, choices, genesis, make_log, open, settle_configuration};
 use okno_settings::ByteSize;
 use okno_storage::{
     engine::{Batch, Cf, Engine, Read, Sync},

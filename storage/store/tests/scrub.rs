@@ -1,8 +1,6 @@
 //! A scrub reads everything, in steps of any size, and finds what is rotten, broken or without an owner.
 
-mod common;
-
-use common::{apply_all, entity, entry, moving, open, record};
+use crate::common::{self, apply_all, entity, entry, moving, open, record};
 use okno_storage::{
     commit::{CommitId, RowChange, TimerChange, TimerKey},
     engine::{Batch, Cf, Engine, Read, Sync},

@@ -1,9 +1,7 @@
 //! Copies of a member's state for another: taken, sent, interrupted, damaged, installed; a crash at every step leaves
 //! the old state or the new one whole. The same over memory and over real files.
 
-mod common;
-
-use common::{apply_all, bare, entry, founded_log, genesis, identity_of, system};
+use crate::common::{apply_all, bare, entry, founded_log, genesis, identity_of, system};
 use okno_storage::{
     commit::{CommitId, SystemOp},
     engine::{Batch, Cf, Engine, Sync},

@@ -1,6 +1,6 @@
 //! Working-day arithmetic on the shipped calendars.
 
-use crate::support::{date, shipped, shipped_load, shipped_with};
+use crate::catalogue::support::{date, shipped, shipped_load, shipped_with};
 use jiff::{ToSpan, civil::Date};
 use okno_domain::{
     catalogue::{Catalogue, CatalogueError, DayKind, DayType, Pause, ServiceTerms, Term},

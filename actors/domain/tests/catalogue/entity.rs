@@ -1,6 +1,6 @@
 //! The catalogue as an entity: versions, refusals, and the laws every entity keeps.
 
-use crate::support::{date, shipped_load};
+use crate::catalogue::support::{date, shipped_load};
 use okno_domain::{
     catalogue::{Catalogue, Command, Event, Load, Part, Reply, Term},
     directory::Directory,

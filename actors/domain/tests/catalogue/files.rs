@@ -1,6 +1,6 @@
 //! What is wrong with a file is told by file, line and key, with what was expected; nothing of the load is taken.
 
-use crate::support::{shipped, shipped_files, told};
+use crate::catalogue::support::{shipped, shipped_files, told};
 use okno_domain::catalogue::{Catalogue, Problem, SourceFile, check, files};
 
 const SOURCE: &str =

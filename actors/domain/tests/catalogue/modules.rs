@@ -1,7 +1,7 @@
 //! Files of modules (R-I4): the documented one is good, faults are told with their place, and what modules add to services
 //! is checked against the catalogue and each other.
 
-use crate::{
+use crate::catalogue::{
     entity::{as_principal, meta},
     support::shipped,
 };

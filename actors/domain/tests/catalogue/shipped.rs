@@ -1,6 +1,6 @@
 //! The data in `ops/catalogue`: it loads, it fits, and its calendars are those published.
 
-use crate::support::{date, shipped, shipped_files, shipped_load, told};
+use crate::catalogue::support::{date, shipped, shipped_files, shipped_load, told};
 use okno_domain::{
     catalogue::{Calendar, DocumentNeed, Event, Part, ReceiverKind, SourceFile, files},
     entity::{Entity, EventMeta, Origin, Principal},

@@ -1,6 +1,6 @@
 //! When offices are open by the shipped calendars.
 
-use crate::support::{date, shipped};
+use crate::catalogue::support::{date, shipped};
 use jiff::civil::Date;
 use okno_domain::{
     catalogue::Catalogue,

@@ -1,7 +1,7 @@
 //! Accounts and drafts: what follows from passwords, codes and texts, whatever happened before. The world checks the laws of
 //! entities at every commit; here are the histories.
 
-use crate::world::{World, moment, origin};
+use crate::entities::world::{World, moment, origin};
 use okno_domain::{
     account::{Account, Command, EsiaSignIn, Holder, Reply, SESSIONS_MAX, SignIn, account_id},
     directory,

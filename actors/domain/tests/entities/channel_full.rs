@@ -1,7 +1,7 @@
 //! Full channels: what one call among many messages looks at and writes. A commit is bounded (256 KiB) whatever is said in it,
 //! however long its texts are and however many messages move.
 
-use crate::{
+use crate::entities::{
     channel_laws::settings,
     world::{World, origin},
 };

@@ -1,7 +1,7 @@
 //! A channel to an outside system that answers later: outside ids, waiting without a slot, answers that are early, late, repeated
 //! or unasked, the files that they name, and the right to poll.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

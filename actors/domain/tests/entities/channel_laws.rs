@@ -7,7 +7,7 @@
 //! - attempts and back-off stay within the settings; a leader that changes loses nothing;
 //! - in the end, with connectors that are honest, everything is answered, and every body proves its hash.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

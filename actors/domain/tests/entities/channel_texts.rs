@@ -1,7 +1,7 @@
 //! Texts that go to other systems — kinds, ordering keys, subjects, outside ids — are one line each, whoever says them: a
 //! control character in one is refused where it comes in, and nothing of the call happens.
 
-use crate::{
+use crate::entities::{
     channel_laws::{process, settings},
     laws::person,
     world::{World, origin},

@@ -12,7 +12,7 @@
 //! - `steer CHANNEL MODE reason=`, `redrive CHANNEL MESSAGE… oldest=`, `discard CHANNEL MESSAGE… reason=`: operators
 //! - `backlog CHANNEL`, `bodies`: what there is; `after MS`: the clock moves on; `term N`: another leader
 
-use crate::{
+use crate::entities::{
     script::{Args, refused, show_reply},
     world::{World, local},
 };

@@ -1,7 +1,7 @@
 //! Whatever happened to a case and whichever days turn out to be off, its days are those of the calendar of now once it was
 //! told, and telling it again changes nothing.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

@@ -1,6 +1,6 @@
 //! Entries of the directory that several people change at once: nobody writes over what they have not seen.
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     directory::{Command, Office, Part, Reply, Seen},
     entity::Entity,

@@ -1,6 +1,6 @@
 //! Feeds, by the shipped modules: what is told of halls and cases, in which order, and whatever the channel does (R-I9, R-I12).
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

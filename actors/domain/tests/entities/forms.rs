@@ -1,6 +1,6 @@
 //! The versions of a template, and what a case keeps of what was printed.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

@@ -1,6 +1,6 @@
 //! Kinds of data by the shipped modules: what is proposed, filled in, checked and sent (R-C5, R-I4, R-I7).
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     case::{Case, Command, DocumentForm, Opening, Reply, State, Step, kinds::KindsAsk},
     catalogue::{self, AskOrder, Problem, SourceFile},

@@ -1,7 +1,7 @@
 //! The laws of entities under random histories. The world checks them at every commit; here are the histories,
 //! and what must hold whatever happened.
 
-use crate::world::{OFFSET_MINUTES, World, origin};
+use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
     case::{self, Case, DocumentForm, Event, Life, State, Step, life},
     catalogue::{DayKind, Term},

@@ -1,6 +1,6 @@
 //! Quality marks: who may give one, what it becomes on its way to the monitoring system, and the region's table (R-I11).
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     catalogue::{self, SourceFile},
     channel::{self, MessageState, Said, Take, Verdict},

@@ -1,6 +1,6 @@
 //! Word to the applicant, by the shipped rules and channels: what is told, when, and what becomes of it (R-C18).
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, local, moment, origin},
 };
@@ -398,7 +398,7 @@ fn everything_that_is_wrong_with_rules_is_named_at_once() {
     // Quiet hours need not span midnight.
     let rules = Rules::read("format = 1\n[sms]\nchannel = 'sms'\nquiet = '0.00 – 7.30'").expect("good");
     let quiet = rules.routes.values().next().and_then(|route| route.quiet).expect("quiet hours");
-    let over = |time: &str| local(quiet.over_ms(moment(time), crate::world::OFFSET_MINUTES));
+    let over = |time: &str| local(quiet.over_ms(moment(time), crate::entities::world::OFFSET_MINUTES));
     assert_eq!(
         [over("2026-03-02T23:59"), over("2026-03-03T00:00"), over("2026-03-03T07:30")],
         ["2026-03-02T23:59", "2026-03-03T07:30", "2026-03-03T07:30"]

@@ -1,6 +1,6 @@
 //! Case numbers over whole regions: several offices, many blocks, restores.
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     case::{Command, Opening},
     level,

@@ -1,6 +1,6 @@
 //! An office's outpost by itself: generations, the cursor, case numbers, tasks. Its messages are looked at, not delivered.
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     case,
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Fence, Kind, Origin},

@@ -1,7 +1,7 @@
 //! What the catalogue changes for queues after visits were booked, and catalogues from before services were refused the letters
 //! of purposes.
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     catalogue::{self, Calendar, Holiday},
     entity::{Context, Entity, EntityRef, EventMeta, Kind},
@@ -43,7 +43,7 @@ fn a_calendar_or_catalogue_that_comes_later_marks_what_was_booked() {
         purpose: Purpose::Apply,
         service: "paper".into(),
         category: String::new(),
-        slot_ms: local_hour_ms(day, 12, crate::world::OFFSET_MINUTES),
+        slot_ms: local_hour_ms(day, 12, crate::entities::world::OFFSET_MINUTES),
         reference: String::new(),
     };
     world.queue(OFFICE, &book).expect("a working day");

@@ -2,7 +2,7 @@
 //! alone says what must hold: no ticket is lost or served twice, numbers are given once, nobody is overtaken by
 //! more than the fairness bound, the board has no gaps, and statistics are what the events add up to.
 
-use crate::world::{OFFSET_MINUTES, World, origin};
+use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
     case,
     directory::{self, DayHours, OutsideSystem, PriorityCategory, QueueSettings},
@@ -381,7 +381,7 @@ fn play(world: &mut World, op: &Op) {
         40..=41 => {
             // Before the visit's end or after it: an officer may be slow to enter the case.
             if let Some(ticket) = ticket {
-                let opening = case::Opening::new(OFFICE, "paper", [crate::laws::person()]);
+                let opening = case::Opening::new(OFFICE, "paper", [crate::entities::laws::person()]);
                 let opening = case::Opening { ticket: Some(ticket.clone()), ..opening };
                 let (id, opened) = world.open(&opening.into());
                 opened.expect("a good case");

@@ -3,7 +3,7 @@
 //! `UPDATE_GOLDENFILES=1` adds what is missing.
 //! Others, and the old form of tickets, are among the runtime's goldens.
 
-use crate::world::origin;
+use crate::entities::world::origin;
 use bincode::Options;
 use okno_domain::{
     case,

@@ -1,6 +1,6 @@
 //! What a queue may cost, how statistics keep times, how numbers are spoken.
 
-use crate::world::{World, moment, origin};
+use crate::entities::world::{World, moment, origin};
 use bincode::Options;
 use okno_domain::{
     directory::{self, BookingSettings, QueueSettings},

@@ -1,6 +1,6 @@
 //! What was given out after the moment a cluster is restored to is not given to somebody else.
 
-use crate::world::{World, origin};
+use crate::entities::world::{World, origin};
 use okno_domain::{
     directory::{self, DayHours, QueueSettings},
     level,

@@ -9,7 +9,7 @@
 //! - `queue OFFICE`, `order`, `windows`, `bookings`, `hindered`, `board OFFICE [since=N]`, `statistics OFFICE from to`, `spoken`,
 //!   `told OFFICE`: what an outside system is told since the last time
 
-use crate::{
+use crate::entities::{
     script::{Args, Runner, refused, ticket},
     world::{local, moment},
 };
@@ -256,7 +256,7 @@ impl Runner {
             },
         };
         let origin = self.world.origin.clone();
-        self.world.origin = crate::world::origin("admin", "root", "");
+        self.world.origin = crate::entities::world::origin("admin", "root", "");
         let reply = self.world.directory(&command);
         self.world.origin = origin;
         Ok(match reply {

@@ -1,6 +1,6 @@
 //! Registers and their entries, complaints, requests by letter and telephone, and guides.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, moment, origin},
 };

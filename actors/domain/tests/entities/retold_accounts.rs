@@ -1,6 +1,6 @@
 //! Sessions and drafts of an office that worked alone, once its line is back.
 
-use crate::{
+use crate::entities::{
     retold_cases::ADMIN,
     world::{Apart, World},
 };

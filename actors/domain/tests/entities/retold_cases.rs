@@ -1,6 +1,6 @@
 //! What cases make of the journal of an office that worked alone: nothing accepted is lost or doubled, and no receipt becomes untrue.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{Apart, World},
 };
@@ -413,7 +413,7 @@ fn an_entry_of_another_office_or_one_that_no_program_makes_changes_nothing() {
         ("tikhaya", Entry { entity: other, ..accept.clone() }, "CASE_UNKNOWN"),
         (
             "tikhaya",
-            Entry { origin: crate::world::origin("kiosk", "kiosk-1", ""), ..accept.clone() },
+            Entry { origin: crate::entities::world::origin("kiosk", "kiosk-1", ""), ..accept.clone() },
             "ACCESS_DENIED",
         ),
         ("tikhaya", sending(Far::FileHeld { office: "dalnyaya".into() }), "FIELD_INVALID"),

@@ -1,7 +1,7 @@
 //! What a case did in an office that worked alone and that concerns others: requests to channels, registers, transfers, signatures.
 //! Each is told to a case that has stayed as it was, and to one that has moved on.
 
-use crate::{
+use crate::entities::{
     laws::person,
     registers::permits,
     retold_cases::{ADMIN, PORTAL, case, document, file, open, result, send, step},

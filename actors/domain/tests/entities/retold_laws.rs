@@ -1,7 +1,7 @@
 //! Random work on an office's copy and random work in the cluster, and then the reunion. The world checks the laws of entities at
 //! every commit; here is what must hold of papers, halls and statistics whatever happened.
 
-use crate::{
+use crate::entities::{
     laws::{person, steps},
     retold_cases::{AUTHORITY, PORTAL, document, file, open, receipt, scan},
     retold_queues::{counted, hall, queue},

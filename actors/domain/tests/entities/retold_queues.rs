@@ -1,6 +1,6 @@
 //! The cluster's queue while its office works alone, and what it makes of the office's hall afterwards.
 
-use crate::{
+use crate::entities::{
     retold_cases::PORTAL,
     world::{Apart, World, moment},
 };

@@ -1,6 +1,6 @@
 //! The scans of a case, and the days of the files that they name.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

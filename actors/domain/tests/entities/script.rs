@@ -8,10 +8,10 @@
 //! - `calendar YEAR off=DATES work=DATES provisional=TEXT`: another calendar is loaded, with these days off and these working
 //! - `recount NAME`: the days of a case by the calendars of now, as a node has them worked out
 //! - `take-over NAME`: another officer goes on with a case · `update NAME`: it gets what a new level brings
-//! - `level N`: the replicated feature level · `generation N`: the cluster was restored · everything about queues: `crate::queue_script`
-//! - channels, and what cases ask of them: `crate::channels`
+//! - `level N`: the replicated feature level · `generation N`: the cluster was restored · everything about queues: `crate::entities::queue_script`
+//! - channels, and what cases ask of them: `crate::entities::channels`
 
-use crate::world::{World, local, moment, origin};
+use crate::entities::world::{World, local, moment, origin};
 use goldenscript::Command;
 use okno_domain::{
     case::{self, Case, DocumentForm, Mark, State, Step},
@@ -152,7 +152,7 @@ impl goldenscript::Runner for Runner {
             "take-over" | "update" | "correct" | "recount" => self.case(&command.name, &mut args)?,
             "after" | "term" | "process" | "ask" | "give-up" | "bodies" | "channel" | "take" | "settle"
             | "lapse" | "letter" | "assign" | "drop" | "steer" | "redrive" | "discard" | "backlog" => {
-                crate::channels::run(&mut self.world, &self.names, &command.name, &mut args)?
+                crate::entities::channels::run(&mut self.world, &self.names, &command.name, &mut args)?
             }
             other => self.queue(other, &mut args)?,
         };
@@ -487,7 +487,7 @@ fn show_case(case: &Case) -> String {
             request.answered_ms.map_or_else(|| "open".into(), |at| format!("answered {}", local(at)));
         text.push_str(&format!("request {} to {}: {answered}\n", request.number, request.authority));
     }
-    crate::channels::show_dealings(case, &mut text);
+    crate::entities::channels::show_dealings(case, &mut text);
     for step in case.steps() {
         let stamp = &step.stamp;
         text.push_str(&format!(

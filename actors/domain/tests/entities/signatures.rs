@@ -1,6 +1,6 @@
 //! Who may sign what in a case, and who may say what is known of a signature.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

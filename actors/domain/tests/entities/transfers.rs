@@ -1,6 +1,6 @@
 //! The way of cases to authorities: transfer registers, sets through channels, and the inbox before it.
 
-use crate::{
+use crate::entities::{
     laws::person,
     world::{World, origin},
 };

@@ -1,7 +1,7 @@
 //! What a node does with a change of members once raft uses it, and what a stopped node is told.
 
 use super::World;
-use crate::show::show_table;
+use crate::changes::show::show_table;
 use okno_cluster::{
     api::NodeId,
     core::{

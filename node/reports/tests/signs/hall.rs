@@ -1,7 +1,7 @@
 //! A day in a hall of six windows, minute by minute: about 160 visitors, most before noon and after work; services of 11 minutes,
 //! some of forty; a lunch break for each window; days that differ by a tenth. Its head looks at the signs every minute.
 
-use crate::{
+use super::{
     centre::{Centre, HOURS, OFFICE, OFFICERS, OFFSET_MINUTES},
     luck::Luck,
 };

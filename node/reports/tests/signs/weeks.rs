@@ -2,7 +2,7 @@
 //! authority for every second, answered in hours or days; results by courier twice a day, a few of them late; a refusal in
 //! twenty; a visitor in thirty who goes for a paper and leaves a draft. Its head looks at the signs every second hour.
 
-use crate::{
+use super::{
     centre::{Centre, HOURS, OFFICERS, OFFSET_MINUTES},
     luck::Luck,
 };

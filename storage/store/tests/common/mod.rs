@@ -1,6 +1,5 @@
 //! What the storage tests share: making commits, a naive model of apply to compare with, and logs made from
 //! random choices.
-#![allow(dead_code, reason = "each test binary uses its own part")]
 
 use bytes::Bytes;
 use okno_storage::{

@@ -1,17 +1,12 @@
 //! Notices to the applicant: chosen at the reception, seen and changed on the case's page (R-C18).
 
-#[path = "../papers/notices/region.rs"]
-mod region;
-#[path = "../../../../node/connectors/sdk/tests/notify/servers.rs"]
-mod servers;
-
 use super::officer;
+use crate::support::region::Region;
 use okno_e2e::{
     accounts,
     browser::{Browser, SOON, key},
     eventually, people,
 };
-use region::Region;
 
 /// With `OKNO_SHOTS`, a picture goes into that folder.
 async fn look(clerk: &Browser, name: &str, css: &str) {

@@ -1,6 +1,6 @@
 //! Connectors that die, hang or come too late, and leaders that are lost: at least once outside, exactly once inside.
 
-use crate::support::{
+use super::support::{
     CHANNEL, Good, Policy, Raw, SOON, World, acknowledge, all, answer_to, complete, echo, name, pulled,
     settle,
 };

@@ -1,6 +1,6 @@
 //! Connectors that lie, flood or loop: a clear refusal each, nothing lost, nobody else slowed.
 
-use crate::support::{
+use super::support::{
     CHANNEL, Good, Policy, Raw, World, acknowledge, answer_to, complete, echo, name, pull, pulled, reason,
     say_too_much, settle,
 };
@@ -102,7 +102,7 @@ async fn one_that_floods_or_attaches_in_a_loop_slows_nobody() {
     // It calls as fast as it can: what is over its bound is turned away at once.
     let flooding = world.connector_at(node, "egrn-1");
     let calls = (0..200).map(|_| flooding.once(pull(1, 2_000)));
-    let answers = crate::support::all(calls).await;
+    let answers = super::support::all(calls).await;
     let turned_away = answers
         .iter()
         .filter(|answer| answer.as_ref().is_err_and(|error| error.reason() == "CONNECTOR_FLOODS"));
@@ -142,7 +142,7 @@ async fn a_stream_that_breaks_its_rules_is_ended_with_a_reason() {
     assert_eq!(reason(&silent.end().await), "CONNECTOR_SILENT");
 
     // More credit than there may be brings no more than may be under way.
-    let cases = crate::support::all((0..3).map(|_| world.case_that_asks("side"))).await;
+    let cases = super::support::all((0..3).map(|_| world.case_that_asks("side"))).await;
     let mut greedy = Raw::attach(&connector, "greedy", u32::MAX).await;
     for _ in &cases {
         let delivery = greedy.delivery().await;
@@ -175,7 +175,7 @@ async fn beating_to_the_end(mut raw: Raw) -> tonic::Status {
                 Err(status) => return status,
             },
             _ = beat.tick() => {
-                let up = crate::support::request(Up::Heartbeat(proto::ConnectorHeartbeat { sequence: 1 }));
+                let up = super::support::request(Up::Heartbeat(proto::ConnectorHeartbeat { sequence: 1 }));
                 let _ended = raw.up.try_send(up);
             }
         }

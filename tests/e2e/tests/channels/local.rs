@@ -1,6 +1,6 @@
 //! A connector that a node starts and looks after: `okno-https` before a TLS service of its own (R-I4).
 
-use crate::support::{CHANNEL, Policy, SOON, World, answer_to};
+use super::support::{CHANNEL, Policy, SOON, World, answer_to};
 use okno_e2e::{
     cluster::{Cluster, sibling},
     eventually,

@@ -1,7 +1,7 @@
 //! What a channel holds that is no case's yet, and who reads it: letters that a person is to place, and what came with failed
 //! attempts. Each is proven by its hash, and each reading is recorded (R-I2, R-S1).
 
-use crate::support::{CHANNEL, Policy, SOON, World, install, module, pulled, settle};
+use super::support::{CHANNEL, Policy, SOON, World, install, module, pulled, settle};
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
     cluster::{Cluster, Pair, bare, sibling},

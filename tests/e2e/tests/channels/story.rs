@@ -1,6 +1,6 @@
 //! What happens when all goes well, in every way a connector can work.
 
-use crate::support::{
+use super::support::{
     CHANNEL, CONNECTORS, Good, Policy, SOON, World, acknowledge, all, answer_to, complete, echo, install,
     module, pull, settle,
 };
@@ -69,7 +69,7 @@ async fn several_messages_are_taken_completed_and_committed_in_one_call() {
     let connector = world.connector("egrn-1");
     let first = connector.call(pull(4, 20_000)).await.unwrap();
     assert_eq!(first.deliveries.len(), 4);
-    let names: Vec<_> = first.deliveries.iter().map(crate::support::name).collect();
+    let names: Vec<_> = first.deliveries.iter().map(super::support::name).collect();
     let acknowledged = connector
         .call(proto::AcknowledgeMessagesRequest { channel: CHANNEL.into(), deliveries: names })
         .await
@@ -256,7 +256,7 @@ async fn a_module_is_installed_changed_and_refused_by_its_file() {
     assert_eq!(refused.reason(), "CHANNEL_FOREIGN");
     let (case, _) = world.case_that_asks("side").await;
     let held = world.connector(CONNECTORS[0]);
-    let delivery = crate::support::pulled(&held).await;
+    let delivery = super::support::pulled(&held).await;
     let lying = stranger.call(settle(vec![complete(&delivery, b"")])).await.unwrap_err();
     assert_eq!(lying.reason(), "CHANNEL_FOREIGN");
     held.call(acknowledge(&delivery)).await.unwrap();

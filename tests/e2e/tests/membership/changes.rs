@@ -1,7 +1,7 @@
 //! The members change under load: the cluster grows and shrinks, machines are replaced and come back wiped, and every
 //! refusal says why.
 
-use crate::{WATCHED, WITHIN, WRITERS, check, farewell, quorum, short, start, stop_and_verify, voters};
+use super::{WATCHED, WITHIN, WRITERS, check, farewell, quorum, short, start, stop_and_verify, voters};
 use futures::future::{Either, select};
 use okno_client::{CallOptions, Class, v1 as proto};
 use okno_e2e::{

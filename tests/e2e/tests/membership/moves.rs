@@ -1,6 +1,6 @@
 //! Members get new addresses: one while the cluster serves, and all of them at once, when no leader can be had.
 
-use crate::{WITHIN, WRITERS, check, start, stop_and_verify};
+use super::{WITHIN, WRITERS, check, start, stop_and_verify};
 use okno_e2e::{
     cluster::{Cluster, okno},
     eventually,

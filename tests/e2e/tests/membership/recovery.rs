@@ -1,7 +1,7 @@
 //! One survivor: a new cluster from the only directory that is left, offline, confirmed, and grown again. The old cluster's
 //! members are nothing to it.
 
-use crate::{WATCHED, WITHIN, WRITERS, check, short, start, stop_and_verify};
+use super::{WATCHED, WITHIN, WRITERS, check, short, start, stop_and_verify};
 use okno_client::v1 as proto;
 use okno_e2e::{
     cluster::Cluster,

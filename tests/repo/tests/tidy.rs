@@ -1,9 +1,10 @@
 //! Style as a test: file headers, file size, who may import whom, and an ARCHITECTURE.md that names what is there.
 
+use crate::root;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
 /// No file grows past this many lines; when it wants to, it holds two things.
@@ -82,14 +83,6 @@ const PURE: &[(&str, &[&str])] = &[(
     "okno-domain",
     &["tokio", "tonic", "rocksdb", "raft", "actix", "rand", "reqwest", "hyper", "tracing", "prometheus"],
 )];
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .ancestors()
-        .nth(2)
-        .expect("the crate is in the workspace")
-        .to_path_buf()
-}
 
 fn sources() -> Vec<PathBuf> {
     let skipped = ["target", ".git", "dev", "node_modules"];

@@ -1,10 +1,5 @@
 //! What bad input gets: a clear error, and nothing lost or half done.
 
-#![allow(
-    clippy::unwrap_used,
-    reason = "helpers of tests: a panic is the failure of the test that calls them"
-)]
-
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::cluster::{Cluster, bare, okno, sibling};
 use okno_e2e::desk::{self, Desk};

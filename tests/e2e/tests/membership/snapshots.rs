@@ -1,6 +1,6 @@
 //! Copies of the database for who lacks what was cut: after a long absence, twice in a row, and interrupted at any moment.
 
-use crate::{WITHIN, WRITERS, check, short, start, stop_and_verify};
+use super::{WITHIN, WRITERS, check, short, start, stop_and_verify};
 use okno_e2e::{
     cluster::{Cluster, okno},
     eventually,

@@ -1,22 +1,10 @@
 //! Alert rules, dashboards and runbooks hold together: promtool accepts and tries the rules, every figure they name
 //! exists, every alert was tried and has its page, and every command that a page names is one.
 
+use crate::root;
 use clap::{Parser, error::ErrorKind};
 use okno_ctl::cli::Cli;
-use std::{
-    collections::BTreeSet,
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .ancestors()
-        .nth(2)
-        .expect("the crate is in the workspace")
-        .to_path_buf()
-}
+use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
 
 fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))

@@ -35,7 +35,7 @@ const TOLD_MAX: usize = 20;
 #[tokio::test]
 async fn what_636c2b4_wrote_is_whole_and_worked_on_with() {
     let release = Release::open("636c2b4");
-    if !release.at_its_time("what_636c2b4_wrote_is_whole_and_worked_on_with").await {
+    if !release.at_its_time().await {
         return;
     }
     let mut cluster = release.unpacked();
@@ -61,7 +61,7 @@ async fn what_636c2b4_wrote_is_whole_and_worked_on_with() {
 #[tokio::test]
 async fn what_636c2b4_left_in_its_first_second_is_raised_and_worked_on_with() {
     let release = Release::open("636c2b4-young");
-    if !release.at_its_time("what_636c2b4_left_in_its_first_second_is_raised_and_worked_on_with").await {
+    if !release.at_its_time().await {
         return;
     }
     let mut cluster = release.unpacked();
@@ -97,12 +97,16 @@ impl Release {
 
     /// Whether this process lives at the moment at which the release was left. If not, the test of this name was run by one that
     /// does, and has passed.
-    async fn at_its_time(&self, test: &str) -> bool {
+    async fn at_its_time(&self) -> bool {
         if released::has_own_clock() {
             return true;
         }
-        let again = ["--exact", test, "--nocapture"];
-        released::at(self.record.moment, &again, WITHIN).await.unwrap_or_else(|said| panic!("{said}"));
+        // The test harness names the thread after the test.
+        let test = std::thread::current().name().expect("a test's thread has a name").to_owned();
+        let again = ["--exact", &test, "--nocapture"];
+        let output = released::at(self.record.moment, &again, WITHIN).await;
+        let output = output.unwrap_or_else(|output| panic!("{output}"));
+        assert!(output.contains("ok. 1 passed"), "{test} did not run: {output}");
         false
     }
 

@@ -1,7 +1,7 @@
 //! Pages in a real browser on three real nodes. One test is one story, with a cluster of its own.
 
-mod alone;
 mod day;
+mod documents;
 mod esia;
 mod failover;
 mod forms;
@@ -12,7 +12,7 @@ mod look;
 mod marks;
 mod notices;
 mod officers;
-mod papers;
+mod offline;
 mod pictures;
 mod registers;
 mod reports;

@@ -1,9 +1,6 @@
 //! Notices to the applicant, from a step to the mailbox and back into the case (R-C18).
 
-mod region;
-#[path = "../../../../node/connectors/sdk/tests/notify/servers.rs"]
-mod servers;
-
+use crate::support::region::{Region, rules};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
     cluster::{bare, sibling},
@@ -12,7 +9,6 @@ use okno_e2e::{
     members::oknoctl,
     people,
 };
-use region::{Region, rules};
 use std::time::Duration;
 
 const SOON: Duration = Duration::from_secs(90);

@@ -2,9 +2,9 @@
 //! and every refusal says why.
 
 mod changes;
-mod copies;
 mod moves;
 mod recovery;
+mod snapshots;
 
 use okno_e2e::{
     cluster::Cluster,

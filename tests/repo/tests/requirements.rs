@@ -1,24 +1,16 @@
 //! `docs/contributor/requirements.md` is true: every requirement has its clause, every file and test it names is there, what is built has
 //! a test, and every id that code or docs cite stands on the page.
 
+use crate::root;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::{Path, PathBuf},
 };
 
 const PAGE: &str = "docs/contributor/requirements.md";
 
 /// Files in which requirements are cited.
 const CITING: &[&str] = &["rs", "proto", "md", "toml", "sh", "py", "yml", "json"];
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .ancestors()
-        .nth(2)
-        .expect("the crate is in the workspace")
-        .to_path_buf()
-}
 
 /// One row of the page.
 struct Requirement {

@@ -1,14 +1,9 @@
 //! Reports from one source (R-P1 to R-P3, R-P5, R-S1): against a script, the queue's statistics and the journal; through failures; for
 //! whom; in files and by mail.
 
-#[path = "reports/day.rs"]
 mod day;
-#[path = "../papers/notices/region.rs"]
-#[allow(dead_code, reason = "the tests of notices take more of it")]
-mod region;
-#[path = "../../../../node/connectors/sdk/tests/notify/servers.rs"]
-mod servers;
 
+use crate::support::region;
 use day::day;
 use okno_client::v1 as proto;
 use okno_e2e::{

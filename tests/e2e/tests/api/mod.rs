@@ -1,0 +1,6 @@
+//! The public API: sessions, certificates, invalid input and third-party clients.
+
+mod accounts;
+mod bad_input;
+mod certificates;
+mod third_party;

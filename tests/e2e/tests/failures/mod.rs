@@ -1,0 +1,7 @@
+//! Failures and recovery: lost nodes, panics, corrupt data, backups and power loss.
+
+mod backup;
+mod failover;
+mod panics;
+mod quarantine;
+mod supplies;

@@ -1,0 +1,8 @@
+//! Reports, marks, telephone and publication on three real nodes.
+
+mod contents;
+mod day;
+mod early_warnings;
+mod marks;
+mod publication;
+mod telephone;

@@ -1,0 +1,8 @@
+//! The daily work of a centre: cases, the queue, calendars, the directory and workstations.
+
+mod calendars;
+mod first_office;
+mod found;
+mod main_job;
+mod queue;
+mod workstations;

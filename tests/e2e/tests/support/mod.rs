@@ -1,0 +1,5 @@
+//! Fixtures that tests of several areas share.
+
+pub mod region;
+#[path = "../../../../node/connectors/sdk/tests/notify/servers.rs"]
+pub mod servers;

@@ -1,0 +1,16 @@
+//! Checks of the repository itself. They need no cluster and are part of `make check`.
+
+mod requirements;
+mod rules;
+mod tidy;
+
+use std::path::{Path, PathBuf};
+
+/// Returns the root folder of the workspace.
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("the crate is in the workspace")
+        .to_path_buf()
+}
