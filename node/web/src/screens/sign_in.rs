@@ -1,4 +1,4 @@
-//! Signing in and out, and the language.
+//! Signing in, signing out and switching the language.
 
 use crate::{
     forms,
@@ -31,7 +31,7 @@ pub fn routes() -> Router<Arc<App>> {
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Where to go then.
+    /// The path to continue to after signing in.
     to: String,
 }
 
@@ -67,10 +67,11 @@ async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
     page::bare(l, l.t("Вход", "Sign in"), content)
 }
 
-/// A path of ours: nobody is sent elsewhere by a link to the sign-in.
+/// Returns `to` if it is a local path other than the sign-in and sign-out pages, and `/` otherwise. This
+/// prevents open redirects through a link to the sign-in page.
 pub fn own(to: &str) -> &str {
     let bytes = to.as_bytes();
-    // Browsers leave control characters out of addresses: what stands behind them would come first.
+    // Browsers strip control characters from URLs, so `/\t/host` would become `//host`.
     let plain = !bytes.iter().any(u8::is_ascii_control);
     let ours = plain && bytes.first() == Some(&b'/') && !matches!(bytes.get(1), Some(b'/' | b'\\'));
     if ours && !to.starts_with("/sign-") { to } else { "/" }
@@ -104,18 +105,18 @@ async fn sign_in(visit: Visit, Form(form): Form<SignIn>) -> Shown {
     Ok(entered(&visit, &answer.session, &form.to))
 }
 
-/// Keeps a new session in the browser, and sends it on.
+/// Stores a new session in the browser's cookie and redirects to `to`.
 pub fn entered(visit: &Visit, session: &str, to: &str) -> Response {
     let mut response = Redirect::to(own(to)).into_response();
     visit.keep_session(&mut response, session);
-    // A workstation's key lasts as long as somebody works there.
+    // Renew the device cookie, so that a workstation's key lasts as long as someone works there.
     if !visit.device.is_empty() {
         visit.keep_device(&mut response, &visit.device);
     }
     response
 }
 
-/// A refused sign-in with what to do next.
+/// Adds advice on what to do next to a refused sign-in.
 pub fn explained(visit: &Visit, mut trouble: Trouble) -> Trouble {
     let l = visit.l;
     if trouble.is("SIGN_IN_LOCKED") {
@@ -133,7 +134,7 @@ pub fn explained(visit: &Visit, mut trouble: Trouble) -> Trouble {
             l.t("Введите код, который показывает приложение", "Type the code that the authenticator shows"),
         );
     } else if trouble.is("REQUEST_ID_REUSED") {
-        // The same form was sent with another password, after a refusal that the cluster remembers.
+        // The same form was resubmitted with another password, after a refusal that the cluster remembers.
         trouble.text =
             l.t("Обновите страницу и войдите снова", "Reload the page and sign in again").to_owned();
     }

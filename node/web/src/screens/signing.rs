@@ -1,6 +1,8 @@
-//! Officers' signatures (R-C14, docs/administrator/signatures.md): who decided and signed what in a case, and the form by which anything is signed.
+//! Officers' electronic signatures (R-C14, docs/administrator/signatures.md): the list of who decided and
+//! signed what in a case, and the form used for all signing.
 //!
-//! The browser's plug-in only fills the form's field with a file (assets/signing.js), so every signature goes one way.
+//! The browser's signing plug-in only puts a file into the form's upload field (assets/signing.js), so every
+//! signature takes the same path.
 
 use super::{
     cases::WORKERS,
@@ -32,10 +34,10 @@ use okno_client::{
 use serde::Deserialize;
 use std::{sync::Arc, time::Duration};
 
-/// A large scan is read through.
+/// The deadline for re-checking a signature. It is long because a large scan must be read in full.
 const CHECKED_WITHIN: Duration = Duration::from_secs(120);
 
-/// The case, and the kind and number of what is signed.
+/// The URL path parameters: the case id, and the kind and number of the signed item.
 type About = Path<(String, String, u32)>;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -50,7 +52,7 @@ pub fn path(case: &str) -> String {
     format!("/cases/{case}/signatures")
 }
 
-/// What is known of a signature, in a word.
+/// Renders a badge with the result of a signature check.
 pub fn tag(l: Language, check: SignatureCheck) -> Markup {
     html! { @match check {
         SignatureCheck::Valid => span.tag.valid { (l.t("подпись верна", "signature good")) },
@@ -59,12 +61,14 @@ pub fn tag(l: Language, check: SignatureCheck) -> Markup {
     } }
 }
 
-/// The same, with whose it is or why it is bad.
+/// Renders the badge of a signature check, followed by the signer's name or the reason why the signature is
+/// invalid.
 pub fn found(l: Language, check: SignatureCheck, finding: Option<&SignatureFinding>) -> Markup {
     html! { (tag(l, check)) @if let Some(finding) = finding { " " (finding.name) (finding.why) } }
 }
 
-/// A text, and the form that signs it. The file to sign is in the page itself: what is read is what is signed.
+/// Renders a statement and the form that signs it. The file to sign is embedded in the page, so the officer
+/// signs exactly the displayed text.
 pub fn statement_form(
     l: Language,
     stated: &v1::GetStatementResponse,
@@ -84,7 +88,8 @@ pub fn statement_form(
     }
 }
 
-/// Signs the file to which the page's link `#to-sign` leads, and whose id is `signs`. The signature comes in the field `certificate`.
+/// Renders the form that signs the file behind the page's `#to-sign` link. `signs` is that file's id, and the
+/// signature is uploaded in the field `certificate`.
 pub fn form(l: Language, id: &str, action: &str, signs: &str, words: &str, fields: Markup) -> Markup {
     html! {
         form.signing id=(id) method="post" action=(action) enctype="multipart/form-data" {
@@ -100,7 +105,7 @@ pub fn form(l: Language, id: &str, action: &str, signs: &str, words: &str, field
     }
 }
 
-/// The signature that such a form has brought.
+/// Returns the signature file uploaded with a signing form, or an error if none was chosen.
 pub fn brought(form: &Brought) -> Shown<v1::NamedFile> {
     let l = form.signed.l;
     let missing =

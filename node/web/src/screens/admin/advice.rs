@@ -1,4 +1,5 @@
-//! What an administrator of a centre does about an alarm, and whom to call. By the runbook, which says the same to engineers.
+//! Advice for a centre's administrator on each alarm: what to do and whom to call. It is keyed by the alarm's
+//! runbook, which gives engineers the same guidance.
 
 pub struct Advice {
     runbook: &'static str,
@@ -141,7 +142,7 @@ const ALL: [Advice; 20] = [
     ),
 ];
 
-/// By the name of the runbook.
+/// Returns the advice for a runbook name, or generic advice if the runbook is unknown.
 pub fn of(runbook: &str) -> &'static Advice {
     ALL.iter().find(|advice| advice.runbook == runbook).unwrap_or(&UNKNOWN)
 }

@@ -1,4 +1,5 @@
-//! Services and calendars: what there is, and loading files. What the files would change is shown before anything is loaded.
+//! The catalogue pages: they list services and calendars, and load catalogue files after previewing the
+//! changes.
 
 use super::{
     Done, Keeper,
@@ -27,7 +28,8 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use toml::Table;
 
-/// The cluster takes 1 MiB of files; here they come with marks around them.
+/// The body size limit for catalogue uploads. The cluster accepts 1 MiB of files, and form encoding adds
+/// overhead.
 const FILES_BYTES_MAX: usize = 3 << 20;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -42,7 +44,7 @@ fn name(l: Language, text: Option<&v1::Text>) -> &str {
     text.map_or("", |text| if l == Language::English { &text.en } else { &text.ru })
 }
 
-/// The production calendar of a year; `None`: none is loaded.
+/// Returns the production calendar (working days and holidays) of a year, or `None` if it is not loaded.
 async fn calendar(keeper: &Keeper, year: i32, region: &str) -> Shown<Option<v1::Calendar>> {
     let request = v1::GetCalendarRequest { year, region: region.to_owned(), ..Default::default() };
     match keeper.call(request).await {
@@ -112,7 +114,7 @@ struct File {
     text: String,
 }
 
-/// The form's files, and its request id.
+/// Reads the request id and the uploaded files from a multipart form.
 async fn sent(l: Language, mut form: Multipart) -> Shown<(String, Vec<File>)> {
     let unread = |_| {
         Trouble::new(
@@ -135,7 +137,7 @@ async fn sent(l: Language, mut form: Multipart) -> Shown<(String, Vec<File>)> {
         match (name.as_str(), path) {
             ("request", _) => request = text,
             ("files", Some(path)) if !path.is_empty() => files.push(File { path, text }),
-            // The same files again, from the page that showed the changes.
+            // The preview page resubmits the files as JSON.
             ("files", None) => files = serde_json::from_str(&text).map_err(|_| Trouble::not_found(l))?,
             _ => {}
         }
@@ -147,18 +149,18 @@ async fn sent(l: Language, mut form: Multipart) -> Shown<(String, Vec<File>)> {
     Ok((request, files))
 }
 
-/// A record that the files name.
+/// A catalogue record from the uploaded files, compared with the current catalogue.
 struct Entry {
     kind: &'static str,
     code: String,
     name: String,
-    /// `None`: it is new.
+    /// The differences from the current record, or `None` if the record is new.
     lines: Option<Vec<Line>>,
-    /// No new cases are taken from now on.
+    /// True if loading the record closes the service to new cases.
     closes: bool,
 }
 
-/// Every record of the files.
+/// Parses all records in the files. Syntax errors are reported with their file and line.
 fn records(l: Language, files: &[File]) -> Shown<Vec<(&'static str, Table)>> {
     let mut records = Vec::new();
     let mut wrong = Trouble::new(
@@ -196,7 +198,7 @@ async fn compared(
                 (service.map(difference::of_service), service.is_some_and(|service| service.active))
             }
             "authority" => {
-                // The contract tells of authorities by their services.
+                // The API exposes authorities only through their services.
                 let mut known = services.iter().filter_map(|service| service.authority.as_ref());
                 (known.find(|authority| authority.code == code).map(difference::of_authority), false)
             }
@@ -284,7 +286,8 @@ impl Entry {
     }
 }
 
-/// Who waits for a service that closes, and where.
+/// Describes the visitors who are waiting for a service that is about to close: their office, ticket and
+/// service.
 async fn waiting(keeper: &Keeper, closing: &[&Entry]) -> Shown<Vec<String>> {
     let mut told = Vec::new();
     if closing.is_empty() {
@@ -308,7 +311,7 @@ async fn load(keeper: Keeper, form: Multipart) -> Shown {
     let request = v1::LoadCatalogueRequest { meta: forms::meta(&request, 0), files };
     let loaded = keeper.call(request).await.map_err(|mut trouble| {
         if trouble.is("CATALOGUE_INVALID") {
-            // File, line and key, and what was expected there.
+            // Each detail maps a file, line and key to what was expected there.
             trouble.fields = trouble
                 .details
                 .iter()

@@ -1,4 +1,4 @@
-//! How the system is doing, in the words of those who run a centre, not its servers.
+//! The system status page, worded for the people who run a centre rather than for server engineers.
 
 use super::{Keeper, advice};
 use crate::{
@@ -26,7 +26,7 @@ async fn show(keeper: Keeper) -> Shown<Markup> {
     Ok(page::full(&keeper, l.t("Система", "System"), content))
 }
 
-/// The same for a page that stays open.
+/// Renders only the status section, which an open page fetches periodically.
 async fn part(visit: Visit) -> Shown<Markup> {
     draw(&visit).await
 }

@@ -1,4 +1,5 @@
-//! Kiosks, hall boards and the computers at windows: a one-time code makes a browser one of them.
+//! Device management: issues the one-time codes that enrol a browser as a kiosk, a hall board or a
+//! workstation.
 
 use super::{
     Done, Keeper,
@@ -28,9 +29,9 @@ use maud::{Markup, html};
 use okno_client::v1::{self, AccountKind};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Characters of a one-time code.
+/// The length of a one-time code, in characters.
 const CODE: usize = 8;
-/// Offices that are asked for their windows at a time.
+/// The number of offices whose windows are fetched concurrently.
 const AT_ONCE: usize = 8;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -49,7 +50,8 @@ fn kind_words(l: Language, kind: AccountKind) -> &'static str {
     }
 }
 
-/// The name of the computer at a window: the one it has, or one made from the place.
+/// Returns the name of a window's workstation, or a name derived from the office and window number if it has
+/// none.
 pub fn workstation(window: &v1::Window) -> String {
     match window.workstation.as_str() {
         "" => format!("ws-{}-{}", window.office, latin(&window.number)),
@@ -57,7 +59,8 @@ pub fn workstation(window: &v1::Window) -> String {
     }
 }
 
-/// A button that gives a device a new code. `place`: office and window; empty: where it stands already.
+/// Renders a button that issues a new code for a device. `place` holds the office and window to assign it to.
+/// Empty values leave the assignment unchanged.
 pub fn connect(l: Language, kind: AccountKind, id: &str, place: [&str; 2], words: &str) -> Markup {
     let words =
         if words.is_empty() { l.t("Код для подключения", "Code to connect") } else { words };
@@ -71,7 +74,7 @@ pub fn connect(l: Language, kind: AccountKind, id: &str, place: [&str; 2], words
     act("/admin/devices/code", words, "", "small", fields)
 }
 
-/// Whether a device is in use.
+/// Renders a device's name and when it was last used.
 pub fn state(l: Language, kind: AccountKind, id: &str, accounts: &[v1::Account], offset: i32) -> Markup {
     if id.is_empty() {
         return html! { (l.t("нет", "none")) };
@@ -94,7 +97,7 @@ fn used(l: Language, account: Option<&v1::Account>, offset: i32) -> String {
     }
 }
 
-/// The kiosks and boards of an office, and buttons for new ones.
+/// Renders an office's kiosks and boards, with buttons to add new ones.
 pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> Markup {
     let boards = format!("board-{}", office.code);
     let boards: Vec<&String> = accounts
@@ -171,7 +174,7 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
     Ok(keeper.page(l.t("Устройства", "Devices"), content))
 }
 
-/// The windows of all offices.
+/// Fetches the windows of all given offices.
 async fn windows(keeper: &Keeper, offices: &[v1::Office]) -> Shown<Vec<v1::Window>> {
     let mut all = Vec::new();
     for some in offices.chunks(AT_ONCE) {
@@ -183,7 +186,7 @@ async fn windows(keeper: &Keeper, offices: &[v1::Office]) -> Shown<Vec<v1::Windo
     Ok(all)
 }
 
-/// Kind and name of a device → where it stands.
+/// Maps each device's kind and name to a description of its location.
 fn places(
     l: Language,
     offices: &[v1::Office],
@@ -210,7 +213,8 @@ fn kind_of(l: Language, fields: &Fields) -> Shown<AccountKind> {
 async fn code(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
     let (l, id, code) = (keeper.l, fields.get("id"), fields.get("code"));
     let kind = kind_of(l, &fields)?;
-    // A computer that stands elsewhere is refused here, before anything was done.
+    // Assign the device first, so that a workstation already in use elsewhere is refused before anything
+    // changes.
     stand(&keeper, &fields, kind).await?;
     let request = v1::PutAccountRequest {
         meta: forms::meta(fields.get("request"), 1),
@@ -240,7 +244,7 @@ async fn code(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
     Ok(secret.page(&keeper))
 }
 
-/// Writes down where a device stands.
+/// Records a kiosk's office or a workstation's window in the directory.
 async fn stand(keeper: &Keeper, fields: &Fields, kind: AccountKind) -> Shown<()> {
     let (id, at) = (fields.get("id"), fields.get("office"));
     if at.is_empty() || kind == AccountKind::Board {
@@ -278,7 +282,7 @@ async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
             if let Some(at) = windows.find(|window| window.workstation == id) {
                 let (_, windows, version) = offices::read_at(&keeper, &at.office).await?;
                 let meta = forms::meta_seen(fields.get("request"), 1, version);
-                // It may have been given to another computer meanwhile.
+                // Another workstation may have been assigned to the window in the meantime.
                 if let Some(window) = windows.into_iter().find(|window| *window == at) {
                     let window = Some(v1::Window { workstation: String::new(), ..window });
                     keeper.put(v1::PutWindowRequest { meta, window }).await?;

@@ -1,4 +1,5 @@
-//! What catalogue files would change, in people's words. How records are compared: [`okno_client::catalogue`].
+//! Human-readable labels for the changes that catalogue files would make. [`okno_client::catalogue`] does the
+//! comparison.
 
 use crate::ui::Language;
 
@@ -6,7 +7,7 @@ pub use okno_client::catalogue::{
     Line, Record, compare, of_authority, of_calendar, of_file, of_service, records,
 };
 
-/// A key in people's words: `execution.days` → `срок исполнения › дней`.
+/// Returns the label of a catalogue key, e.g. `execution.days` → `срок исполнения › дней`.
 pub fn words(l: Language, key: &str) -> String {
     let word = |part: &str| match (l, part) {
         (Language::English, _) => None,
@@ -45,7 +46,7 @@ pub fn words(l: Language, key: &str) -> String {
     key.split('.').map(|part| word(part).unwrap_or(part)).collect::<Vec<_>>().join(" › ")
 }
 
-/// A value in people's words.
+/// Returns the display text of a catalogue value, e.g. `true` → `да`.
 pub fn value(l: Language, text: &str) -> &str {
     match (l, text) {
         (Language::Russian, "true") => "да",

@@ -1,15 +1,15 @@
-//! Fields of large forms, and texts as people type them.
+//! Access to the fields of large forms, and normalisation of typed text.
 
 use crate::ui::Language;
 use serde::Deserialize;
 
-/// Names and values in the order of the form; a name may come more than once.
+/// The names and values of a submitted form, in form order. A name may occur more than once.
 #[derive(Debug, Clone, Deserialize, Default)]
 #[serde(transparent)]
 pub struct Fields(pub Vec<(String, String)>);
 
 impl Fields {
-    /// The first value, without spaces around it; empty: there is none.
+    /// Returns a field's first value, trimmed, or an empty string if the field is missing.
     pub fn get(&self, name: &str) -> &str {
         self.all(name).next().unwrap_or_default()
     }
@@ -18,18 +18,19 @@ impl Fields {
         self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.trim())
     }
 
-    /// A box that was ticked, or a question that was answered.
+    /// Returns true if a field is non-empty, such as a ticked checkbox or a given confirmation.
     pub fn has(&self, name: &str) -> bool {
         !self.get(name).is_empty()
     }
 }
 
-/// Words of a list that was typed with commas or in lines.
+/// Splits a list typed with commas, semicolons or line breaks into trimmed, non-empty items.
 pub fn words(text: &str) -> Vec<String> {
     text.split([',', ';', '\n']).map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
-/// What the cluster expected of a field. It tells it in English.
+/// Translates the cluster's English description of a valid field value into the page's language. Unrecognised
+/// text is returned unchanged.
 pub fn expected(l: Language, text: &str) -> String {
     if l == Language::English {
         return text.to_owned();
@@ -54,7 +55,7 @@ pub fn expected(l: Language, text: &str) -> String {
     }
 }
 
-/// A Russian name in Latin letters, as names to sign in with and names of devices are written.
+/// Transliterates a Russian name into lowercase Latin letters, as used in sign-in names and device names.
 pub fn latin(text: &str) -> String {
     const RUSSIAN: &str = "а б в г д е ё ж з и й к л м н о п р с т у ф х ц ч ш щ ъ ы ь э ю я";
     const LATIN: &str = "a b v g d e e zh z i y k l m n o p r s t u f kh ts ch sh shch - y - e yu ya";
@@ -68,7 +69,8 @@ pub fn latin(text: &str) -> String {
     text.to_lowercase().chars().map(letter).collect()
 }
 
-/// The letter of a ticket group: a Russian capital, whatever was typed for it.
+/// Normalises a ticket prefix: converts it to uppercase and replaces Latin letters with their Cyrillic
+/// lookalikes.
 pub fn letter(text: &str) -> String {
     const LATIN: &str = "ABCEHKMOPTXY";
     const RUSSIAN: &str = "АВСЕНКМОРТХУ";
@@ -80,7 +82,8 @@ pub fn letter(text: &str) -> String {
         .collect()
 }
 
-/// Does a text have all words that were typed, wherever? `ё` is `е`.
+/// Returns true if `text` contains every word of `typed`, in any order. It ignores case and treats `ё` as
+/// `е`.
 pub fn has_words(text: &str, typed: &str) -> bool {
     let plain = |text: &str| text.to_lowercase().replace('ё', "е");
     let text = plain(text);

@@ -1,4 +1,5 @@
-//! The offices' own machines: how they are, inviting one, and letting one that was given up hand its cases and bookings in.
+//! Office server management: shows each server's status, invites a new server, and admits a retired one so
+//! that it can sync its offline cases and bookings.
 
 use super::{Keeper, fields::Fields, narrow, secret::Secret};
 use crate::{
@@ -18,7 +19,7 @@ use maud::{Markup, html};
 use okno_client::v1::{self, MachineStage};
 use std::sync::Arc;
 
-/// Characters of an invitation: a hundred bits.
+/// The length of an invitation code in characters, which gives 100 bits.
 const CODE: usize = 20;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -42,7 +43,7 @@ async fn list(keeper: Keeper) -> Shown<Markup> {
         .iter()
         .map(|office| (office, known.iter().find(|one| one.office == office.code).unwrap_or(&none)))
         .collect();
-    // What needs a look comes first.
+    // Sort offices that need attention first: offline ones, then others that have a server.
     rows.sort_by_key(|(_, machines)| (machines.alone_since.is_none(), machines.machines.is_empty()));
     let title = l.t("Офисные серверы", "Office machines");
     let content = html! {
@@ -109,7 +110,7 @@ fn invite_form(l: Language, office: &str, machines: &v1::OfficeMachines) -> Mark
         ),
         false => l.t("Вы получите одноразовый код, он действует сутки.", "You get a one-time code, which is good for a day."),
     };
-    // The form has the code, so that sending it again shows the same one.
+    // The form carries the code, so that resubmitting it displays the same one.
     let fields = html! {
         input type="hidden" name="office" value=(office);
         input type="hidden" name="code" value=(okno_client::new_code(CODE));

@@ -1,4 +1,4 @@
-//! People, offices, queue settings, catalogue, devices, the cluster: the pages of administrators.
+//! The administrator's pages: people, offices, queue settings, the catalogue, devices and the cluster.
 
 mod advice;
 mod catalogue;
@@ -52,7 +52,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(cluster::routes())
 }
 
-/// An administrator: nobody else gets these pages.
+/// A request extractor that admits only signed-in administrators.
 struct Keeper(Signed);
 
 impl Deref for Keeper {
@@ -78,7 +78,8 @@ where
 }
 
 impl Keeper {
-    /// A change. What is wrong with a field is told beside it: fields have the names that the contract gives them.
+    /// Makes a call that changes data, and attaches validation errors to their form fields. Form fields must
+    /// therefore have the same names as in the API.
     async fn put<C: Call>(&self, request: C) -> Shown<C::Response> {
         self.call(request).await.map_err(|mut trouble| {
             if trouble.is("FIELD_INVALID") || trouble.is("FIELD_TOO_LONG") {
@@ -102,8 +103,9 @@ impl Keeper {
         page::full(self, title, content)
     }
 
-    /// Asks before something that visitors would feel. Nothing has been done yet: the same form comes again, with `sure`. `ways`: where it goes, and
-    /// where one goes who thinks better of it.
+    /// Renders a confirmation page for a change that would affect visitors. Nothing has been changed yet:
+    /// confirming resubmits the same form with `sure` set. `ways` holds the form's action URL and the cancel
+    /// URL.
     fn warning(&self, ways: [&str; 2], fields: &Fields, words: &str, button: &str) -> Response {
         let l = self.l;
         let content = html! {
@@ -120,7 +122,7 @@ impl Keeper {
     }
 }
 
-/// What a form has done, in the address of the page that one comes to.
+/// The query parameters that tell the target page of a redirect which action has succeeded.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Done {
@@ -141,7 +143,8 @@ impl Done {
     }
 }
 
-/// The version of the directory at which an entry was missing: the refusal says it. Whoever adds the entry rests on that.
+/// Converts a "directory entry unknown" refusal into `Ok(Err(version))`, with the directory version at which
+/// the entry was missing. A caller that then adds the entry passes this version as its precondition.
 fn missing_at<T>(read: Shown<T>) -> Shown<Result<T, u64>> {
     match read {
         Ok(found) => Ok(Ok(found)),
@@ -153,19 +156,19 @@ fn missing_at<T>(read: Shown<T>) -> Shown<Result<T, u64>> {
     }
 }
 
-/// Where one goes after a change.
+/// Redirects to `path` after a change, with the query parameters for a success message.
 fn then(path: &str, asks: &[(&str, &str)], done: &str, what: &str) -> Response {
     let asks: Vec<_> = asks.iter().copied().chain([("done", done), ("what", what)]).collect();
     Redirect::to(&address(path, &asks)).into_response()
 }
 
-/// A digest of a record as a form showed it.
+/// Returns a digest of a record. A form carries it to detect changes made since the form was displayed.
 fn seen(record: &impl Message) -> String {
     hex::encode(&Sha256::digest(record.encode_to_vec())[..8])
 }
 
-/// The cluster replaces whole records: nobody writes over what somebody else has changed since the form was shown. A form that
-/// is sent again finds its own change, which is fine.
+/// Fails if someone else has changed the record since the form was displayed, because the cluster replaces
+/// whole records and that change would be lost. A resubmitted form finds its own change and passes.
 fn unchanged<M: Message + PartialEq>(l: Language, fields: &Fields, now: &M, wanted: &M) -> Shown<()> {
     if fields.get("seen") == seen(now) || now == wanted {
         return Ok(());
@@ -179,7 +182,7 @@ fn unchanged<M: Message + PartialEq>(l: Language, fields: &Fields, now: &M, want
     ))
 }
 
-/// A box that leaves those rows of a list in sight that have the words typed.
+/// Renders a search box that hides the rows of `list` that lack the typed words.
 fn narrow(l: Language, list: &str) -> Markup {
     html! {
         div.field.narrow.unprinted {

@@ -1,4 +1,4 @@
-//! Offices: names, places, and what stands in them.
+//! Office management: names, addresses, and each office's windows and devices.
 
 use super::{
     Done, Keeper, devices,
@@ -33,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/admin/offices/remove", post(remove))
 }
 
-/// Minutes ahead of UTC, IANA name and words of Russia's zones.
+/// Russia's time zones: the UTC offset in minutes, the IANA name and a label.
 const ZONES: [(i32, &str, &str); 11] = [
     (120, "Europe/Kaliningrad", "Калининград"),
     (180, "Europe/Moscow", "Москва"),
@@ -65,7 +65,8 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
     Ok(keeper.page(l.t("Офисы и окна", "Offices and windows"), content))
 }
 
-/// The page of an office. Codes are of letters, digits, dots and hyphens.
+/// Returns the URL of an office's page. Codes contain only letters, digits, dots and hyphens, so they need no
+/// escaping.
 pub fn address(code: &str) -> String {
     format!("/admin/offices/one?code={code}")
 }
@@ -96,7 +97,7 @@ fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
     }
 }
 
-/// What the form says over the office as it is.
+/// Returns `office` with the form's values applied to it.
 fn typed(fields: &Fields, office: v1::Office) -> v1::Office {
     let text = |name: &str| fields.get(name).to_owned();
     let (minutes, zone) = fields.get("zone").split_once(' ').unwrap_or_default();
@@ -114,7 +115,7 @@ fn typed(fields: &Fields, office: v1::Office) -> v1::Office {
 
 async fn add(keeper: Keeper) -> Shown<Markup> {
     let l = keeper.l;
-    // Another office of the region is most likely in the same zone.
+    // Default to the region and time zone of an existing office, which a new one most likely shares.
     let first =
         keeper.call(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices.pop();
     let first = first.unwrap_or_else(|| v1::Office {
@@ -147,7 +148,7 @@ async fn create(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
     let office = typed(&fields, v1::Office::default());
     let version = match missing_at(read_at(&keeper, &office.code).await)? {
         Err(version) => version,
-        // The same office is this form's own, sent again.
+        // An identical office means that this form was resubmitted.
         Ok((there, _, version)) if there == office => version,
         Ok(_) => {
             let words = l.t("Такой код уже есть", "There is such a code already");
@@ -162,12 +163,12 @@ struct Code {
     code: String,
 }
 
-/// An office with its windows.
+/// Fetches an office and its windows.
 pub async fn read(keeper: &Keeper, code: &str) -> Shown<(v1::Office, Vec<v1::Window>)> {
     read_at(keeper, code).await.map(|(office, windows, _)| (office, windows))
 }
 
-/// The same with the version of the directory, for who changes it.
+/// Fetches an office and its windows, together with the directory version that a subsequent change must name.
 pub async fn read_at(keeper: &Keeper, code: &str) -> Shown<(v1::Office, Vec<v1::Window>, u64)> {
     let found = keeper.call(v1::GetOfficeRequest { code: code.to_owned(), ..Default::default() }).await?;
     Ok((found.office.unwrap_or_default(), found.windows, found.version))
