@@ -1,4 +1,4 @@
-//! Who works with the system, in which role and where, and how they sign in.
+//! Staff management: people, their roles and offices, and their sign-in credentials.
 
 use super::{
     Done, Keeper,
@@ -29,9 +29,9 @@ use okno_client::v1::{self, AccountKind};
 use serde::Deserialize;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Characters of a first password.
+/// The length of an initial password, in characters.
 const PASSWORD: usize = 12;
-/// Rows that are shown at once; whoever wants others types more of the name.
+/// The maximum number of rows displayed. To find others, the user types more of the name.
 const SHOWN: usize = 200;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -123,7 +123,7 @@ async fn rows(keeper: &Keeper, find: &str) -> Shown<Markup> {
     })
 }
 
-/// How somebody gets in, or why not.
+/// Renders the state of a person's account: no password, locked or last used, and its sign-in methods.
 fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
     let Some(account) = account else {
         return html! { span.tag.bad { (l.t("нет пароля", "no password")) } };
@@ -173,7 +173,7 @@ async fn add(keeper: Keeper) -> Shown<Markup> {
     Ok(keeper.page(l.t("Новый сотрудник", "A new person"), content))
 }
 
-/// The person as the form has it.
+/// Builds a person from the form. An empty sign-in name is derived from the surname.
 fn typed(l: Language, fields: &Fields) -> Shown<v1::OfficePerson> {
     let name = fields.get("person.name");
     let id = match fields.get("person.id") {
@@ -191,11 +191,11 @@ fn typed(l: Language, fields: &Fields) -> Shown<v1::OfficePerson> {
 async fn create(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
     let l = keeper.l;
     let mut person = typed(l, &fields)?;
-    // However it is typed at the sign-in.
+    // The sign-in page converts names to lowercase.
     person.person_id = person.person_id.to_lowercase();
     let version = match missing_at(person_at(&keeper, &person.person_id).await)? {
         Err(version) => version,
-        // The same person is this form's own, sent again.
+        // An identical person means that this form was resubmitted.
         Ok((other, version)) if other == person => version,
         Ok((other, _)) => {
             let words = format!("{} {}", l.t("Так входит", "This is the name of"), other.name);
@@ -212,7 +212,7 @@ async fn create(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
     give(&keeper, &fields, 1, &person).await
 }
 
-/// Gives a first password and shows it.
+/// Sets a person's initial password, as call number `n` of the form, and displays it.
 async fn give(keeper: &Keeper, fields: &Fields, n: u32, person: &v1::OfficePerson) -> Shown<Markup> {
     let (l, code) = (keeper.l, fields.get("code"));
     let request = v1::PutAccountRequest {
@@ -245,7 +245,7 @@ async fn person(keeper: &Keeper, id: &str) -> Shown<v1::OfficePerson> {
     person_at(keeper, id).await.map(|(person, _)| person)
 }
 
-/// The same with the version of the directory, for who changes it.
+/// Fetches a person, together with the directory version that a subsequent change must name.
 async fn person_at(keeper: &Keeper, id: &str) -> Shown<(v1::OfficePerson, u64)> {
     let request = v1::GetPersonRequest { person_id: id.to_owned(), ..Default::default() };
     let found = keeper.call(request).await?;
@@ -326,7 +326,8 @@ async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
     Ok(then("/admin/people/one", &[("id", &id)], "saved", &name))
 }
 
-/// Nobody locks themselves out.
+/// Returns the id of the person that the form acts on. Fails if it is the administrator's own, so that nobody
+/// can lock themselves out.
 fn another(keeper: &Keeper, fields: &Fields) -> Shown<String> {
     let (l, id) = (keeper.l, fields.get("id"));
     if id != keeper.me.id {
@@ -372,7 +373,7 @@ async fn close(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
 
 async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Response> {
     let id = another(&keeper, &fields)?;
-    // First, so that nobody is in who is not in the directory.
+    // Close the account first, so that nobody can be signed in without being in the directory.
     close_account(&keeper, &fields, &id).await?;
     let request =
         v1::RemovePersonRequest { meta: forms::meta(fields.get("request"), 1), person_id: id.clone() };

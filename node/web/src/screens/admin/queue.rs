@@ -1,4 +1,5 @@
-//! What governs an office's queue: hours, closed days, waiting, groups, categories, booking. All of it is written at once.
+//! The page for an office's queue settings: hours, closed days, waiting rules, ticket groups, priority
+//! categories and booking. All settings are saved together.
 
 use super::{Done, Keeper, fields::Fields, queue_form as form, seen, then, unchanged, windows};
 use crate::{
@@ -27,19 +28,20 @@ pub fn routes() -> Router<Arc<App>> {
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Empty: the first.
+    /// The office's code. If it is empty, the first office is displayed.
     office: String,
 }
 
-/// The settings, and the version of the directory.
+/// Fetches an office's queue settings and the directory version.
 async fn read(keeper: &Keeper, office: &str) -> Shown<(v1::QueueSettings, u64)> {
     let request = v1::GetQueueSettingsRequest { office: office.to_owned(), ..Default::default() };
     let found = keeper.call(request).await?;
     Ok((found.settings.unwrap_or_default(), found.version))
 }
 
-/// Booked visits that a change would hinder and nothing hinders now, by day: `31.12.2026 — 2, 01.01.2027 — 1`. `change` says what to
-/// try; empty: none are.
+/// Counts, by day, the booked visits that can take place now but could not after a change, e.g. `31.12.2026 —
+/// 2, 01.01.2027 — 1`. `change` describes the proposed change. Returns an empty string if no visit is
+/// affected.
 pub async fn hindered(keeper: &Keeper, office: &str, change: v1::ListBookingsRequest) -> Shown<String> {
     let ask = async |change: v1::ListBookingsRequest| {
         let mut request =
@@ -126,7 +128,7 @@ async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
         }
     }
     if !fields.has("sure") {
-        // What is wrong with the settings is told here as well: nothing has been saved.
+        // This dry run also reports invalid settings. Nothing has been saved yet.
         let days = hindered(
             &keeper,
             &office,

@@ -1,4 +1,4 @@
-//! The form of queue settings, and what was typed in it. What the form does not show stays as it is.
+//! Renders and parses the queue settings form. Settings that the form does not display are left unchanged.
 
 use super::{
     fields::{Fields, letter},
@@ -15,7 +15,7 @@ use crate::{
 use maud::{Markup, html};
 use okno_client::v1::{self, DayHours, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots};
 
-/// A number of the settings: its name in the contract, its words with the unit, and where it stands.
+/// A numeric queue setting: its API field name, its labels including the unit, and an accessor for its value.
 struct Number {
     name: &'static str,
     ru: &'static str,
@@ -65,14 +65,14 @@ const DAYS: [(&str, &str); 7] = [
     ("Воскресенье", "Sunday"),
 ];
 
-/// Empty lines for what is added.
+/// The number of blank table rows for new entries.
 const SPARE: usize = 2;
 
 fn clock(minute: u32) -> String {
     format!("{}:{:02}", minute / 60, minute % 60)
 }
 
-/// `9`, `9:00`, `09.00`, `0900` → minutes from midnight, 24:00 at most.
+/// Parses a time of day (`9`, `9:00`, `09.00` or `0900`) into minutes since midnight, up to 24:00.
 fn minute(text: &str) -> Option<u32> {
     let (hours, minutes) = match text.split_once(|letter: char| !letter.is_ascii_digit()) {
         Some(parts) => parts,
@@ -83,7 +83,8 @@ fn minute(text: &str) -> Option<u32> {
     (minutes < 60 && hours * 60 + minutes <= 24 * 60).then_some(hours * 60 + minutes)
 }
 
-/// A cell that is named by the heads of its row and column.
+/// Renders a text input for a table cell. Its row and column headers label it visually, and `words` is its
+/// accessible name.
 fn cell(name: &str, value: &str, words: &str) -> Markup {
     html! { input name=(name) value=(value) aria-label=(words) autocomplete="off" spellcheck="false"; }
 }
@@ -216,7 +217,7 @@ fn groups(
     }
 }
 
-/// What was typed, and everything that is wrong with it.
+/// A parser for the submitted form that collects all validation errors.
 struct Typed<'a> {
     l: Language,
     fields: &'a Fields,
@@ -225,7 +226,7 @@ struct Typed<'a> {
 
 impl Typed<'_> {
     fn wrong(&mut self, field: &str, words: String) {
-        // One thing at a time beside a field.
+        // Show only the first error for each field.
         self.wrong.fields.entry(field.to_owned()).or_insert(words);
     }
 
@@ -283,7 +284,8 @@ impl Typed<'_> {
         days
     }
 
-    /// `04.11.2026 10:00 15:00`, `4.11.2026 10:00–15:00`. `None`: there are none, and were none.
+    /// Parses the days with special hours, one per line: `04.11.2026 10:00 15:00` or `4.11.2026 10:00–15:00`.
+    /// Returns `None` if none is entered and the setting was absent before.
     fn special_days(&mut self, before: Option<&v1::SpecialDays>) -> Option<v1::SpecialDays> {
         let mut days = Vec::new();
         for text in
@@ -321,7 +323,7 @@ impl Typed<'_> {
         .collect()
     }
 
-    /// Services that the form does not show stay where they were.
+    /// Parses the ticket groups. Services that the form does not display remain in their previous groups.
     fn groups(&mut self, before: &[ServiceGroup]) -> Vec<ServiceGroup> {
         let fields = self.fields;
         let hidden = |letter: &str| {
@@ -342,7 +344,7 @@ impl Typed<'_> {
             match groups.iter_mut().find(|group| group.letter == letter) {
                 _ if letter.is_empty() => {}
                 Some(group) => group.services.push(service.to_owned()),
-                // Its group was removed: it has the letter of the catalogue again.
+                // The service's group was removed, so it falls back to the catalogue's prefix.
                 None if before.iter().any(was_there) => {}
                 None => {
                     let words = self
@@ -369,7 +371,7 @@ impl Typed<'_> {
     }
 }
 
-/// The settings as the form has them, over those that stand.
+/// Returns `settings` with the form's values applied, or an error that lists all invalid fields.
 pub fn typed(l: Language, fields: &Fields, mut settings: QueueSettings) -> Shown<QueueSettings> {
     let wrong = Trouble::new(
         l,

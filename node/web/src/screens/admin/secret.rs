@@ -1,17 +1,17 @@
-//! A password or code that is shown once, to be printed or read aloud.
+//! The page that displays a password or code once, to be printed or read aloud.
 
 use super::Keeper;
 use maud::{Markup, html};
 
 pub struct Secret<'a> {
     pub title: &'a str,
-    /// What stands above it: words and value.
+    /// The label and value pairs displayed above the code.
     pub facts: Vec<(&'a str, &'a str)>,
     pub label: &'a str,
     pub code: &'a str,
-    /// What to do with it.
+    /// Instructions for using the code.
     pub how: Markup,
-    /// Where one goes then.
+    /// The URL of the Done button.
     pub back: &'a str,
 }
 
@@ -25,7 +25,7 @@ impl Secret<'_> {
                 dl {
                     @for (words, value) in &self.facts { dt { (words) } dd { (value) } }
                     dt { (self.label) }
-                    // Copied without the gaps that one sees.
+                    // The gaps between groups are only styling, so they are not copied with the code.
                     dd #secret.code { @for group in groups { span { (group) } } }
                 }
                 (self.how)

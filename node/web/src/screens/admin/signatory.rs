@@ -1,4 +1,5 @@
-//! Which certificates are a person's own: their СНИЛС, on the page of the person.
+//! The panel on a person's page that records their СНИЛС (insurance number), which determines whose signing
+//! certificates count as theirs.
 
 use super::{Keeper, fields::Fields, then};
 use crate::{
@@ -10,7 +11,8 @@ use axum::Form;
 use maud::{Markup, html};
 use okno_client::v1;
 
-/// Nothing for those who sign nothing, and on a node of the release before.
+/// Renders the panel. It is empty for roles that do not sign, and if the call fails, as it does on a node of
+/// the previous release.
 pub(super) async fn panel(keeper: &Keeper, person: &v1::OfficePerson) -> Markup {
     let l = keeper.l;
     if !["officer", "head"].contains(&person.role.as_str()) {

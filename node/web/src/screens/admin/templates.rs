@@ -1,4 +1,5 @@
-//! The templates of printed forms: their list, and one with its text, its preview and its versions.
+//! Management of the templates of printed forms: their list, and an editor with a preview and the version
+//! history.
 
 use super::{Done, Keeper};
 use crate::{
@@ -35,7 +36,7 @@ pub fn routes() -> Router<Arc<App>> {
 #[serde(default)]
 struct Which {
     service: String,
-    /// Not the one in force; 0: the shipped one.
+    /// The version to display instead of the current one. 0 is the template shipped with Okno.
     version: Option<u32>,
     request: String,
 }
@@ -93,7 +94,7 @@ async fn preview(keeper: &Keeper, form: &str, template: Bytes) -> Shown<v1::Prev
 
 async fn show(keeper: Keeper, Path(form): Path<String>, Query(which): Query<Which>) -> Shown<Markup> {
     let found = read(&keeper, &form, &which.service, which.version).await?;
-    // A template that no longer passes must still open, to be mended.
+    // A template that no longer validates must still open, so that it can be fixed.
     let sheet = preview(&keeper, &form, found.template.clone().into()).await.map(|preview| preview.sheet);
     let seen = found.versions.last().map_or(0, |last| last.number);
     Ok(editor(&keeper, &found, seen, "", sheet))
@@ -120,7 +121,7 @@ fn editor(
                     input type="hidden" name="seen" value=(seen);
                     div.field {
                         label for="text" { (l.t("Текст шаблона (HTML и Jinja)", "The template (HTML and Jinja)")) }
-                        // A browser drops the first line end.
+                        // Browsers drop the first newline in a textarea.
                         textarea #text name="text" rows="22" wrap="off" spellcheck="false" { "\n" (found.template) }
                     }
                     div.field {
@@ -192,7 +193,7 @@ async fn change(keeper: Keeper, Path(form): Path<String>, mut parts: Multipart) 
     }
     let text =
         |name: &str| String::from_utf8_lossy(sent.get(name).map_or(&[], |bytes| &bytes[..])).into_owned();
-    // A file goes to the node as it was saved.
+    // An uploaded file takes precedence over the text, and its bytes are sent to the node unchanged.
     let template =
         sent.get("file").filter(|file| !file.is_empty()).or(sent.get("text")).cloned().unwrap_or_default();
     let (service, note, seen) = (text("service"), text("note"), text("seen").parse().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! The windows of an office: which tickets they serve, and which computer stands there.
+//! Management of an office's service windows: the tickets that each one serves, and its workstation.
 
 use super::{
     Keeper, devices,
@@ -35,7 +35,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/admin/offices/window/remove", post(remove))
 }
 
-/// The windows with what goes on there now.
+/// Renders the table of an office's windows with their current state.
 pub async fn table(
     keeper: &Keeper,
     office: &v1::Office,
@@ -77,12 +77,12 @@ pub async fn table(
 #[derive(Debug, Deserialize)]
 struct Place {
     office: String,
-    /// Empty: a new window.
+    /// The window's number, or empty to add a new window.
     #[serde(default)]
     number: String,
 }
 
-/// What gives tickets their letters: the office's own groups, and the catalogue.
+/// Fetches the two sources of ticket prefixes: the office's own groups and the catalogue's services.
 async fn tickets(keeper: &Keeper, office: &str) -> Shown<(Vec<v1::ServiceGroup>, Vec<v1::Service>)> {
     let settings = v1::GetQueueSettingsRequest { office: office.to_owned(), ..Default::default() };
     let groups = keeper.call(settings).await?.settings.unwrap_or_default().groups;
@@ -90,7 +90,7 @@ async fn tickets(keeper: &Keeper, office: &str) -> Shown<(Vec<v1::ServiceGroup>,
     Ok((groups, services))
 }
 
-/// Letters of tickets with what they are for.
+/// Maps each ticket prefix to the names of the groups, authorities or purposes that use it.
 fn named(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String> {
     let name = |of: &letters::Of<'_>| match of {
         letters::Of::Group(group) => group.name.clone(),
@@ -98,7 +98,8 @@ fn named(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String>
             let authority = service.authority.as_ref().and_then(|authority| authority.short_name.as_ref());
             authority.map_or_else(String::new, |name| name.ru.clone())
         }
-        // Who names no service gets the letter of the purpose (docs/administrator/queue.md).
+        // A visitor who names no service gets the prefix of the visit's purpose
+        // (docs/administrator/queue.md).
         letters::Of::Purpose(purpose) => words::purpose(l, *purpose).to_owned(),
     };
     let names = |of: Vec<letters::Of<'_>>| {
@@ -169,7 +170,8 @@ async fn one(keeper: Keeper, Query(place): Query<Place>) -> Shown<Markup> {
 async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
     let l = keeper.l;
     let text = |name: &str| fields.get(name).to_owned();
-    // A new number is Russian, as it is spoken; one that stands stays as it is.
+    // Convert a new window's letters to Cyrillic, because the number is announced in Russian. An existing
+    // number is left unchanged.
     let number = text("window.number");
     let wanted = v1::Window {
         office: text("window.office"),
@@ -196,7 +198,7 @@ async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
     Ok(then("/admin/offices/one", &[("code", &office.code)], "saved", &words))
 }
 
-/// Tickets of an office whose visitors are still there.
+/// Fetches the office's tickets whose visitors are still present: waiting, postponed, called or being served.
 pub async fn present(keeper: &Keeper, office: &str) -> Shown<Vec<v1::Ticket>> {
     let states = || {
         [TicketState::Waiting, TicketState::PutOff, TicketState::Called, TicketState::InService]

@@ -1,7 +1,9 @@
-//! What an applicant sees at home (R-C7): how the case is getting on, what to do next, and a time to come. Made for telephones first.
+//! The applicant's public pages (R-C7): the status of a case, what to do next, and booking a visit. They are
+//! designed primarily for phones.
 //!
-//! Nobody signs in. Number and code of the receipt stand in the page's forms, never in an address: addresses are kept by browsers and
-//! shown to others. So these forms are answered with a page instead of a way to one; sent again, each does the same.
+//! There is no sign-in. The receipt's number and code are sent in form bodies and never in a URL, because
+//! browsers store URLs and show them to others. The forms therefore respond with a page rather than a
+//! redirect, and each one is idempotent.
 
 mod progress;
 mod visits;
@@ -21,7 +23,7 @@ use okno_client::v1;
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// Digits of a case number and of its code.
+/// The number of digits in a case number, followed by the number in a receipt's code.
 const NUMBER_DIGITS: usize = 11;
 const CODE_DIGITS: usize = 6;
 
@@ -33,16 +35,16 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/status/cancel", get(begin).post(visits::cancel))
 }
 
-/// Whatever the page's forms send; each has the receipt.
+/// The fields of all forms on these pages. Every form includes the receipt's number and code.
 #[derive(Deserialize, Default)]
 #[serde(default)]
 struct Asked {
     number: String,
     code: String,
     request: String,
-    /// The time that was chosen, in seconds since the epoch.
+    /// The chosen time slot, in seconds since the Unix epoch.
     slot: i64,
-    /// A booked visit: its day and code.
+    /// The day of a booked visit. Together with the booking code in `visit`, it identifies the booking.
     day: String,
     visit: String,
 }
@@ -52,7 +54,7 @@ impl Asked {
         Some(v1::Receipt { number: self.number.clone(), code: self.code.clone() })
     }
 
-    /// The receipt for the page's next form.
+    /// Renders hidden fields that pass the receipt on to the next form.
     fn fields(&self) -> Markup {
         html! {
             input type="hidden" name="number" value=(self.number);
@@ -99,7 +101,8 @@ async fn show(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
     progress::show(&visit, &asked, "").await
 }
 
-/// A digit too few is said at once: each wrong receipt counts against the few tries there are.
+/// Checks that the case number and code have the right number of digits. This runs before calling the
+/// cluster, where each wrong receipt uses up one of a few allowed attempts.
 pub(super) fn complete(l: Language, number: &str, code: &str) -> Shown<()> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).count();
     let mut trouble = Trouble::new(l, "");
@@ -116,7 +119,7 @@ pub(super) fn complete(l: Language, number: &str, code: &str) -> Shown<()> {
     if trouble.fields.is_empty() { Ok(()) } else { Err(trouble) }
 }
 
-/// A refused receipt, with what can be done besides trying again.
+/// Adds an explanation and an alternative to the error for too many attempts.
 fn kindly(mut trouble: Trouble) -> Trouble {
     if trouble.is("TRIES_EXHAUSTED") {
         let more = trouble.l.t(

@@ -1,4 +1,4 @@
-//! A case in words that everybody understands: where it is, what to do, and until when.
+//! Describes a case to the applicant in plain language: its status, what to do, and by when.
 
 use super::{Asked, frame, kindly, visits};
 use crate::{
@@ -10,7 +10,7 @@ use jiff::civil::Date;
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseOutcome, CaseState};
 
-/// `done` is what was just done on the page; empty: nothing.
+/// Renders the status page of a case. `done` is a success message for the action just performed, or empty.
 pub async fn show(visit: &Visit, asked: &Asked, done: &str) -> Shown<Markup> {
     let l = visit.l;
     let request = v1::GetProgressRequest { receipt: asked.receipt(), ..Default::default() };
@@ -52,7 +52,7 @@ pub async fn show(visit: &Visit, asked: &Asked, done: &str) -> Shown<Markup> {
     Ok(frame(l, said.title, content))
 }
 
-/// When the answer is due, or was.
+/// Renders the date by which the authority's answer is due, or was due.
 fn due(l: Language, deadline: &v1::Deadline) -> Markup {
     html! {
         p {
@@ -67,18 +67,19 @@ fn due(l: Language, deadline: &v1::Deadline) -> Markup {
     }
 }
 
-/// `понедельник, 11 января`; what is no date stays as it is.
+/// Formats an ISO date in long form, e.g. `понедельник, 11 января`. Text that is not a date is returned
+/// unchanged.
 fn day(l: Language, date: &str) -> String {
     date.parse::<Date>().map_or_else(|_| date.to_owned(), |date| time::long_day(date, l))
 }
 
-/// What a grandmother is told.
+/// The plain-language description of a case's state, written for a reader with no knowledge of the process.
 struct Said {
     title: &'static str,
     text: &'static str,
-    /// What she has to do; empty: nothing.
+    /// The instruction that tells the applicant what to do next, or empty if there is none.
     next: &'static str,
-    /// The answer is still to come, and its term runs.
+    /// True if the authority's answer is still pending and its deadline is running.
     waiting: bool,
 }
 

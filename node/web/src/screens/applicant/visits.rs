@@ -1,4 +1,4 @@
-//! A time to come: free ones by day, booking one, and giving it back.
+//! Lets an applicant list free time slots by day, book a visit and cancel it.
 
 use super::{Asked, frame, kindly, progress};
 use crate::{
@@ -17,10 +17,10 @@ use jiff::ToSpan;
 use maud::{Markup, html};
 use okno_client::v1::{self, BookingHindrance, CaseState};
 
-/// Days that are looked at: as far ahead as offices take bookings, unless they say otherwise.
+/// The number of days ahead for which slots are listed. It matches the default booking horizon of an office.
 const DAYS: i64 = 14;
 
-/// The visit that is booked, or the way to one.
+/// Renders the applicant's booked visits, or a button to book one.
 pub fn booked(l: Language, asked: &Asked, progress: &v1::GetProgressResponse) -> Markup {
     let over = [CaseState::Draft, CaseState::Issued, CaseState::Withdrawn, CaseState::Archived];
     html! {
@@ -54,7 +54,7 @@ pub fn booked(l: Language, asked: &Asked, progress: &v1::GetProgressResponse) ->
     }
 }
 
-/// Why nobody should come at that time; `None`: they are expected.
+/// Returns the reason why a booked visit cannot take place, or `None` if it can.
 fn hindered(l: Language, hindrance: BookingHindrance) -> Option<&'static str> {
     Some(match hindrance {
         BookingHindrance::Unspecified => return None,
@@ -75,7 +75,7 @@ fn moment(l: Language, slot: Option<&prost_types::Timestamp>, offset: i32) -> St
     format!("{day}, {}", time::clock(slot, offset))
 }
 
-/// All free times, so that one tap is enough.
+/// Renders all free slots on one page, so that booking takes a single tap.
 pub async fn times(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
     let l = visit.l;
     let receipt = asked.receipt();
@@ -123,7 +123,7 @@ pub async fn book(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
     };
     let done = match visit.call(request).await {
         Ok(_) => visit.l.t("Время за вами", "The time is yours"),
-        // Perhaps this form was sent twice. The page shows which visit is booked.
+        // The form may have been submitted twice. The status page shows which visit is booked.
         Err(trouble) if trouble.is("VISIT_BOOKED") => "",
         Err(trouble) => return Err(kindly(trouble)),
     };

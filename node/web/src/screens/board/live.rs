@@ -1,7 +1,8 @@
-//! A board's open connection: the rows as they change, the time, and what the loudspeaker has to say.
+//! A board's WebSocket connection, which pushes the current calls, the time and the announcements to speak.
 //!
-//! A board must never look alive when it is not. The connection is opened when there is a picture, and closed as soon as the cluster
-//! does not confirm that it is there; the page then says so, and tries the other nodes.
+//! A board must never look live when its data is stale. The connection is accepted only once the first frame
+//! has arrived, and is closed as soon as the cluster fails a liveness check. The page then reports the outage
+//! and tries the other nodes.
 
 use super::{Place, office};
 use crate::{
@@ -29,15 +30,15 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, interval, sleep, timeout};
 
-/// How often the browser is pinged and the clock looked at.
+/// How often the browser is pinged and the displayed clock is updated.
 const PING_EVERY: Duration = Duration::from_secs(4);
-/// A browser that answered no ping for so long is gone.
+/// The connection is closed if the browser has answered no ping for this long.
 const SILENCE_MAX: Duration = Duration::from_secs(14);
-/// How often the cluster is asked, and how long it may take: longer than electing a leader does. A node that was cut off from the
-/// others goes on showing what it knew.
+/// The interval of the cluster liveness check, followed by its timeout, which is longer than a leader
+/// election. The check is needed because a node cut off from the others would keep showing stale calls.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 const ASK_WITHIN: Duration = Duration::from_secs(6);
-/// How long a call blinks.
+/// How long a new call blinks, in milliseconds.
 const FRESH_MS: i64 = 30_000;
 
 pub async fn serve(
@@ -55,7 +56,8 @@ pub async fn serve(
         .on_upgrade(move |socket| follow(device, place, offset, board, watch, socket, stop)))
 }
 
-/// A board's frames from whichever side answers.
+/// A stream of board frames, which restarts when an office server switches between the cluster and its own
+/// replica.
 struct Watch {
     frames: BoardWatch,
     line: Line,
@@ -133,7 +135,8 @@ async fn follow(
             },
             "event": { "calls": spoken(&entries) },
         });
-        // Something comes every few seconds in any case: the script takes silence for a dead line.
+        // Send a message every few seconds even without changes, because the script treats silence as a dead
+        // connection.
         let text = if picture == shown { "{}".to_owned() } else { picture.to_string() };
         if down.send(Message::Text(text.into())).await.is_err() {
             return;
@@ -142,7 +145,7 @@ async fn follow(
     }
 }
 
-/// Called visitors first, the newest at the top; below them those who are at their windows.
+/// Renders the board's rows: called tickets first, newest on top, followed by the tickets being served.
 fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
     if entries.is_empty() {
         return html! { p.idle { (l.t("Ждите: ваш номер появится здесь", "Wait: your number will appear here")) } };
@@ -171,7 +174,8 @@ fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
     }
 }
 
-/// What is to be said now, in the order of calling. The script knows what it has said already.
+/// Returns the announcements for all called tickets, in call order. The script skips those that it has
+/// already spoken.
 fn spoken(entries: &[&BoardEntry]) -> Vec<Value> {
     entries
         .iter()
@@ -180,7 +184,8 @@ fn spoken(entries: &[&BoardEntry]) -> Vec<Value> {
         .collect()
 }
 
-/// What tells one call from another. Not its sequence: an office's machine and the cluster give the same call different ones.
+/// Returns a key that identifies a call. The sequence number cannot be used, because an office server and the
+/// cluster number the same call differently.
 fn name(entry: &BoardEntry) -> String {
     let ticket = entry.ticket.clone().unwrap_or_default();
     format!("{}:{}:{}:{}", ticket.day, ticket.number, entry.window, entry.calls)

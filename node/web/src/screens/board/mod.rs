@@ -1,7 +1,8 @@
-//! The hall board (R-Q3): which number goes to which window, never a name.
+//! The hall board (R-Q3), which shows the ticket numbers called to each window and never shows names.
 //!
-//! `/board?office=tikhaya&windows=1,2,3`; without windows it shows all. A board keeps what it was opened with, so that after a power
-//! cut `/board` is enough; `/board/setup` changes it.
+//! Its URL is `/board?office=tikhaya&windows=1,2,3`, and without `windows` it shows all of them. A board
+//! stores these parameters in a cookie, so opening `/board` is enough after a power cut. `/board/setup`
+//! changes them.
 
 mod live;
 
@@ -33,12 +34,12 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/board/live", get(live::serve))
 }
 
-/// What a board shows.
+/// A board's configuration: the office and the windows that it displays.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Place {
     office: String,
-    /// Numbers as somebody typed them: "1, 2, 3"; none: all.
+    /// The window numbers as typed, e.g. "1, 2, 3". If empty, all windows are displayed.
     windows: String,
 }
 

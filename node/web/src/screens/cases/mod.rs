@@ -1,5 +1,5 @@
-//! Cases after the reception: finding them, taking their steps, putting applicants right, and handing out what lies ready
-//! (R-C1, R-C2, R-C6).
+//! The pages for cases after reception: searching, performing steps, correcting applicants' data and handing
+//! out results (R-C1, R-C2, R-C6).
 
 mod applicant;
 pub mod catalogue;
@@ -29,7 +29,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(issued::routes())
 }
 
-/// Who works with cases through pages.
+/// The roles that may work with cases through these pages.
 pub const WORKERS: &[&str] = &["officer", "head"];
 
 pub async fn case(signed: &Signed, id: &str) -> Shown<v1::Case> {
@@ -37,13 +37,14 @@ pub async fn case(signed: &Signed, id: &str) -> Shown<v1::Case> {
     Ok(answer.case.unwrap_or_default())
 }
 
-/// Minutes that the office of a case is ahead of UTC. Whoever may read the case works there.
+/// Returns the UTC offset of a case's office, in minutes. It is taken from the user's own offices, because
+/// anyone who may read the case works there.
 pub fn offset(signed: &Signed, office: &str) -> i32 {
     let own = signed.me.works_in.iter().find(|own| own.code == office);
     own.map_or(0, |office| office.utc_offset_minutes)
 }
 
-/// Names of an office's people by their ids. Without them, pages show ids.
+/// Fetches the names of an office's people by id. On failure it returns an empty map, and pages show the ids.
 pub async fn people(signed: &Signed, office: &str) -> BTreeMap<String, String> {
     let request = v1::ListPeopleRequest { office: office.to_owned(), page_size: 500, ..Default::default() };
     let people = signed.call(request).await.map(|answer| answer.people).unwrap_or_default();
