@@ -1,8 +1,9 @@
-//! Where calls enter: to the shard if this node leads, else to the leader, again and again while that is safe.
+//! The gateway is the entry point for calls. It passes a call to a local shard if this node leads, forwards
+//! it to the leader otherwise, and retries while that is safe.
 //!
-//! A call belongs to its shard from the moment it is handed in, so a client whose future is dropped cancels nothing.
-//! An attempt known not to have been applied may be repeated with the same number; after an unknown outcome the next
-//! one has a larger number, and a later "not applied" stays unknown (three honest outcomes).
+//! The shard owns a call once it is submitted, so dropping the client's future cancels nothing. An attempt
+//! known not to have been applied may be repeated with the same attempt number. After an unknown outcome the
+//! number increases, and a later "not applied" is reported as unknown (rule "three honest outcomes").
 
 use crate::{
     call::{self, Answer, Call, CallResult, Cause, SystemCall, SystemResult},
@@ -26,9 +27,10 @@ use std::{
 };
 use tokio::time::timeout_at;
 
-/// Carries opaque calls to another node over the batched streams between peers.
+/// Sends opaque calls to another node over the batched peer streams.
 pub trait Forwarder: Send + Sync {
-    /// `deadline` bounds the wait here; what the far side needs to know of it is in the payload.
+    /// Sends `payload` to node `to` and returns its response. `deadline` limits only the local wait; the
+    /// receiver's deadline is part of the payload.
     fn forward(
         &self,
         to: NodeId,
@@ -52,11 +54,11 @@ struct Counters {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct GatewayFigures {
-    /// Calls handed to shards of this node.
+    /// Calls passed to this node's shards.
     pub local: u64,
     /// Calls sent to the leader.
     pub forwarded: u64,
-    /// Calls taken for other nodes.
+    /// Calls that other nodes forwarded to this one.
     pub received: u64,
     pub done: u64,
     pub refused: u64,
@@ -69,13 +71,14 @@ struct Inner {
     inboxes: Inboxes,
     proposer: Arc<dyn Proposer>,
     forwarder: Arc<dyn Forwarder>,
-    /// For the replicated feature level.
+    /// Provides the replicated feature level.
     reader: StateReader,
     clock: Clock,
     counters: Counters,
 }
 
-/// See the module. Cheap to clone.
+/// The entry point for calls: routes each one to the leader's shard and retries while that is safe. Cheap to
+/// clone.
 #[derive(Clone)]
 pub struct Gateway(Arc<Inner>);
 
@@ -90,7 +93,7 @@ impl Gateway {
         Self(Arc::new(Inner { inboxes, proposer, forwarder, reader, clock, counters: Counters::default() }))
     }
 
-    /// Carries a command to its entity and tells how it ended, by `call.deadline`.
+    /// Executes a command on its entity and returns the result no later than `call.deadline`.
     pub async fn call(&self, call: Call) -> CallResult {
         let kind = call.target.kind;
         let deadline = call.deadline;
@@ -104,7 +107,7 @@ impl Gateway {
         self.count(course::result(kind, answer))
     }
 
-    /// Carries a system operation; see [`Gateway::call`].
+    /// Executes a system operation, with the routing and retries of [`Gateway::call`].
     pub async fn system(&self, call: SystemCall) -> SystemResult {
         let entity = sys::key_of(&call.op);
         let origin = Origin { principal: call.principal, workstation: call.workstation };
@@ -138,7 +141,8 @@ impl Gateway {
         }
     }
 
-    /// Turns of each shard so far; all are woken every second, so one that stays the same is stuck.
+    /// Returns each shard's turn counter. Every shard is woken once a second, so a counter that stops
+    /// advancing indicates a stuck shard.
     pub fn shard_turns(&self) -> Vec<u64> {
         self.0.inboxes.iter().map(|inbox| inbox.turns.load(Ordering::Relaxed)).collect()
     }
@@ -169,7 +173,7 @@ impl Gateway {
         Ok(work)
     }
 
-    /// One call over as many attempts as are safe within its deadline.
+    /// Runs one call, retrying while that is safe and the deadline has not passed.
     async fn run(&self, work: &Arc<Work>, first_attempt: u32, deadline: Instant, trace: &str) -> Answer {
         let inner = &*self.0;
         let mut course = Course::new(first_attempt);
@@ -194,13 +198,13 @@ impl Gateway {
         }
     }
 
-    /// Until the role changes, at most `pause`.
+    /// Waits until this node's role changes, but no longer than `pause` or the deadline.
     async fn wait_for_change(&self, pause: Duration, deadline: Instant) {
         let mut roles = self.0.proposer.roles();
-        // Only what changes from now on counts; a change just missed costs one pause.
+        // Only later changes count. Missing a recent one costs one pause.
         roles.mark_unchanged();
         let until = (Instant::now() + pause).min(deadline);
-        // Either end will do: the loop looks at the role itself.
+        // The result does not matter, because the retry loop reads the role itself.
         let _changed_or_not = timeout_at(until.into(), roles.changed()).await;
     }
 
@@ -235,13 +239,14 @@ impl Gateway {
         self.0.counters.forwarded.fetch_add(1, Ordering::Relaxed);
         let answer = tokio::select! {
             answer = self.0.forwarder.forward(to, payload, deadline) => answer,
-            // A leader that hangs holds its connections open: the new leader may be asked with the same request id.
+            // A hung leader keeps its connections open. Stop waiting, and retry on the new leader with the
+            // same request id.
             () = self.another_leads(to) => Err(ForwardError::Unknown),
         };
         course::forwarded(answer)
     }
 
-    /// Until somebody else than `former` is known to lead.
+    /// Waits until a node other than `former` is known to lead.
     async fn another_leads(&self, former: NodeId) {
         let mut roles = self.0.proposer.roles();
         loop {
@@ -249,24 +254,26 @@ impl Gateway {
                 return;
             }
             if roles.changed().await.is_err() {
-                // The node goes down, and the call with it: what was sent may still be answered.
+                // The node is shutting down. Keep waiting, because the forwarded call may still get a
+                // response.
                 std::future::pending::<()>().await;
             }
         }
     }
 
-    /// A call another gateway sent here because it took this node for the leader. Never sent on.
+    /// Handles a call forwarded by a gateway that believes this node is the leader. It is never forwarded
+    /// again.
     async fn handle_forward(self, from: NodeId, payload: Bytes) -> Bytes {
         self.0.counters.received.fetch_add(1, Ordering::Relaxed);
         let answer = match WireIn::decode(&payload) {
             Ok(wire) => self.received(wire).await,
             Err(error) => {
                 tracing::warn!(from, %error, "a forwarded call cannot be read");
-                // A newer node speaks a newer form: nothing happened here.
+                // A newer node uses a newer format. Nothing was applied here.
                 Answer::NotApplied(Cause::Closed)
             }
         };
-        // An answer is far smaller than the bound; a peer that cannot read this says unknown.
+        // A response is far below the size limit. A peer that cannot decode it reports an unknown outcome.
         codec::encode_wire(&answer).unwrap_or_default()
     }
 
@@ -301,7 +308,7 @@ impl ForwardHandler for Gateway {
     }
 }
 
-/// The entity of a key, for callers that have only the key.
+/// Parses a storage key such as `case/<id>` into an entity reference.
 pub fn parse_entity(text: &str) -> Option<EntityRef> {
     entity_ref(&EntityKey::parse(text).ok()?)
 }

@@ -1,11 +1,12 @@
-//! The gate: which work is still accepted when disk space or power runs short.
+//! Admission control: decides which work is still accepted when disk space or power runs short.
 //!
-//! It is asked twice. On the leader every reason counts, whichever node a call came in by; request memory is asked
-//! first, so that finished work is still reported. Where a call comes in, only a shortage of that machine counts
-//! ([`Reason::is_local`]), because the caller can go to another node at once.
+//! It is checked in two places. The leader considers every reason, whichever node received the call; it first
+//! looks for a stored reply, so that finished requests still get their result. The receiving node considers
+//! only shortages of its own host ([`Reason::is_local`]), because the caller can switch to another node at
+//! once.
 //!
-//! Invariants: each reason has one level, set and lifted only by the keeper that watches it; the strictest level
-//! decides what is accepted.
+//! Invariants: each reason has one level, which only the background task that monitors it changes. The
+//! strictest level decides what is accepted.
 
 use crate::call::Cause;
 use okno_domain::command::Class;
@@ -15,15 +16,15 @@ use std::{
     sync::atomic::{AtomicU8, Ordering},
 };
 
-/// How much work is accepted.
+/// An admission level, from least to most restrictive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 #[repr(u8)]
 pub enum Level {
     #[default]
     Open = 0,
-    /// Work that was begun can be finished; nothing new begins.
+    /// Work in progress can be completed, but new work is rejected.
     Completions = 1,
-    /// Nothing is written. Reads go on.
+    /// All writes are rejected. Reads continue.
     Closed = 2,
 }
 
@@ -44,19 +45,19 @@ impl Level {
     }
 }
 
-/// What runs short. Of two equally strict reasons the first is reported.
+/// The resource that is running short. If two reasons have the same level, the first is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// This machine is about to go down.
+    /// This host is about to lose power.
     Power,
-    /// The disks of so many voters that the whole cluster is affected.
+    /// Disks are filling up on enough voters to affect the whole cluster.
     Disk,
 }
 
 impl Reason {
     pub const ALL: [Self; 2] = [Self::Power, Self::Disk];
 
-    /// Does it concern this machine alone, so that another node can take the call?
+    /// Returns true if the shortage affects only this host, so that another node can take the call.
     pub const fn is_local(self) -> bool {
         match self {
             Self::Power => true,
@@ -72,25 +73,25 @@ impl Reason {
     }
 }
 
-/// Why a call is not accepted here.
+/// The reason why this node rejects a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shut {
     pub cause: Cause,
-    /// For engineers.
+    /// A diagnostic message for engineers.
     pub detail: String,
 }
 
-/// The gate of one reason.
+/// The admission level and diagnostic message of one [`Reason`].
 #[derive(Debug, Default)]
 struct Leaf {
     level: AtomicU8,
     detail: Mutex<String>,
 }
 
-/// The gate. Set by keepers, asked by shards and by whatever receives calls.
+/// The node's admission control state. Background tasks set it; shards and request handlers check it.
 #[derive(Debug)]
 pub struct Intake {
-    /// In the order of [`Reason::ALL`].
+    /// One entry per reason, in the order of [`Reason::ALL`].
     leaves: [Leaf; Reason::ALL.len()],
 }
 
@@ -101,29 +102,30 @@ impl Default for Intake {
 }
 
 impl Intake {
-    /// What one reason allows from now on, until its keeper says otherwise.
+    /// Sets the admission level for one reason. It stays in force until it is set again.
     pub fn set(&self, reason: Reason, level: Level, detail: &str) {
         let leaf = self.leaf(reason);
         detail.clone_into(&mut leaf.detail.lock());
         leaf.level.store(level as u8, Ordering::Relaxed);
     }
 
-    /// What one reason allows.
+    /// Returns the admission level for one reason.
     pub fn level_of(&self, reason: Reason) -> Level {
         Level::of(self.leaf(reason).level.load(Ordering::Relaxed))
     }
 
-    /// What all of them allow.
+    /// Returns the strictest level of all reasons.
     pub fn level(&self) -> Level {
         Reason::ALL.into_iter().map(|reason| self.level_of(reason)).max().unwrap_or_default()
     }
 
-    /// Why a leader does not take in work of this class now.
+    /// Returns the cause for which the leader currently rejects work of this class, if any.
     pub fn refuses(&self, class: Class) -> Option<Cause> {
         self.strictest(class, |_| true).map(Reason::cause)
     }
 
-    /// Why a node does not take in a call of this class from its own clients now.
+    /// Returns the local shortage for which this node currently rejects its own clients' calls of this class,
+    /// if any.
     pub fn refuses_here(&self, class: Class) -> Option<Shut> {
         let reason = self.strictest(class, Reason::is_local)?;
         Some(Shut { cause: reason.cause(), detail: self.leaf(reason).detail.lock().clone() })
@@ -177,7 +179,7 @@ mod tests {
         assert_eq!(both(&intake), [Some(Cause::PowerFailing), None], "of two alike the first is told");
         intake.set(Reason::Disk, Level::Closed, "full");
         assert_eq!(both(&intake), [Some(Cause::DiskFull); 2]);
-        // The disk has room again; it does not open what power shut.
+        // Freeing disk space does not lift the restriction for power.
         intake.set(Reason::Disk, Level::Open, "");
         assert_eq!(both(&intake), [Some(Cause::PowerFailing), None]);
         assert_eq!((intake.level(), intake.level_of(Reason::Disk)), (Level::Completions, Level::Open));

@@ -1,4 +1,4 @@
-//! From rows to entities: how an activation begins and how queries read.
+//! Loads entities from storage, both for activations and for queries.
 
 use crate::{
     cell::{AnyCell, Cell, CellStart},
@@ -17,17 +17,17 @@ use okno_storage::{
     state::{StateReader, StateView, StoredEntity},
 };
 
-/// An entity with where its history stands.
+/// An entity's state, together with its last commit and its timers.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LoadedState<E> {
     pub state: E,
     pub head: CommitId,
-    /// Log index of its last commit.
+    /// The log index of the entity's last commit.
     pub head_index: u64,
     pub timers: Vec<TimerKey>,
 }
 
-/// Loads an entity of a known kind. `None`: it has no commits.
+/// Loads an entity of kind `E`. Returns `None` if it has no commits.
 pub fn load_state<E: Registered>(
     view: &StateView,
     this: &EntityRef,
@@ -37,9 +37,9 @@ pub fn load_state<E: Registered>(
     from_stored::<E>(&this.id, &stored).map(Some).map_err(|error| unreadable(&key, &error))
 }
 
-/// An entity with only those parts loaded whose names lie in the ranges `[from, to)` that `which` gives, and the log
-/// index of its last commit. For readers that need no more and never ask it about the rest. `None`: it has no
-/// commits.
+/// Loads an entity partially: only the parts whose names fall in the ranges `[from, to)` returned by `which`.
+/// The caller must not query the entity about other parts. Returns the entity and the log index of its last
+/// commit, or `None` if it has no commits.
 pub fn load_share<E: Registered>(
     view: &StateView,
     this: &EntityRef,
@@ -87,7 +87,7 @@ pub(crate) fn from_stored<E: Registered>(
     })
 }
 
-/// A record that storage vouches for and this binary cannot read.
+/// Converts a failure to decode a record with a valid checksum into a storage error.
 pub fn unreadable(key: &EntityKey, error: &CodecError) -> StorageError {
     match error {
         CodecError::Newer { kind, version } => StorageError::Newer { kind: *kind, version: *version },
@@ -97,22 +97,23 @@ pub fn unreadable(key: &EntityKey, error: &CodecError) -> StorageError {
     }
 }
 
-/// What an activation begins with.
+/// The result of loading an entity for activation.
 pub enum Loaded {
     Cell(Box<dyn AnyCell>),
-    /// Closed after repeated panics until an operator releases it, for this reason.
+    /// The entity is quarantined after repeated panics, until an operator releases it. Holds the reason.
     Quarantined(String),
-    /// There is no such kind in this binary, or its rows cannot be read: the entity's own trouble.
+    /// This binary does not know the entity's kind or cannot decode its rows. The fault affects only this
+    /// entity.
     Unusable(String),
 }
 
-/// Makes cells. Production reads storage; tests supply entities of their own.
+/// Creates cells. Production loads them from storage; tests supply their own entities.
 pub trait CellFactory: Send + Sync + 'static {
-    /// `Err`: storage itself failed, and the node cannot go on.
+    /// Loads the cell for `key`. `Err` means that storage itself failed, which is fatal for the node.
     fn load(&self, key: &EntityKey, term: u64) -> Result<Loaded, StorageError>;
 }
 
-/// The factory over the applied state.
+/// A [`CellFactory`] that loads cells from the applied state.
 pub struct StorageCells {
     reader: StateReader,
 }
@@ -145,7 +146,8 @@ impl CellFactory for StorageCells {
     }
 }
 
-/// The cell of an entity as it stands in a view. The inner `Err` is the entity's own trouble.
+/// Builds an entity's cell from a state view. The outer `Err` is a storage failure; the inner `Err` affects
+/// only this entity.
 pub fn cell_of<E: Registered>(
     view: &StateView,
     this: EntityRef,
@@ -154,7 +156,7 @@ pub fn cell_of<E: Registered>(
     let Ok(key) = entity_key(&this) else { return Ok(Err("not an entity key".into())) };
     let floor_ms = view.mark()?.time_ms;
     let stored = view.entity(&key)?;
-    // `load` is the domain's code over stored bytes: its panic is the entity's trouble like any other.
+    // `load` runs domain code on stored bytes, so a panic in it is this entity's fault like any other.
     let loaded = std::panic::catch_unwind(|| {
         stored.as_ref().map(|stored| from_stored::<E>(&this.id, stored)).transpose()
     });

@@ -1,15 +1,15 @@
-//! Quality marks of a period, from their index alone.
+//! Reads the quality ratings of a period from their index, without loading entities.
 
 use crate::query::{Snapshot, after_prefix};
 use jiff::civil::Date;
 use okno_domain::{mark::Listed, rows::Table};
 use okno_storage::error::StorageError;
 
-/// Rows that are in memory at a time.
+/// The number of index rows held in memory at a time.
 const BATCH: usize = 4_096;
 
 impl Snapshot {
-    /// Shows each mark that was given for an office's cases on these days, both included.
+    /// Calls `see` for each rating given for an office's cases between two dates, inclusive.
     pub fn each_mark(
         &self,
         office: &str,

@@ -1,5 +1,6 @@
-//! Places in lists whose keys spell names and telephone numbers. Page tokens carry a place in clear, and stand in addresses and
-//! logs: so there it is told by the case, and by which of its rows in the list it is.
+//! Masks the cursors of lists whose index keys contain names or telephone numbers. Page tokens are not
+//! encrypted and appear in URLs and logs, so a masked cursor holds only the case and the position of the row
+//! among that case's rows in the index.
 
 use crate::{
     query::{ListCursor, Snapshot},
@@ -8,13 +9,13 @@ use crate::{
 use okno_domain::{case::Case, exchange::sha256, rows::Table};
 use okno_storage::{commit::EntityKey, error::StorageError};
 
-/// The keys of this table spell personal data.
+/// Returns true if the keys of this table contain personal data.
 pub(crate) const fn is_personal(table: Table) -> bool {
     matches!(table, Table::CaseByName | Table::CaseByPhone)
 }
 
 impl Snapshot {
-    /// A place as a token may carry it. `None`: the case has no such row.
+    /// Masks a cursor so that it is safe to put in a page token. Returns `None` if the case has no such row.
     pub(crate) fn hide(&self, table: Table, place: &ListCursor) -> Result<Option<ListCursor>, StorageError> {
         let places = self.places(table, &place.entity)?;
         let number = places.iter().position(|key| *key == place.key);
@@ -23,7 +24,8 @@ impl Snapshot {
             .map(|number| ListCursor { key: vec![number, proof(&place.key)], entity: place.entity.clone() }))
     }
 
-    /// The place that was hidden. `None`: the applicants were corrected meanwhile, and the row is no longer there.
+    /// Restores a masked cursor. Returns `None` if the row no longer exists because the applicants' data was
+    /// corrected.
     pub(crate) fn reveal(
         &self,
         table: Table,
@@ -35,7 +37,7 @@ impl Snapshot {
         Ok(found.map(|key| ListCursor { key, entity: hidden.entity.clone() }))
     }
 
-    /// The keys of a case in this table, in their order.
+    /// Returns a case's index keys in `table`, in key order.
     fn places(&self, table: Table, entity: &str) -> Result<Vec<Vec<u8>>, StorageError> {
         let Some(this) = EntityKey::parse(entity).ok().and_then(|key| entity_ref(&key)) else {
             return Ok(Vec::new());
@@ -45,7 +47,8 @@ impl Snapshot {
     }
 }
 
-/// One byte notices nearly every correction, and is far too little to guess a name by.
+/// Returns a one-byte checksum of a key. It detects nearly every correction and is far too short to reveal a
+/// name.
 fn proof(key: &[u8]) -> u8 {
     sha256(key)[0]
 }

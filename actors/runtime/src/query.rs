@@ -1,6 +1,6 @@
-//! Reads of the applied state for the node's services. Plain functions over one point-in-time view each. The caller
-//! settles the consistency first (reads name their consistency); every answer says at which index it was true.
-//! Several reads that must agree go through one [`Snapshot`].
+//! Read queries over the applied state, for the node's services. Each query reads one point-in-time view and
+//! reports the applied index of that view. The caller establishes the consistency it needs beforehand (rule
+//! "reads name their consistency"). Reads that must agree with each other share one [`Snapshot`].
 
 use crate::{
     codec::{self, What},
@@ -32,59 +32,61 @@ use std::sync::Arc;
 use tokio::sync::broadcast;
 use uuid::{NoContext, Timestamp, Uuid};
 
-/// Rows a list looks at for one page at most, so that a filter that matches little cannot read everything: the
-/// page then comes back short, with a place to go on from.
+/// The maximum number of index rows scanned for one page. It stops a selective filter from reading the whole
+/// index: the page is returned short, with a cursor.
 const SCAN_ROWS_MAX: usize = 2_048;
-/// Journal entries searched for the time of one quarantine: as many as [`QUARANTINES_MAX`] entities make with one
-/// each, in pages that bound memory.
+/// The number of journal pages searched for the start time of a quarantine. It covers one entry for each of
+/// [`QUARANTINES_MAX`] entities; paging bounds memory.
 const QUARANTINE_PAGES_MAX: usize = QUARANTINES_MAX / QUARANTINE_PAGE;
 const QUARANTINE_PAGE: usize = 1_024;
 
-/// Which cases a list holds, each in the order of one index.
+/// Selects the cases of a list. Each variant is served by one index, which determines the order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CaseFilter {
-    /// By one of the applicants' identifiers (R-C6), oldest first.
+    /// Cases with this applicant identifier (R-C6), oldest first.
     Applicant(ApplicantKey),
-    /// Oldest first.
+    /// An office's cases, oldest first.
     Office(String),
-    /// Without an office: office by office; within one, oldest first.
+    /// Cases in this state, oldest first. If `office` is `None`, they are listed office by office.
     State { state: State, office: Option<String> },
-    /// Running deadlines on days from `from` to `to`, both included, the earliest first (R-C2).
+    /// Cases with a running deadline between `from` and `to` inclusive, earliest first (R-C2).
     Deadline { from: Date, to: Date, office: Option<String> },
     /// The accepted case with this number.
     Number(CaseNumber),
-    /// By an applicant's name, newest first for each name.
+    /// Cases with a matching applicant name, newest first for each name.
     Name { office: String, name: TypedName },
-    /// By the last digits of an applicant's telephone number ([`okno_domain::typed::phone_key`]), newest first.
+    /// Cases that match the last digits of an applicant's telephone number
+    /// ([`okno_domain::typed::phone_key`]), newest first.
     Phone { office: String, phone: String },
-    /// Those that this person works on, oldest first.
+    /// Cases assigned to this officer, oldest first.
     Officer(String),
 }
 
-/// A place in a list: behind this row. In lists by name and telephone `key` is made by [`Snapshot::hide`].
+/// A pagination cursor: the next page starts after this index row. In lists by name or telephone, `key` is
+/// masked by [`Snapshot::hide`].
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ListCursor {
     pub key: Vec<u8>,
     pub entity: String,
 }
 
-/// Something read, and how current it is.
+/// A value read from the applied state, with the log indexes that show how current it is.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Read<T> {
     pub value: T,
     /// Log index of the entity's last commit.
     pub head_index: u64,
-    /// Everything up to this index was applied when it was read.
+    /// The node's applied index at the time of the read.
     pub applied_index: u64,
 }
 
-/// One page of a list.
+/// One page of a case list.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CasePage {
     pub cases: Vec<Read<Case>>,
-    /// `None`: the list ends here.
+    /// The cursor of the next page, or `None` on the last page.
     pub next: Option<ListCursor>,
-    /// The place to go on from is no longer there: the list must be read anew.
+    /// True if the cursor's row no longer exists, so the client must restart the list.
     pub lost: bool,
     pub applied_index: u64,
 }
@@ -93,14 +95,14 @@ pub struct CasePage {
 #[derive(Debug, Clone, PartialEq)]
 pub struct HistoryEntry {
     pub index: u64,
-    /// When it was decided: in the office, if that was alone.
+    /// The time of the decision. For an offline action it is the time at the office.
     pub time_ms: i64,
     pub commit: CommitId,
     pub origin: Origin,
     pub events: Vec<AnyEvent>,
 }
 
-/// One thing that the cluster did by itself or was told to do, and that the journal keeps.
+/// One journal entry of a system entity: an operation by the cluster itself or by an administrator.
 #[derive(Debug, Clone, PartialEq)]
 pub struct OwnHistoryEntry {
     pub index: u64,
@@ -109,22 +111,22 @@ pub struct OwnHistoryEntry {
     pub events: Vec<OwnEvent>,
 }
 
-/// One applied log entry that moved an entity, for watchers.
+/// An applied log entry that changed an entity, as delivered to watchers.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
     pub index: u64,
-    /// Replicated time: it never goes back from one change to the next.
+    /// Replicated time, which never decreases from one change to the next.
     pub time_ms: i64,
-    /// When it was decided: days earlier, if an office did that alone.
+    /// The time of the decision. For an offline action it can be days before `time_ms`.
     pub decided_ms: i64,
-    /// Absent for entities of the cluster itself.
+    /// The changed entity, or `None` for a system entity.
     pub entity: Option<EntityRef>,
     pub key: EntityKey,
     pub origin: Origin,
     pub events: Vec<AnyEvent>,
 }
 
-/// A stretch of the journal.
+/// A contiguous range of the journal.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Changes {
     pub changes: Vec<Change>,
@@ -132,26 +134,26 @@ pub struct Changes {
     pub through: u64,
 }
 
-/// What can be said of any entity (`oknoctl entity show`).
+/// Diagnostic information about an entity of any kind (`oknoctl entity show`).
 #[derive(Debug, Clone, PartialEq)]
 pub struct EntityInfo {
     pub key: EntityKey,
-    /// Absent: it has no commits.
+    /// The id and log index of the last commit, or `None` if there are no commits.
     pub head: Option<(CommitId, u64)>,
     pub parts: usize,
-    /// Bytes of its root and parts.
+    /// The total size of the root and parts, in bytes.
     pub bytes: usize,
     pub timers: Vec<TimerKey>,
-    /// Reason of its quarantine.
+    /// The reason for the quarantine, if the entity is quarantined.
     pub quarantine: Option<String>,
     /// Replicated time at which the quarantine began.
     pub quarantined_ms: Option<i64>,
-    /// Messages waiting for it, at most 100.
+    /// Up to 100 outbox messages addressed to the entity.
     pub waiting: Vec<Message>,
     pub applied_index: u64,
 }
 
-/// See the module. Cheap to clone.
+/// A handle for reading this node's applied state. Each query uses one point-in-time view. Cheap to clone.
 #[derive(Clone)]
 pub struct Query {
     reader: StateReader,
@@ -168,30 +170,32 @@ impl Query {
         Self { reader, worlds, watchers }
     }
 
-    /// Applied index and replicated time.
+    /// Returns the applied index and the replicated time.
     pub fn applied(&self) -> (u64, i64) {
         self.reader.applied()
     }
 
-    /// A request id for this node's own calls, made from replicated time: a wrong machine clock cannot put it outside
-    /// the window of ids that the cluster accepts.
+    /// Creates a request id for this node's own calls. It is based on replicated time, so a wrong host clock
+    /// cannot put it outside the window of ids that the cluster accepts.
     pub fn request_id(&self) -> Uuid {
         let now_ms = u64::try_from(self.applied().1).unwrap_or(0);
         let nanos = u32::try_from(now_ms % 1_000).unwrap_or(0) * 1_000_000;
         Uuid::new_v7(Timestamp::from_unix(NoContext, now_ms / 1_000, nanos))
     }
 
-    /// Slices as they apply on this node. A receiver that lags goes on with [`Query::changes`].
+    /// Subscribes to the slices applied on this node. A receiver that lags catches up with
+    /// [`Query::changes`].
     pub fn subscribe(&self) -> broadcast::Receiver<Arc<AppliedSlice>> {
         self.watchers.subscribe()
     }
 
-    /// Catalogue and directory as applied.
+    /// Returns the applied catalogue and directory.
     pub fn world(&self) -> Arc<World> {
         self.worlds.last()
     }
 
-    /// The same, with a directory that is no older than the snapshot's: a view may show a commit before apply has told of it.
+    /// Returns the catalogue and a directory at least as new as the snapshot's. This is needed because a view
+    /// can show a commit before the apply thread has announced it.
     pub fn world_of(&self, snapshot: &Snapshot) -> Result<Arc<World>, StorageError> {
         let this = EntityRef { kind: Kind::Directory, id: okno_domain::directory::ENTITY_ID.to_owned() };
         if let Ok(key) = entity_key(&this)
@@ -202,7 +206,7 @@ impl Query {
         self.worlds.current()
     }
 
-    /// A consistent view of this moment. It pins resources: hold it briefly.
+    /// Takes a consistent point-in-time view. It pins storage resources, so hold it briefly.
     pub fn snapshot(&self) -> Result<Snapshot, StorageError> {
         Snapshot::of(self.reader.view())
     }
@@ -211,7 +215,7 @@ impl Query {
         self.snapshot()?.entity(id)
     }
 
-    /// The queue of an office, with the parts in this share only.
+    /// Loads an office's queue with only the parts that `share` selects.
     pub fn queue(&self, office: &str, share: Share) -> Result<Option<Read<Queue>>, StorageError> {
         self.snapshot()?.queue(office, share)
     }
@@ -225,8 +229,9 @@ impl Query {
         self.snapshot()?.list_cases(filter, after, limit)
     }
 
-    /// Looks at the next `limit` cases of all offices; tells which of them lack what came with a later feature level (a
-    /// number, rows by names and officer), and the place behind them. `None`: these were the last.
+    /// Scans the next `limit` cases of all offices for those that lack data introduced by a later feature
+    /// level (a number, or index rows by name and officer). Returns their ids and the next cursor, which is
+    /// `None` on the last page.
     pub fn outdated_cases(
         &self,
         after: Option<&ListCursor>,
@@ -235,8 +240,8 @@ impl Query {
         self.snapshot()?.outdated_cases(after, limit)
     }
 
-    /// Looks at the next `limit` cases whose days a calendar may move; tells which of them were counted by another one than
-    /// that of now, and the place behind them. `None`: these were the last.
+    /// Scans the next `limit` cases with calendar-dependent deadlines for those computed with a superseded
+    /// calendar. Returns their ids and the next cursor, which is `None` on the last page.
     pub fn miscounted_cases(
         &self,
         after: Option<&ListCursor>,
@@ -245,7 +250,7 @@ impl Query {
         self.snapshot()?.miscounted_cases(&self.world(), after, limit)
     }
 
-    /// History of an entity behind log index `after`, oldest first.
+    /// Returns an entity's history after log index `after`, oldest first.
     pub fn history(
         &self,
         entity: &EntityRef,
@@ -255,12 +260,12 @@ impl Query {
         self.snapshot()?.history(entity, after, limit)
     }
 
-    /// What the journal keeps of the cluster's own entities before log index `before`, newest first.
+    /// Returns the history of system entities before log index `before`, newest first.
     pub fn own_history(&self, before: u64, limit: usize) -> Result<Vec<OwnHistoryEntry>, StorageError> {
         self.snapshot()?.own_history(before, limit)
     }
 
-    /// The last note on power; none: there never was one, and all is well.
+    /// Returns the latest power note. `None` means that no node has ever reported a power problem.
     pub fn power_note(&self) -> Result<Option<PowerNote>, StorageError> {
         let key = own_key(POWER_ENTITY);
         let Some(row) = self.snapshot()?.view.last_of(&key)? else { return Ok(None) };
@@ -271,7 +276,7 @@ impl Query {
         }
     }
 
-    /// The journal behind log index `after`; looks at `limit` entries.
+    /// Returns the changes among the next `limit` journal entries after log index `after`.
     pub fn changes(&self, after: u64, limit: usize) -> Result<Changes, StorageError> {
         self.snapshot()?.changes(after, limit)
     }
@@ -280,18 +285,18 @@ impl Query {
         self.snapshot()?.entity_info(key)
     }
 
-    /// Quarantined entities and why.
+    /// Returns the quarantined entities with their reasons.
     pub fn quarantines(&self, limit: usize) -> Result<Vec<(EntityKey, String)>, StorageError> {
         self.snapshot()?.view.quarantines(limit)
     }
 
-    /// How many messages were buried, at most `limit`.
+    /// Counts dead letters, up to `limit`.
     pub fn dead_letters(&self, limit: usize) -> Result<usize, StorageError> {
         Ok(self.snapshot()?.view.dead_letters(None, limit)?.len())
     }
 }
 
-/// Reads that agree with each other.
+/// A point-in-time view of the applied state. All reads through it are consistent with each other.
 pub struct Snapshot {
     pub(crate) view: StateView,
     pub applied_index: u64,
@@ -305,8 +310,8 @@ impl Snapshot {
         Ok(Self { view, applied_index: mark.index, time_ms: mark.time_ms })
     }
 
-    /// A body as it was kept, proven by its SHA-256 against the row's and the reference's (R-I2). `None`: it is not there,
-    /// or no longer.
+    /// Reads a stored payload and verifies its SHA-256 against both the row and the reference (R-I2). Returns
+    /// `None` if it was never stored or has been removed.
     pub fn body(&self, body: &BodyRef) -> Result<Option<Bytes>, StorageError> {
         let Ok(holder) = entity_key(&body.holder) else { return Ok(None) };
         let Row { table, key } = rows::body(body.number);
@@ -318,7 +323,7 @@ impl Snapshot {
         }
     }
 
-    /// An entity by its id within its kind.
+    /// Loads the entity of kind `E` with this id.
     pub fn entity<E: Registered>(&self, id: &str) -> Result<Option<Read<E>>, StorageError> {
         let this = EntityRef { kind: E::KIND, id: id.to_owned() };
         let loaded = load_state::<E>(&self.view, &this)?;
@@ -329,7 +334,7 @@ impl Snapshot {
         }))
     }
 
-    /// The queue of an office, with the parts in this share only.
+    /// Loads an office's queue with only the parts that `share` selects.
     pub fn queue(&self, office: &str, share: Share) -> Result<Option<Read<Queue>>, StorageError> {
         let this = EntityRef { kind: Kind::Queue, id: office.to_owned() };
         let loaded = load_share::<Queue>(&self.view, &this, |root| share.stretches(root))?;
@@ -485,7 +490,8 @@ impl Snapshot {
         Ok(info)
     }
 
-    /// When an entity was last quarantined. The row of a quarantine holds only its reason; the journal has the time.
+    /// Returns when an entity was last quarantined. The quarantine row holds only the reason, so the time
+    /// comes from the journal.
     fn quarantined_ms(&self, key: &EntityKey) -> Result<Option<i64>, StorageError> {
         let keeper = own_key(QUARANTINE_ENTITY);
         let (mut after, mut last) = (0, None);
@@ -505,17 +511,17 @@ impl Snapshot {
                 _ => return Ok(last),
             }
         }
-        // Too many entries to search for a time: none is better than an outdated one.
+        // The search limit was reached. Report no time rather than a possibly outdated one.
         Ok(None)
     }
 }
 
-/// The key of one of the cluster's own entities.
+/// Returns the key of a system entity.
 fn own_key(name: &str) -> EntityKey {
     EntityKey::parse(name).expect("names of system entities are well-formed")
 }
 
-/// Who was behind a journal row.
+/// Returns the principal and workstation that caused a journal entry.
 pub(crate) fn origin(row: &JournalEntry) -> Origin {
     let (kind, id) = row.principal.split_once('/').unwrap_or(("", &row.principal));
     Origin {
@@ -537,7 +543,7 @@ pub(crate) fn events(kind: Kind, key: &EntityKey, row: &JournalEntry) -> Result<
     })
 }
 
-/// The index that answers a filter, and the range of keys in it.
+/// Returns the index table and key range that serve a filter.
 fn range(filter: &CaseFilter) -> (Table, Vec<u8>, Vec<u8>) {
     let prefix = |table, from: Vec<u8>| {
         let to = after_prefix(&from);
@@ -565,7 +571,7 @@ fn range(filter: &CaseFilter) -> (Table, Vec<u8>, Vec<u8>) {
     }
 }
 
-/// Checks what the range alone does not decide.
+/// Applies the conditions of a filter that its key range does not enforce.
 fn matches(filter: &CaseFilter, key: &[u8]) -> bool {
     match filter {
         CaseFilter::Deadline { office: Some(office), .. } => {
@@ -582,7 +588,8 @@ fn matches(filter: &CaseFilter, key: &[u8]) -> bool {
     }
 }
 
-/// A case whose applicants share a name or a telephone has several rows in such a list, and is shown at the first.
+/// Returns true if `key` is the case's first matching row. A case whose applicants share a name or telephone
+/// number has several matching rows but must be listed only once.
 fn is_first(case: &Case, table: Table, (from, to): (&[u8], &[u8]), filter: &CaseFilter, key: &[u8]) -> bool {
     let places = case.places_in(table);
     let mut found =
@@ -590,7 +597,7 @@ fn is_first(case: &Case, table: Table, (from, to): (&[u8], &[u8]), filter: &Case
     found.next().is_some_and(|first| first == key)
 }
 
-/// The first key behind every key that begins with `prefix`.
+/// Returns the smallest key greater than every key that starts with `prefix`.
 pub(crate) fn after_prefix(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {
@@ -599,6 +606,6 @@ pub(crate) fn after_prefix(prefix: &[u8]) -> Vec<u8> {
             return end;
         }
     }
-    // Only an empty prefix or one of 0xff bytes comes here; row keys are shorter than this.
+    // Only an empty or all-0xff prefix gets here. Row keys are shorter than this bound.
     vec![u8::MAX; 64]
 }

@@ -1,4 +1,5 @@
-//! Puts the pieces together: shards on their arbiters, courier, scanner, watchdog, gateway, queries.
+//! Assembles the runtime: shards on their arbiters, the courier, the timer scanner, the watchdog, the gateway
+//! and queries.
 
 use crate::{
     call::Answer,
@@ -45,23 +46,26 @@ use std::{
 use tokio::sync::{broadcast, mpsc, oneshot};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// Called when this node cannot go on: damaged data close the node; otherwise the process ends and this does not return.
+/// The callback for fatal errors. Corrupt data closes the node; any other error ends the process, and the
+/// callback does not return.
 pub type Fatal = Arc<dyn Fn(End) + Send + Sync>;
 
-/// Applied messages and timers that may wait for courier or scanner; beyond, these read storage again.
+/// The maximum number of applied messages or timers queued for the courier or the scanner. On overflow that
+/// task rescans storage.
 const FEED_MAX: usize = 16_384;
-/// Slices a slow watcher may be behind before it has to read the journal.
+/// The number of slices that a slow watcher may lag before it has to read the journal.
 const WATCH_SLICES: usize = 1_024;
-/// A shard that made no turn in so many seconds is stuck: the process ends.
+/// The number of seconds without a turn after which a shard counts as stuck and the process exits.
 const STUCK_AFTER: u32 = 10;
 
 #[derive(Clone)]
 pub struct RuntimeSettings {
     pub node_id: u64,
-    /// Of the cluster: higher after a restore or a recovery.
+    /// The cluster's generation, which increases after a restore or a recovery.
     pub generation: Generation,
     pub actors: ActorsSection,
-    /// Of every shard, but for what `actors` says: `idle_ms` and `resident_max`, which the shards share.
+    /// The settings of every shard. `idle_ms` and `resident_max` are overridden from `actors`; the latter is
+    /// divided among the shards.
     pub shard: ShardSettings,
     pub fatal: Fatal,
 }
@@ -78,7 +82,7 @@ impl RuntimeSettings {
     }
 }
 
-/// Why the runtime did not start.
+/// An error that prevented the runtime from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum RuntimeError {
     #[error(transparent)]
@@ -87,7 +91,7 @@ pub enum RuntimeError {
     Threads(#[from] std::io::Error),
 }
 
-/// Asks for operations of the cluster itself, as `node/<id>`.
+/// Submits system operations on behalf of the node itself, as the principal `node/<id>`.
 #[derive(Clone)]
 pub struct Own {
     inboxes: Inboxes,
@@ -102,22 +106,22 @@ impl Own {
     }
 }
 
-/// Figures of all parts, for metrics.
+/// Metrics of all parts of the runtime.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RuntimeFigures {
     pub gateway: GatewayFigures,
     pub shards: Vec<ShardFigures>,
     pub courier: CourierFigures,
     pub timers: TimerFigures,
-    /// Entities with messages waiting, and the deepest.
+    /// The number of entities with a message backlog, and the length of the longest backlog.
     pub message_depths: (usize, u32),
 }
 
-/// What a node holds of its running runtime.
+/// The node's handle to its running runtime.
 pub struct RuntimeHandle {
     pub gateway: Gateway,
     pub query: Query,
-    /// Leases of deliveries, and questions to the leader about them.
+    /// Manages delivery leases on the leader, and sends requests about them to the leader.
     pub channels: Keeper,
     listener: Arc<Listener>,
     shards: Mutex<Shards>,
@@ -132,8 +136,9 @@ pub struct RuntimeHandle {
 pub struct Runtime;
 
 impl Runtime {
-    /// Starts everything. Must be called within a multi-thread tokio runtime; the actor threads are its own.
-    /// Register [`RuntimeHandle::listener`] and [`RuntimeHandle::forward_handler`] with the cluster right after.
+    /// Starts the runtime. It must be called inside a multi-thread tokio runtime; the actors get their own
+    /// threads. Register [`RuntimeHandle::listener`] and [`RuntimeHandle::forward_handler`] with the cluster
+    /// immediately afterwards.
     pub fn start(
         settings: RuntimeSettings,
         proposer: Arc<dyn Proposer>,
@@ -144,7 +149,7 @@ impl Runtime {
         Self::start_with(settings, proposer, reader, forwarder, cells)
     }
 
-    /// The same, with cells from another factory.
+    /// Starts the runtime like [`Runtime::start`], with a custom cell factory.
     pub fn start_with(
         settings: RuntimeSettings,
         proposer: Arc<dyn Proposer>,
@@ -276,17 +281,17 @@ impl Runtime {
 }
 
 impl RuntimeHandle {
-    /// To be told of everything that is applied.
+    /// Returns the listener that must be notified of every applied slice.
     pub fn listener(&self) -> Arc<dyn ApplyListener> {
         Arc::clone(&self.listener) as _
     }
 
-    /// For what the node itself asks of the cluster.
+    /// Returns a handle for submitting the node's own system operations.
     pub fn own(&self) -> Own {
         self.own.clone()
     }
 
-    /// To be given calls that other nodes forward.
+    /// Returns the handler for calls forwarded by other nodes.
     pub fn forward_handler(&self) -> Arc<dyn ForwardHandler> {
         Arc::new(Forwards { keeper: self.channels.clone(), gateway: self.gateway.clone() })
     }
@@ -301,7 +306,7 @@ impl RuntimeHandle {
         }
     }
 
-    /// Ends everything. Leadership should have been handed over before: callers still waiting are answered unknown.
+    /// Stops the runtime. Transfer leadership first, because callers that still wait get an unknown outcome.
     pub async fn shutdown(self) {
         self.stop.cancel();
         self.tasks.wait().await;
@@ -320,7 +325,7 @@ struct Sinks {
 }
 
 impl ShardSinks for Sinks {
-    // Courier and scanner end before the shards only at shutdown, when nobody needs to know any more.
+    // The courier and the scanner stop before the shards only at shutdown, when the results no longer matter.
     fn delivered(&self, key: MessageKey, answer: Answer) {
         let _closed = self.courier.send(courier::Event::Delivered(key, answer));
     }
@@ -330,12 +335,13 @@ impl ShardSinks for Sinks {
     }
 
     fn system(&self, op: SystemOp) {
-        // The next failure asks again.
+        // If this request is lost, the entity's next failure repeats it.
         drop(self.own.ask(op));
     }
 }
 
-/// The bounded way from the apply thread to a task: beyond [`FEED_MAX`] it says once that something was missed.
+/// A bounded queue from the apply thread to a task. Beyond [`FEED_MAX`] it drops events and sends a single
+/// "missed" event.
 pub struct Feed<E> {
     pub events: mpsc::UnboundedSender<E>,
     state: Arc<FeedState>,
@@ -360,10 +366,10 @@ impl<E> Feed<E> {
         }
     }
 
-    /// Called on the apply thread.
+    /// Queues an event that holds `count` items, or `missed` on overflow. Called on the apply thread.
     fn push(&self, count: usize, event: impl FnOnce() -> E, missed: E) {
         let before = self.state.waiting.fetch_add(count, Ordering::AcqRel);
-        // A closed queue: the node is going down.
+        // The queue is closed only at shutdown.
         if before <= FEED_MAX {
             let _closed = self.events.send(event());
             return;
@@ -374,18 +380,18 @@ impl<E> Feed<E> {
         }
     }
 
-    /// Called by the task for each event it takes from the feed.
+    /// Releases the capacity of `count` items. The task calls it for each event that it receives.
     pub fn taken(&self, count: usize) {
         self.state.waiting.fetch_sub(count, Ordering::AcqRel);
     }
 
-    /// Called by the task before it reads storage again.
+    /// Clears the overflow flag. The task calls it before it rescans storage.
     pub fn caught_up(&self) {
         self.state.missed.store(false, Ordering::Release);
     }
 }
 
-/// What a leader's courier and scanner need to know of an applied slice.
+/// The changes in an applied slice that concern the leader's courier and timer scanner.
 #[derive(Debug, Default)]
 pub struct Moved {
     pub sent: Vec<Message>,
@@ -394,7 +400,8 @@ pub struct Moved {
     pub quarantine: bool,
 }
 
-/// Takes in a slice before callers are answered: from now on nobody gets an older catalogue or directory.
+/// Extracts the changes in an applied slice, and invalidates the cached catalogue and directory if the slice
+/// changed them. It runs before callers get their responses, so no later read sees an older version.
 pub fn moved(slice: &AppliedSlice, leading: bool, worlds: &Worlds) -> Moved {
     let mut out = Moved::default();
     for entry in &slice.entries {
@@ -413,7 +420,7 @@ pub fn moved(slice: &AppliedSlice, leading: bool, worlds: &Worlds) -> Moved {
     out
 }
 
-/// What the apply thread tells the runtime.
+/// Passes the apply thread's notifications to the courier, the scanner and watchers.
 struct Listener {
     proposer: Arc<dyn Proposer>,
     worlds: Arc<Worlds>,
@@ -437,19 +444,21 @@ impl ApplyListener for Listener {
             let _closed = self.courier.events.send(courier::Event::QuarantineMoved);
             let _closed = self.scanner.events.send(timers::Event::QuarantineMoved);
         }
-        // No watcher is no error.
+        // Having no watchers is not an error.
         let _nobody = self.watchers.send(Arc::clone(slice));
     }
 
     fn installed(&self, index: u64) {
-        // Courier and scanner run only on a leader, which installs no copies, and read storage when they begin.
+        // The courier and the scanner need no notification: they run only on a leader, which installs no
+        // snapshots, and they scan storage when they start.
         self.worlds.require(index);
         let slice = AppliedSlice { first: index, last: index, ..AppliedSlice::default() };
         let _nobody = self.watchers.send(Arc::new(slice));
     }
 }
 
-/// Wakes everybody when leadership changes; shards look at the role themselves.
+/// Notifies the shards, the courier and the scanner when leadership changes. Shards only get a tick and read
+/// the role themselves.
 async fn follow_roles(
     proposer: Arc<dyn Proposer>,
     inboxes: Inboxes,
@@ -476,8 +485,9 @@ async fn follow_roles(
     }
 }
 
-/// Ends the process when a shard makes no turn any more: an entity that never returns blocks its arbiter. Counted in
-/// checks, so that a process that was stopped and goes on is not taken for a stuck one.
+/// Ends the process if a shard stops making turns, as happens when entity code never returns and blocks its
+/// arbiter. It counts checks rather than elapsed time, so that a suspended and resumed process does not look
+/// stuck.
 async fn watch_shards(inboxes: Inboxes, stop: CancellationToken, fatal: Fatal) {
     let mut seen: Vec<(u64, u32)> = inboxes.iter().map(|_| (0, 0)).collect();
     loop {

@@ -5,34 +5,38 @@ use okno_settings::{at_least, at_most, section};
 use std::time::Duration;
 
 section! {
-    /// Actors and their bounds.
+    /// Threads and memory limits for the actors that process commands on the leader.
     pub struct ActorsSection {
-        /// Each shard is one actor that owns the entities whose hash falls to it. 0: one per thread.
+        /// The number of shards. Entities (cases, queues and so on) are distributed among shards by hash, and
+        /// each shard is one actor. 0 means one shard per thread.
         shards: u16 = 0, at_most(256);
-        /// Threads the shards run on. 0: a quarter of the cores, from 1 to 8.
+        /// The number of threads that run the shards. 0 means a quarter of the CPU cores, at least 1 and at
+        /// most 8.
         threads: usize = 0, at_most(64);
-        /// An entity nobody asked for this long leaves memory.
+        /// An entity that receives no commands for this long is evicted from memory.
         idle_timeout: Duration = Duration::from_secs(600);
-        /// Entities in memory at a time, over all shards, some 3 KB each; the longest unused leave first.
+        /// The maximum number of entities in memory across all shards, at about 3 KB each. The least recently
+        /// used are evicted first.
         resident_max: usize = 200_000, at_least(1);
-        /// How often all members digest and compare all their rows, in the cluster's own time.
+        /// How often all members compute and compare a digest of all their data, measured in replicated
+        /// (cluster) time.
         marker_every: Duration = Duration::from_millis(MARKER_EVERY_MS.unsigned_abs()),
             at_least(Duration::from_secs(60)).because("every member reads all its rows at each");
     }
 }
 
 impl ActorsSection {
-    /// How many threads there are.
+    /// Returns the number of actor threads, resolving 0 to the default.
     pub(crate) fn thread_count(&self) -> usize {
         if self.threads > 0 {
             return self.threads;
         }
-        // Deciding takes a small part of a commit's time; the rest of the cores is for raft, apply and TLS.
+        // Deciding is a small part of a commit's cost. The other cores are left for raft, apply and TLS.
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
         (cores / 4).clamp(1, 8)
     }
 
-    /// How many shards there are.
+    /// Returns the number of shards, resolving 0 to one per thread.
     pub(crate) fn shard_count(&self) -> u16 {
         if self.shards > 0 { self.shards } else { u16::try_from(self.thread_count()).unwrap_or(u16::MAX) }
     }

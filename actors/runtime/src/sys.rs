@@ -1,8 +1,8 @@
-//! Cells of the cluster's own entities (`sys/…`): founding aside, everything that belongs to no case, queue or
-//! directory — quarantine and release, dead letters, purges, markers, level, time.
+//! Cells of system entities (`sys/…`). They handle the operations that belong to no domain entity, except
+//! founding: quarantine and release, dead letters, purges, markers, the feature level and time.
 //!
-//! What people did or must be able to look up later has an event and so a place in the journal's history of its
-//! entity; what only keeps the cluster going (time, purge, marker) has none.
+//! An operation that a person performed, or may need to look up later, produces an event in its entity's
+//! history. Housekeeping operations (time, purge, marker) produce none.
 
 use crate::{
     call::{refusal, with_detail},
@@ -22,13 +22,13 @@ use okno_storage::{
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// State of a system entity: how much it has done.
+/// The state of a system entity: the number of events it has recorded.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SysRoot {
     pub events: u64,
 }
 
-/// What the journal keeps of a system operation.
+/// The journal event of a system operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SysEvent {
     Quarantined { entity: String, reason: String },
@@ -37,15 +37,15 @@ pub enum SysEvent {
     LevelRaised { level: u32 },
 }
 
-/// How a node is supplied; one that is not named in a [`PowerNote`] is on mains.
+/// The power state of a node that is not on mains. Nodes absent from a [`PowerNote`] are on mains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum PowerState {
     OnBattery,
-    /// The battery is low, or cannot be relied on: the node has left or is about to.
+    /// The battery is low or unreliable, so the node has shut down or is about to.
     Failing,
 }
 
-/// What the journal keeps of the whole cluster's power: written when it changes.
+/// A journal record of the whole cluster's power state, written whenever that state changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PowerNote {
     /// Nodes that are not on mains; all others are.
@@ -55,23 +55,23 @@ pub struct PowerNote {
 }
 
 impl PowerNote {
-    /// The operation that writes it. `None`: larger than any commit.
+    /// Returns the system operation that writes this note, or `None` if it exceeds the maximum commit size.
     pub fn op(&self) -> Option<SystemOp> {
         codec::encode(What::PowerNote, self).map(|record| SystemOp::Note { record })
     }
 }
 
-/// The entity that notes on power belong to. Notes on anything else would have one of their own.
+/// The system entity that holds power notes. Any other kind of note would get its own entity.
 pub const POWER_ENTITY: &str = "sys/power";
 
-/// Entities whose events the journal keeps for people.
+/// The system entities that record events in the journal.
 pub const WITH_EVENTS: [&str; 4] = [QUARANTINE_ENTITY, BURY_ENTITY, LEVEL_ENTITY, POWER_ENTITY];
 const BURY_ENTITY: &str = "sys/bury";
 const LEVEL_ENTITY: &str = "sys/level";
 
 const FOUNDING: &str = "sys/founding";
 
-/// Name of the entity an operation belongs to.
+/// Returns the name of the system entity that handles an operation.
 pub fn entity_of(op: &SystemOp) -> &'static str {
     match op {
         SystemOp::Found { .. } => FOUNDING,
@@ -85,7 +85,8 @@ pub fn entity_of(op: &SystemOp) -> &'static str {
     }
 }
 
-/// Replicated time of the last marker, or of the founding if there was none; `None`: not founded.
+/// Returns the replicated time of the last marker, or of the founding if there is no marker yet. Returns
+/// `None` if the cluster is not founded.
 pub fn marked_ms(view: &StateView) -> Result<Option<i64>, StorageError> {
     for name in [entity_of(&SystemOp::Marker), FOUNDING] {
         let key = EntityKey::parse(name).expect("names of system entities are well-formed");
@@ -96,7 +97,7 @@ pub fn marked_ms(view: &StateView) -> Result<Option<i64>, StorageError> {
     Ok(None)
 }
 
-/// Courier and timer scanner watch this entity: its events begin and end quarantines.
+/// The system entity whose events begin and end quarantines. The courier and the timer scanner watch it.
 pub const QUARANTINE_ENTITY: &str = "sys/quarantine";
 
 /// The storage key of [`entity_of`].
@@ -104,7 +105,8 @@ pub fn key_of(op: &SystemOp) -> EntityKey {
     EntityKey::parse(entity_of(op)).expect("names of system entities are well-formed")
 }
 
-/// The journal's record of an operation, if it has one. `None`: it is larger than a commit.
+/// Encodes the journal event of an operation. Returns `Some(None)` if it has no event, and `None` if the
+/// event exceeds the maximum commit size.
 fn event_of(op: &SystemOp) -> Option<Option<Record>> {
     let event = match op {
         SystemOp::Quarantine { entity, reason } => {
@@ -125,7 +127,7 @@ fn event_of(op: &SystemOp) -> Option<Option<Record>> {
     codec::encode(What::SystemEvent, &event).map(Some)
 }
 
-/// A journal record of the cluster's own, read back.
+/// A decoded journal event of a system entity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OwnEvent {
     System(SysEvent),
@@ -142,8 +144,9 @@ impl OwnEvent {
     }
 }
 
-/// Who may ask for which operation from outside. The cluster itself (`node`) may ask for any but founding,
-/// which the raft core proposes once, when the cluster is founded.
+/// Checks that the principal may request the operation. An administrator may release an entity, place a
+/// marker or raise the level. A `node` may request anything except founding, which only the raft core
+/// proposes, once.
 fn authorise(work: &SystemWork) -> Result<(), Refusal> {
     let by_admin = matches!(work.op, SystemOp::Release { .. } | SystemOp::Marker | SystemOp::Level { .. });
     let allowed = match work.origin.principal.kind.as_str() {
@@ -166,12 +169,13 @@ fn authorise(work: &SystemWork) -> Result<(), Refusal> {
     ))
 }
 
-/// Quarantined entities that a cell remembers, the same number as apply's cache. Each waits for an operator, so more
-/// mean that something else is wrong; a release is then carried out without checking for a quarantine.
+/// The maximum number of quarantined entities that the cell tracks; apply's cache has the same limit. Each
+/// quarantine needs an operator, so more than this indicates a larger problem. Beyond it, a release is
+/// executed without checking that the entity is quarantined.
 pub const QUARANTINES_MAX: usize = 65_536;
 
-/// The cell of one system entity, with the invariants of [`crate::cell::Cell`]. `quarantines` is, like a cell's
-/// state, what has applied and what this activation proposed.
+/// The cell of one system entity. It has the invariants of [`crate::cell::Cell`]. `quarantines` is
+/// speculative: it reflects applied commits and this activation's proposals.
 pub struct SysCell {
     key: EntityKey,
     term: u64,
@@ -179,17 +183,17 @@ pub struct SysCell {
     head: CommitId,
     last_ms: i64,
     seq: u64,
-    /// `None`: there are too many, or another entity keeps them.
+    /// The quarantined entities. `None` if there are too many or this is not the quarantine entity.
     quarantines: Option<BTreeSet<EntityKey>>,
 }
 
-/// What a system entity's cell starts from.
+/// The stored data from which a system entity's cell is loaded.
 pub struct SysStart {
     pub key: EntityKey,
     pub term: u64,
     pub stored: Option<StoredEntity>,
     pub floor_ms: i64,
-    /// Of the entity that keeps quarantines: those applied, unless they are too many.
+    /// The applied quarantines. `None` if there are too many or this is not the quarantine entity.
     pub quarantines: Option<BTreeSet<EntityKey>>,
 }
 
@@ -211,14 +215,14 @@ impl SysCell {
     pub fn load(start: SysStart) -> Result<Self, CodecError> {
         let SysStart { key, term, stored, floor_ms, quarantines } = start;
         let (root, head) = match stored {
-            // The founding entity's root, if it has one, is the cluster's own and of no concern here.
+            // The founding entity's root, if any, belongs to the cluster layer and is irrelevant here.
             Some(stored) => (codec::decode(What::SystemRoot, &stored.root)?, stored.head),
             None => (SysRoot::default(), CommitId::NONE),
         };
         Ok(Self { key, term, root, head, last_ms: floor_ms, seq: 0, quarantines })
     }
 
-    /// Why the operation cannot be done as things stand.
+    /// Returns the refusal for an operation whose precondition does not hold.
     fn hindrance(&self, op: &SystemOp) -> Option<Refusal> {
         match op {
             SystemOp::Release { entity } => {
@@ -232,7 +236,7 @@ impl SysCell {
         }
     }
 
-    /// The commit of an operation, or, without one, of a remembered reply alone.
+    /// Builds the commit for `op`. If `op` is `None`, the commit only stores the reply.
     fn propose(
         &mut self,
         work: &SystemWork,
@@ -290,7 +294,7 @@ impl SysCell {
         Some(CellOutput::Proposed { seq: self.seq, data, reply })
     }
 
-    /// What one operation comes to. `None`: it does not fit a commit.
+    /// Decides one operation. Returns `None` if it does not fit in a commit.
     fn step(&mut self, work: &SystemWork, input: &CellInput, env: &CellEnv) -> Option<CellOutput> {
         if let Some(refusal) = self.hindrance(&work.op) {
             if !input.commit_refusal {
@@ -325,7 +329,7 @@ fn not_quarantined(entity: &EntityKey) -> Refusal {
     )
 }
 
-/// The refusal of a feature level that a member may not understand; `who` names the member.
+/// Builds the refusal for a feature level that some member may not support. `who` names that member.
 pub fn level_unsupported(level: u32, who: &str) -> Refusal {
     let refusal = refusal(
         RefusalClass::FailedPrecondition,
@@ -343,7 +347,7 @@ impl AnyCell for SysCell {
         let Work::System(work) = &*input.work else {
             return CellOutput::Failed { reason: "a system entity takes system operations only".into() };
         };
-        // Authorisation here reads nothing but the caller's identity, so a refusal may leave at once.
+        // Authorisation depends only on the caller's identity, so the refusal can be returned immediately.
         if let Err(refusal) = authorise(work) {
             return CellOutput::Refused { refusal, decided_on: 0, at_once: true, spoiled: false };
         }

@@ -1,42 +1,43 @@
-//! The timer scanner's core: fires what is due by replicated time, commits the time when needed, purges
-//! old request memory, and places the markers at which members compare their rows. Pure; the task around it is
-//! [`crate::shell::timers`].
+//! The pure core of the timer scanner. It fires timers that are due by replicated time, commits the time when
+//! needed, purges expired request records, and places the markers at which members compare their data.
+//! [`crate::shell::timers`] runs it.
 //!
 //! Invariants:
 //! - Every timer at or before `cursor` is in flight, parked, or gone.
-//! - An insert at or before the cursor pulls it back to just before the insert.
+//! - Inserting a timer at or before the cursor moves the cursor back to just before it.
 //! - A timer is in flight at most once.
 
 use crate::call::{Answer, Cause};
 use okno_storage::{commit::TimerKey, error::StorageError};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Timers under way at once: they share the raft thread's batches with callers.
+/// The maximum number of timers in flight. They share the raft thread's batches with callers.
 pub const IN_FLIGHT_MAX: usize = 256;
 /// Rows read at a time.
 pub const PAGE: usize = 256;
-/// Timers of quarantined entities remembered; beyond, they are found again by the next walk.
+/// The maximum number of parked timers, which belong to quarantined entities. Any others are found again by
+/// the next scan.
 pub const PARKED_MAX: usize = 4_096;
-/// An idle cluster commits the time at least this often, so that replicated time goes on.
+/// An idle cluster commits the time at least this often, so that replicated time advances.
 pub const TIME_EVERY_MS: i64 = 60_000;
-/// How often remembered requests are purged.
+/// The interval between purges of expired request records.
 pub const PURGE_EVERY_MS: i64 = 3_600_000;
-/// Rows of remembered requests stay this long: a day more than the window in which they count.
+/// The retention period of request records: one day longer than the deduplication window.
 pub const REQUEST_ROWS_MS: i64 = 8 * 24 * 3_600 * 1_000;
-/// How often all members digest their rows and compare them, unless the settings say otherwise. Every member reads all
-/// it has: at 200 MB/s some eight minutes for 100 GB, so once a day costs a disk half a percent, and damage is found
-/// long before the last sound backup is gone.
+/// The default interval between markers, at which all members digest and compare their rows. Each member
+/// reads all its data, which takes about eight minutes per 100 GB at 200 MB/s. Once a day, that uses half a
+/// percent of the disk's time and finds corruption long before the last good backup expires.
 pub const MARKER_EVERY_MS: i64 = 24 * 3_600 * 1_000;
-/// Pause between looks when nothing is known to be due.
+/// The polling interval when no timer is known to be due.
 pub const IDLE_MS: u64 = 500;
-/// Pauses before a timer that did not fire is tried again.
+/// The pause before retrying a timer that failed to fire.
 const RETRY_MS: u64 = 1_000;
-/// Pause before another time commit is asked for when one did not come about.
+/// The pause before repeating a request for a time commit that has not completed.
 const REPEAT_MS: u64 = 1_000;
-/// The same for purges and markers, which nothing waits for.
+/// The pause before repeating a request for a purge or a marker. It is long because nothing waits for them.
 const REPEAT_RARE_MS: u64 = 60_000;
 
-/// What the core reads.
+/// The scanner's read access to timers and time.
 pub trait TimerReads {
     /// Timers with a key above `after`, due at or before `until_ms`, in order.
     fn timers(
@@ -45,28 +46,30 @@ pub trait TimerReads {
         until_ms: i64,
         limit: usize,
     ) -> Result<Vec<TimerKey>, StorageError>;
-    /// Replicated time.
+    /// Returns the replicated time.
     fn replicated_ms(&self) -> i64;
-    /// What the leader might stamp; `None`: the clock stepped, and no majority of members agrees.
+    /// Returns the timestamp that the leader would give a commit now, or `None` if its clock has stepped and
+    /// no majority of members agrees with it.
     fn stamp_ms(&self) -> Option<i64>;
-    /// Replicated time of the last marker, or of the founding if there was none; `None`: not founded.
+    /// Returns the replicated time of the last marker, or of the founding if there is no marker yet. Returns
+    /// `None` if the cluster is not founded.
     fn marked_ms(&self) -> Result<Option<i64>, StorageError>;
 }
 
 #[derive(Debug)]
 pub enum Event {
     Role(Option<u64>),
-    /// Set by applied commits.
+    /// Applied commits set these timers.
     Set(Vec<TimerKey>),
     Fired(TimerKey, Answer),
-    /// A time commit ended, well or not.
+    /// A time commit finished, successfully or not.
     TimeDone,
-    /// A purge ended; true: it applied.
+    /// A purge finished. The flag is true if it was applied.
     PurgeDone(bool),
-    /// A marker ended; true: it applied.
+    /// A marker commit finished. The flag is true if it was applied.
     MarkerDone(bool),
     QuarantineMoved,
-    /// Something set may have been missed.
+    /// Notifications of new timers may have been missed, so storage must be rescanned.
     Missed,
     Tick,
 }
@@ -74,7 +77,7 @@ pub enum Event {
 #[derive(Debug, PartialEq)]
 pub enum Effect {
     Fire(TimerKey),
-    /// Commit the time alone.
+    /// Propose a commit that only advances replicated time.
     Time,
     Purge {
         before_ms: i64,
@@ -83,11 +86,12 @@ pub enum Effect {
     Marker,
 }
 
-/// Bounds of [`Lateness`]: a timer fires within a tick when all is well; hours mean that nobody led.
+/// The bucket bounds of [`Lateness`]. A healthy cluster fires a timer within a tick; a delay of hours means
+/// that there was no leader.
 pub const LATE_MS: [u64; 10] = [50, 100, 250, 500, 1_000, 5_000, 30_000, 300_000, 3_600_000, 86_400_000];
 
-/// How late timers fired, by the leader's clock: a histogram with the bounds of [`LATE_MS`], the last place beyond
-/// them.
+/// A histogram of timer delays by the leader's clock. It has one bucket per bound in [`LATE_MS`] and a final
+/// overflow bucket.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Lateness {
     pub counts: [u64; LATE_MS.len() + 1],
@@ -103,7 +107,7 @@ impl Lateness {
     }
 }
 
-/// Figures for metrics.
+/// Metrics of the timer scanner.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TimerFigures {
     pub in_flight: usize,
@@ -111,33 +115,34 @@ pub struct TimerFigures {
     pub fired: u64,
     /// How long the oldest timer in flight is overdue, by the leader's clock.
     pub overdue_ms: i64,
-    /// How late those were that fired.
+    /// The delays of the timers that have fired.
     pub late: Lateness,
     pub time_commits: u64,
     pub purges: u64,
     pub markers: u64,
 }
 
-/// See the module.
+/// The leader's state machine that fires due timers and schedules time commits, purges and markers.
 pub struct Scanner {
     marker_every_ms: i64,
     leading: bool,
     cursor: Option<TimerKey>,
     in_flight: BTreeSet<TimerKey>,
-    /// Timers in flight when a quarantine last began or ended: an answer that reports one may be outdated.
+    /// The timers that were in flight when a quarantine last began or ended. A "quarantined" response for one
+    /// of them may be stale.
     moved: BTreeSet<TimerKey>,
-    /// Not before this monotonic time.
+    /// Timers awaiting a retry, each with the earliest monotonic time for it.
     retries: BTreeMap<TimerKey, u64>,
     parked: BTreeSet<TimerKey>,
-    /// The walk has rows left that are due.
+    /// True if the scan may have more due rows to read.
     more: bool,
-    /// Due time of the first timer behind the last look, if one is known.
+    /// The due time of the first timer after the cursor, if known.
     next_due_ms: Option<i64>,
     time_asked_at: Option<u64>,
     purge_asked_at: Option<u64>,
     purged_ms: Option<i64>,
     marker_asked_at: Option<u64>,
-    /// When the last marker was placed, as last read: another may have been placed by hand since.
+    /// The cached time of the last marker. An operator may have placed a newer one since.
     marked_ms: Option<i64>,
     figures: TimerFigures,
 }
@@ -149,7 +154,7 @@ impl Default for Scanner {
 }
 
 impl Scanner {
-    /// Places a marker whenever the last one is `marker_every_ms` of replicated time old.
+    /// Creates a scanner that places a marker every `marker_every_ms` of replicated time.
     pub fn new(marker_every_ms: i64) -> Self {
         Self {
             marker_every_ms,
@@ -239,7 +244,7 @@ impl Scanner {
         self.mark(now, reads, fx)
     }
 
-    /// When [`Event::Tick`] is due.
+    /// Returns when the next [`Event::Tick`] is due, or `None` if this node does not lead.
     pub fn next_wake(&self, now: u64) -> Option<u64> {
         if !self.leading {
             return None;
@@ -248,7 +253,7 @@ impl Scanner {
         Some(retry.map_or(now + IDLE_MS, |at| at.min(now + IDLE_MS)))
     }
 
-    /// Walks again from the first row. What is in flight stays so.
+    /// Restarts the scan from the first row. Timers in flight stay in flight.
     fn start_over(&mut self) {
         self.cursor = None;
         self.parked.clear();
@@ -262,8 +267,8 @@ impl Scanner {
             return;
         }
         if self.cursor.as_ref().is_some_and(|cursor| key <= cursor) {
-            // What lies between is in flight, parked or gone, and the first two are known, so that reading it
-            // again fires nothing twice.
+            // The timers in between are in flight, parked or gone. The first two groups are tracked, so
+            // rescanning fires nothing twice.
             self.cursor = predecessor(key);
             self.more = true;
         }
@@ -283,7 +288,7 @@ impl Scanner {
                 }
             }
             Answer::Gone => {}
-            // The quarantine it reports may have ended already.
+            // The reported quarantine may have ended already.
             Answer::Quarantined(_) if moved => {
                 self.retries.insert(key, now + RETRY_MS);
             }
@@ -320,7 +325,7 @@ impl Scanner {
         }
     }
 
-    /// Fires what is due by replicated time, as far as there is room.
+    /// Fires the timers that are due by replicated time, up to the in-flight limit.
     fn walk(&mut self, reads: &dyn TimerReads, fx: &mut Vec<Effect>) -> Result<(), StorageError> {
         let replicated = reads.replicated_ms();
         loop {
@@ -350,7 +355,7 @@ impl Scanner {
         }
     }
 
-    /// Time commits and purges.
+    /// Requests a time commit or a purge when one is due.
     fn keep_time(&mut self, now: u64, reads: &dyn TimerReads, fx: &mut Vec<Effect>) {
         let Some(stamp) = reads.stamp_ms() else { return };
         let replicated = reads.replicated_ms();
@@ -369,8 +374,8 @@ impl Scanner {
         }
     }
 
-    /// Places a marker when the last one is old enough. What stands in the rows decides, so that neither a change of
-    /// leadership nor a restart moves the schedule.
+    /// Places a marker when the last one is old enough. The stored marker time decides, so neither a leader
+    /// change nor a restart shifts the schedule.
     fn mark(&mut self, now: u64, reads: &dyn TimerReads, fx: &mut Vec<Effect>) -> Result<(), StorageError> {
         if self.marker_asked_at.is_some_and(|at| now < at + REPEAT_RARE_MS) {
             return Ok(());
@@ -389,9 +394,9 @@ impl Scanner {
     }
 }
 
-/// A cursor just before `key`: the due time before it, or the start.
+/// Returns a cursor just before `key`, at the preceding millisecond. `None` means the start of the table.
 fn predecessor(key: &TimerKey) -> Option<TimerKey> {
-    // Rows of the same due time that sort before are read again and skipped if known.
+    // Earlier rows with the same due time are read again and skipped if already tracked.
     let due_ms = key.due_ms.checked_sub(1)?;
     Some(TimerKey {
         due_ms,

@@ -8,8 +8,8 @@ use okno_domain::{
 use okno_storage::error::StorageError;
 
 impl Snapshot {
-    /// At most `limit` registers of an office, the newest first, from the one that it counts as `from` on. `office` has no
-    /// zero byte.
+    /// Lists up to `limit` of an office's transfer registers, newest first, starting at the office's sequence
+    /// number `from`. `office` must not contain a zero byte.
     pub fn transfers(
         &self,
         office: &str,

@@ -1,4 +1,4 @@
-//! A piece of work for an entity, whoever it comes from.
+//! Units of work for entities: calls, system operations, messages and timers.
 
 use crate::sys;
 use okno_domain::{
@@ -8,14 +8,15 @@ use okno_domain::{
 };
 use okno_storage::commit::{EntityKey, EntityKeyError, Message, RequestRef, SystemOp, TimerKey};
 
-/// What an entity is asked to do. Immutable, shared by the shard that waits for it and the actor that decides.
+/// One unit of work for an entity. It is immutable and shared between the shard that tracks it and the actor
+/// that decides it.
 #[derive(Debug, Clone)]
 pub enum Work {
     Call(CallWork),
     System(SystemWork),
-    /// Delivered by the courier.
+    /// A message from another entity, delivered by the courier.
     Message(Message),
-    /// Due according to the scanner.
+    /// A timer that the scanner found due.
     Timer(TimerKey),
 }
 
@@ -25,7 +26,7 @@ pub struct CallWork {
     pub origin: Origin,
     pub request: RequestRef,
     pub command: AnyCommand,
-    /// On the runtime's monotonic clock, milliseconds: work that waited longer is not begun.
+    /// The deadline for starting the work, in milliseconds on the runtime's monotonic clock.
     pub expires_ms: u64,
 }
 
@@ -34,16 +35,17 @@ pub struct SystemWork {
     pub entity: EntityKey,
     pub op: SystemOp,
     pub origin: Origin,
-    /// Absent for what the cluster does by itself.
+    /// The caller's request, or `None` for an operation that the cluster starts itself.
     pub request: Option<RequestRef>,
     pub expires_ms: u64,
 }
 
-/// How long the cluster's own operations may wait for their turn.
+/// How long a node's own system operation may wait before it starts.
 const OWN_MS: u64 = 30_000;
 
 impl SystemWork {
-    /// What a node asks for by itself. `now_ms` is the runtime's monotonic clock.
+    /// Creates the work for a system operation that a node starts itself. `now_ms` is the runtime's monotonic
+    /// clock.
     pub fn own(op: SystemOp, node: Principal, now_ms: u64) -> Self {
         Self {
             entity: sys::key_of(&op),
@@ -73,7 +75,7 @@ impl Work {
         }
     }
 
-    /// The monotonic time after which it is not begun any more.
+    /// Returns the monotonic deadline for starting this work, if it has one.
     pub fn expires_ms(&self) -> Option<u64> {
         match self {
             Self::Call(call) => Some(call.expires_ms),
@@ -82,8 +84,9 @@ impl Work {
         }
     }
 
-    /// Whether a caller's work begins something or completes it; `None` for the cluster's own work. What an
-    /// administrator asks of the cluster counts as completion: it is small and may be the remedy.
+    /// Returns the admission class (new work or completion) of a caller's work, or `None` for the cluster's
+    /// own work. An administrator's system operation counts as a completion, because it is small and may be
+    /// the remedy for the shortage.
     pub fn class(&self) -> Option<Class> {
         match self {
             Self::Call(call) => Some(call.command.row().class),
@@ -102,7 +105,7 @@ impl Work {
     }
 }
 
-/// The storage key of a domain entity.
+/// Returns the storage key of a domain entity.
 pub fn entity_key(entity: &EntityRef) -> Result<EntityKey, EntityKeyError> {
     let mut text = String::with_capacity(entity.kind.name().len() + 1 + entity.id.len());
     text.push_str(entity.kind.name());
@@ -111,12 +114,13 @@ pub fn entity_key(entity: &EntityRef) -> Result<EntityKey, EntityKeyError> {
     EntityKey::parse(&text)
 }
 
-/// The domain entity of a storage key; `None` for `sys/…` and kinds this binary does not know.
+/// Returns the domain entity of a storage key, or `None` for `sys/…` and for kinds unknown to this binary.
 pub fn entity_ref(key: &EntityKey) -> Option<EntityRef> {
     Some(EntityRef { kind: Kind::parse(key.kind())?, id: key.id().to_owned() })
 }
 
-/// Which shard owns an entity: FNV-1a, the same in every process so that logs of nodes can be compared.
+/// Returns the shard that owns an entity. It uses FNV-1a, which is the same in every process, so that the
+/// logs of different nodes can be compared.
 pub fn shard_of(key: &EntityKey, shards: u16) -> u16 {
     let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
     for byte in key.as_str().bytes() {
