@@ -1,7 +1,8 @@
-//! Catalogue and directory as applied: what every decision may look at besides its own entity.
+//! A cache of the applied catalogue and directory, together called the world. Every decision may read them in
+//! addition to its own entity.
 //!
-//! Invariant: a decision begun after a commit to either was acknowledged on this node sees it. The apply listener
-//! and the shard that acknowledges raise `required`; whoever asks next loads.
+//! Invariant: once a commit to either has been acknowledged on this node, every later decision sees it. The
+//! apply listener and the acknowledging shard raise `required`, and the next reader reloads the cache.
 
 use crate::load::load_state;
 use arc_swap::ArcSwap;
@@ -18,10 +19,10 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
-/// Both as of one applied index.
+/// The catalogue and the directory as of one applied index.
 #[derive(Debug, Clone)]
 pub struct World {
-    /// Log index up to which both are known to be current.
+    /// The log index up to which both are known to be current.
     pub index: u64,
     pub catalogue: Arc<Catalogue>,
     pub directory: Arc<Directory>,
@@ -32,23 +33,24 @@ pub fn is_world(kind: &str) -> bool {
     kind == Kind::Catalogue.name() || kind == Kind::Directory.name()
 }
 
-/// The current world and when it has to be loaded again.
+/// Caches the current [`World`] and reloads it when a commit has made it stale.
 pub struct Worlds {
     current: ArcSwap<World>,
     required: AtomicU64,
-    /// `None` in tests of pure parts, whose world does not change.
+    /// The source for reloads. `None` in tests of pure code, where the world is fixed.
     reader: Option<StateReader>,
-    /// The level of a world without a reader.
+    /// The feature level to report when there is no reader.
     fixed_level: u32,
     loading: Mutex<()>,
 }
 
 impl Worlds {
-    /// Loads the world as applied.
+    /// Creates the cache from the applied state.
     pub fn open(reader: StateReader) -> Result<Self, StorageError> {
         let world = match load(&reader) {
             Ok(world) => world,
-            // A newer program wrote it. This node closes itself and says so; it decides nothing.
+            // A newer release wrote the data. This node will close itself and report that, so it never
+            // decides anything.
             Err(_) if reader.level() > level::known() => World {
                 index: 0,
                 catalogue: Arc::new(Catalogue::empty(okno_domain::catalogue::ENTITY_ID)),
@@ -65,7 +67,7 @@ impl Worlds {
         })
     }
 
-    /// A world that stays as it is, at a feature level.
+    /// Creates a world that never changes, at the given feature level.
     pub fn fixed(catalogue: Catalogue, directory: Directory, level: u32) -> Self {
         Self {
             current: ArcSwap::from_pointee(World {
@@ -80,22 +82,23 @@ impl Worlds {
         }
     }
 
-    /// The replicated feature level: the form in which decisions may be written.
+    /// Returns the replicated feature level, which determines the format in which decisions may be written.
     pub fn level(&self) -> u32 {
         self.reader.as_ref().map_or(self.fixed_level, StateReader::level)
     }
 
-    /// The applied state; `None` in a world that stays as it is.
+    /// Returns the reader of the applied state, or `None` for a fixed world.
     pub(crate) const fn reader(&self) -> Option<&StateReader> {
         self.reader.as_ref()
     }
 
-    /// From now on nobody is given a world older than `index`.
+    /// Ensures that every later read returns a world at least as new as `index`.
     pub fn require(&self, index: u64) {
         self.required.fetch_max(index, Ordering::AcqRel);
     }
 
-    /// As [`Worlds::current`] for readers; what was last read when storage cannot be read any more.
+    /// Returns the current world like [`Worlds::current`], but falls back to the cached one if storage fails.
+    /// Use it only for queries.
     pub fn last(&self) -> Arc<World> {
         self.current().unwrap_or_else(|error| {
             tracing::error!(%error, "catalogue and directory cannot be loaded");
@@ -103,8 +106,9 @@ impl Worlds {
         })
     }
 
-    /// The world, loaded again if one of its entities moved. A few milliseconds after a catalogue load, else nothing.
-    /// An error: nothing may be decided here, because an older world would refuse what is right.
+    /// Returns the world, reloading it if the catalogue or directory has changed. A reload takes a few
+    /// milliseconds. After an error nothing may be decided on this node, because a stale world would refuse
+    /// valid commands.
     pub fn current(&self) -> Result<Arc<World>, StorageError> {
         let world = self.current.load();
         let required = self.required.load(Ordering::Acquire);
@@ -117,7 +121,7 @@ impl Worlds {
             return Ok(world);
         }
         let mut fresh = load(reader)?;
-        // A view opened now has applied `required`, whatever the mark of an idle batch says.
+        // A view opened now includes `required`, even if the applied index stored by an idle batch is lower.
         fresh.index = fresh.index.max(required);
         let fresh = Arc::new(fresh);
         self.current.store(Arc::clone(&fresh));

@@ -1,14 +1,15 @@
-//! The cell: one entity's pure half on the leader. Work goes in, a proposal, a refusal or a failure comes out.
-//! Nothing here waits, reads storage or knows actix, so that the simulator runs the same code.
+//! A cell is the pure core of one entity on the leader. It turns each unit of work into a proposal, a refusal
+//! or a failure. It does not wait, read storage or use actix, so the simulator runs the same code.
 //!
 //! Invariants of a [`Cell`]:
-//! - `state` is the fold of everything committed plus everything this activation proposed (its speculation);
-//!   `head` is the id of the last of those commits that had events.
-//! - `seq` counts the activation's proposals. Each carries `base`, the head before it, so that apply fences
-//!   everything that was built on a failed commit.
-//! - `last_ms` never decreases: a decision is never stamped before an earlier one of the entity. What an office tells
-//!   keeps the time at which it was decided there.
-//! - Once `failed`, every input is answered [`CellOutput::Failed`]: events that cannot be folded are never proposed.
+//! - `state` is speculative: it is the fold of all committed events and all events that this activation has
+//!   proposed. `head` is the id of the last of those commits that had events.
+//! - `seq` counts the activation's proposals. Each carries the previous head as its `base`, so that apply
+//!   fences everything built on a failed commit.
+//! - `last_ms` never decreases, so an entity's decisions have ordered timestamps. A replayed offline action
+//!   is the exception: it keeps the time at which the office decided it.
+//! - Once `failed` is set, every input yields [`CellOutput::Failed`]. Events that cannot be folded are never
+//!   proposed.
 
 mod propose;
 mod retell;
@@ -44,71 +45,77 @@ use std::{
 };
 use uuid::Uuid;
 
-/// The longest chain of messages that lead to one another. The assertion below counts what the domain needs.
+/// The maximum length of a chain in which each message triggers the next. The assertion below checks that it
+/// is enough for the domain.
 pub const HOPS_MAX: u16 = 16;
 
-// An ask tries its requests in turn: each that is refused and replaced costs two messages. A call sends the first
-// one; its answer may have come up through nested requests, with one message for each level.
+// An outbound request tries its alternatives in turn, and each one that is refused and replaced costs two
+// messages. A call sends the first; its response may come back through nested requests, at one message per
+// level.
 const _: () = assert!(DEPTH_MAX as usize + 2 + 2 * (IN_TURN_MAX - 2) <= HOPS_MAX as usize);
 
-/// Work with what the shard knows about it at this moment.
+/// A unit of work for a cell, with the context that the shard supplies.
 #[derive(Debug, Clone)]
 pub struct CellInput {
     pub work: Arc<Work>,
-    /// What the leader may stamp now, milliseconds since the Unix epoch.
+    /// The leader's current timestamp, in Unix milliseconds.
     pub stamp_ms: i64,
-    /// A refusal is committed as the remembered reply: an earlier attempt may still be on its way.
+    /// True if a refusal must be committed as the request's stored reply, because an earlier attempt may
+    /// still arrive.
     pub commit_refusal: bool,
 }
 
-/// What one input came to. Exactly one output per input, in order.
+/// A cell's result for one input. Each input has exactly one output, in order.
 #[derive(Debug, Clone, PartialEq)]
 pub enum CellOutput {
     Proposed {
         seq: u64,
         /// The encoded commit.
         data: Bytes,
-        /// What the caller is told once it has applied; absent when nobody asked.
+        /// The reply to send once the commit is applied, or `None` if there is no caller.
         reply: Option<Record>,
     },
     Refused {
         refusal: Refusal,
-        /// The last proposal of this activation that the refusal may rest on; 0: none.
+        /// The `seq` of this activation's last proposal on which the refusal may depend, or 0 if there is
+        /// none.
         decided_on: u64,
-        /// It read no state: it may leave at once.
+        /// True if the refusal depends on no state and can be returned immediately.
         at_once: bool,
-        /// The speculative state is not to be used any further: rebuild from storage.
+        /// True if the speculative state is invalid and the cell must be rebuilt from storage.
         spoiled: bool,
     },
-    /// Nothing was decided.
+    /// Nothing was decided, for a temporary cause.
     NotNow(Cause),
-    /// Panicked, or broke a law of the domain contract. The cell is of no use any more.
+    /// The entity panicked or violated the domain contract. The cell is unusable.
     Failed { reason: String },
-    /// Catalogue or directory cannot be read here. Every decision rests on them: this node must not decide.
+    /// This node cannot read state that decisions depend on, such as the catalogue or directory, so it must
+    /// stop deciding.
     Blind { end: End },
 }
 
-/// What surrounds every cell of a node.
+/// The environment shared by all cells of a node.
 pub struct CellEnv {
     pub worlds: Arc<Worlds>,
     pub depths: Arc<Depths>,
     pub counter: CommitCounter,
-    /// `node/<id>`: the caller on record when an entity handles a message or a timer.
+    /// The principal `node/<id>`, recorded as the caller when an entity handles a message or a timer.
     pub node: Principal,
     pub generation: Generation,
 }
 
-/// The cluster's generation as it is now. Fencing tokens hold it beside the term. Read anew for every decision,
-/// because a copy of a recovered cluster can raise it while the node runs.
+/// A function that returns the cluster's current generation, which fencing tokens carry beside the term. It
+/// is called for every decision, because a snapshot from a recovered cluster can raise the generation while
+/// the node runs.
 pub type Generation = Arc<dyn Fn() -> u64 + Send + Sync>;
 
-/// Numbers of commits: never reused within the process, therefore never within a term, since a restarted node
-/// leads only in a later term.
+/// Allocates the counter part of commit ids. A value is never reused within the process, and therefore never
+/// within a term, because a restarted node can lead only in a later term.
 #[derive(Debug)]
 pub struct CommitCounter(AtomicU64);
 
 impl CommitCounter {
-    /// Numbers below this are left to the cluster's own commits (founding).
+    /// The first value allocated. Lower ones are reserved for the cluster layer's own commits (founding).
     pub const FIRST: u64 = 1_024;
 
     pub fn next(&self) -> u64 {
@@ -122,18 +129,18 @@ impl Default for CommitCounter {
     }
 }
 
-/// A cell of any kind.
+/// A type-erased cell of any entity kind.
 pub trait AnyCell {
     fn handle(&mut self, input: &CellInput, env: &CellEnv) -> CellOutput;
 }
 
-/// The cell of one entity.
+/// The pure core of one entity: it holds the speculative state and turns work into commits or refusals.
 pub struct Cell<E: Registered> {
     this: EntityRef,
     key: EntityKey,
     term: u64,
     state: E,
-    /// Timers set and not yet cleared or fired, by name.
+    /// The timers that are set and have not been cleared or fired, sorted by name.
     timers: Vec<TimerKey>,
     head: CommitId,
     last_ms: i64,
@@ -141,7 +148,7 @@ pub struct Cell<E: Registered> {
     failed: bool,
 }
 
-/// What a cell starts from.
+/// The loaded state from which a [`Cell`] is created.
 pub struct CellStart<E> {
     pub this: EntityRef,
     pub key: EntityKey,
@@ -150,7 +157,7 @@ pub struct CellStart<E> {
     pub state: E,
     pub timers: Vec<TimerKey>,
     pub head: CommitId,
-    /// Replicated time when it was loaded: at least the time of its last commit.
+    /// The replicated time at load, which is at least the time of the entity's last commit.
     pub floor_ms: i64,
 }
 
@@ -179,7 +186,7 @@ impl<E: Registered> Cell<E> {
         self.head
     }
 
-    /// Timers that are set, as far as commits with events have written them down.
+    /// Returns the timers that are set, as recorded by commits with events.
     pub(crate) fn timers(&self) -> &[TimerKey] {
         &self.timers
     }
@@ -188,7 +195,8 @@ impl<E: Registered> Cell<E> {
         #[cfg(feature = "mutants")]
         carry_over_planted();
         if env.worlds.level() < BASE {
-            // The leader raises such a cluster within a second; nothing is written in forms before the first release's.
+            // The leader raises such a cluster's level within a second. Formats older than the first
+            // release's are never written.
             return CellOutput::NotNow(Cause::EntityRebuilding);
         }
         let now_ms = input.stamp_ms.max(self.last_ms);
@@ -233,7 +241,8 @@ impl<E: Registered> Cell<E> {
                 let source = crate::work::entity_ref(&message.key.source);
                 let content = codec::decode::<DomainMessage>(What::Message, &message.record);
                 let (Some(source), Ok(content)) = (source, content) else {
-                    // A newer node may have written it: the courier counts the failures and finally buries it.
+                    // A newer node may have written it. The courier counts the failures and eventually moves
+                    // it to the dead letters.
                     return refused_at_once(call::refusal(
                         RefusalClass::FailedPrecondition,
                         "MESSAGE_UNREADABLE",
@@ -265,7 +274,8 @@ impl<E: Registered> Cell<E> {
                 let origin = Origin { principal: env.node.clone(), workstation: String::new() };
                 let trigger = propose::Trigger::Timer { timer, origin: &origin };
                 if !self.timers.contains(timer) {
-                    // Replaced by a commit in flight, or an orphan: its row can be cleared in either case.
+                    // The timer is orphaned or was replaced by a commit in flight. Either way its row can be
+                    // deleted.
                     return self.clear_timer(timer, &origin, now_ms, env);
                 }
                 let context = Context {
@@ -290,7 +300,7 @@ impl<E: Registered> Cell<E> {
     }
 }
 
-/// The domain does not import storage: it is told here which of its faults is planted.
+/// Passes the active mutant on to the domain crate, which does not depend on storage.
 #[cfg(feature = "mutants")]
 fn carry_over_planted() {
     use okno_domain::planted::{Fault, choose};
@@ -338,7 +348,7 @@ fn kind_mismatch(work: &CallWork) -> Refusal {
     )
 }
 
-/// The text of a panic, if it has one.
+/// Returns the first 200 characters of a panic's message, or "no text".
 pub fn panic_text(panic: &(dyn Any + Send)) -> String {
     let text = panic
         .downcast_ref::<&'static str>()
@@ -348,8 +358,8 @@ pub fn panic_text(panic: &(dyn Any + Send)) -> String {
     text.chars().take(200).collect()
 }
 
-/// The request id a delivered message decides under: a function of its key, so that a second delivery derives
-/// the same ids.
+/// Derives the request id under which a message is handled. It depends only on the message key, so a
+/// redelivery derives the same ids.
 fn message_request_id(message: &Message) -> Uuid {
     let key = &message.key;
     derived(&[

@@ -1,4 +1,5 @@
-//! From a decision to the bytes of a commit: fold, write what changed, share bodies, check the size.
+//! Turns a decision into an encoded commit: folds the events, records what changed, deduplicates bodies and
+//! checks the size.
 
 use super::{Cell, CellEnv, CellOutput, HOPS_MAX};
 use crate::{
@@ -24,17 +25,17 @@ use okno_storage::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A body at least this long is looked for in the events before it is written again: a reference costs about
-/// 8 bytes and the search next to nothing.
+/// The minimum length of a body that is searched for in the commit's events instead of being written twice. A
+/// reference costs about 8 bytes, and the search is cheap.
 const SHARE_BYTES_MIN: usize = 64;
-/// Bytes of a body that are searched for before all of it is compared, and how many matches are tried: an event full
-/// of zeros must not make the search quadratic.
+/// The length of the body prefix that is searched for, and the number of prefix matches that are compared in
+/// full. The limit stops an event full of zeros from making the search quadratic.
 const SHARE_HEAD_BYTES: usize = 16;
 const SHARE_HEADS_MAX: usize = 64;
-/// Estimated size of a commit without its events; the encoded size decides in the end.
+/// The estimated size of a commit without its events. The final check uses the encoded size.
 const FRAME_BYTES: usize = 512;
 
-/// What led to a decision.
+/// The input that caused a decision.
 pub(super) enum Trigger<'a> {
     Call(&'a CallWork),
     Message {
@@ -46,7 +47,7 @@ pub(super) enum Trigger<'a> {
         timer: &'a TimerKey,
         origin: &'a Origin,
     },
-    /// An entry of an office's journal, with the origin and the request of then.
+    /// A replayed entry of an office's journal, with its original origin and request.
     Told {
         message: &'a Message,
         origin: &'a Origin,
@@ -74,18 +75,18 @@ impl Trigger<'_> {
     fn hops(&self) -> u16 {
         match self {
             Self::Message { message, .. } => message.hops.saturating_add(1),
-            // What it sends begins a chain, as its call did.
+            // A replayed entry starts a new message chain, as its original call did.
             Self::Call(_) | Self::Timer { .. } | Self::Told { .. } => 0,
         }
     }
 }
 
-/// `<kind>/<id>` as commits and journals name a caller.
+/// Formats the caller as `<kind>/<id>`, the form used in commits and the journal.
 pub fn principal_text(origin: &Origin) -> String {
     format!("{}/{}", origin.principal.kind, origin.principal.id)
 }
 
-/// The part of the commit that an accepted decision and a committed refusal have in common.
+/// Builds the part of a commit that is common to an accepted decision and a committed refusal.
 fn frame(
     key: &EntityKey,
     term: u64,
@@ -143,7 +144,7 @@ impl<E: Registered> Cell<E> {
     ) -> CellOutput {
         let sets_timer = decision.timers.iter().any(|change| matches!(change, DomainTimer::Set { .. }));
         if decision.events.is_empty() && sets_timer {
-            // Only commits with events write the list of timers: a later change would not find this one.
+            // Only commits with events write the timer list, so a later change would not find this timer.
             return CellOutput::Failed { reason: "a timer was set by a decision without events".into() };
         }
         let level = env.worlds.level();
@@ -189,7 +190,7 @@ impl<E: Registered> Cell<E> {
 
         commit.rows = self.kept(&decision, &trigger);
 
-        // From here on the speculative state changes: whatever fails now spoils the cell.
+        // The speculative state changes from here on, so any failure invalidates the cell.
         let fired = match &trigger {
             Trigger::Timer { timer, .. } => Some(*timer),
             _ => None,
@@ -212,8 +213,9 @@ impl<E: Registered> Cell<E> {
         }
     }
 
-    /// A refusal that must be durable consumes the message, the timer or the request, and changes nothing else. Any
-    /// other is told once what it rests on has applied and leadership is confirmed (refusals are reads).
+    /// Handles a refusal. If `commit_refusal` is set, it proposes a commit that only consumes the message,
+    /// timer or request. Otherwise the refusal is returned once the state it depends on is applied and
+    /// leadership is confirmed (rule "refusals are reads").
     pub(super) fn refuse(
         &mut self,
         refusal: Refusal,
@@ -222,7 +224,7 @@ impl<E: Registered> Cell<E> {
         env: &CellEnv,
         commit_refusal: bool,
     ) -> CellOutput {
-        // Who retells makes a task of it, and remembers nothing under the request.
+        // Replay turns a refusal into a task for staff and stores no reply for the request.
         if !commit_refusal || matches!(trigger, Trigger::Told { .. }) {
             return CellOutput::Refused { refusal, decided_on: self.seq, at_once: false, spoiled: false };
         }
@@ -230,7 +232,7 @@ impl<E: Registered> Cell<E> {
         let reply = codec::encode(What::Refusal, &refusal);
         let mut commit = frame(&self.key, self.term, id, self.head, now_ms, trigger, reply.as_ref());
         match trigger {
-            // An answer is never answered, or two entities would refuse each other for ever.
+            // Never respond to a response, or two entities could refuse each other forever.
             Trigger::Message { message, content, .. } if content.role() == MessageRole::Request => {
                 let answer = DomainMessage::Refused {
                     reason: refusal.reason.clone(),
@@ -259,7 +261,7 @@ impl<E: Registered> Cell<E> {
         self.seal(&commit, reply, env).unwrap_or_else(broken)
     }
 
-    /// Deletes the row of a timer that is not set any more.
+    /// Proposes a commit that deletes the row of a timer that is no longer set.
     pub(super) fn clear_timer(
         &mut self,
         timer: &TimerKey,
@@ -275,7 +277,7 @@ impl<E: Registered> Cell<E> {
         self.seal(&commit, None, env).unwrap_or_else(broken)
     }
 
-    /// Encodes; `Err`: larger than a commit may be, or breaks a rule of commits.
+    /// Encodes a commit and gives it the next `seq`. Fails if the commit is too large or invalid.
     fn seal(
         &mut self,
         commit: &Commit,
@@ -287,7 +289,8 @@ impl<E: Registered> Cell<E> {
         Ok(CellOutput::Proposed { seq: self.seq, data, reply })
     }
 
-    /// The commit proved too large after the state had changed: the refusal is right, the state is not.
+    /// Builds the output for a commit that proved too large after the state had changed. The refusal is
+    /// valid, but the cell must be rebuilt.
     fn spoiled(&self) -> CellOutput {
         CellOutput::Refused {
             refusal: call::too_large(),
@@ -297,8 +300,8 @@ impl<E: Registered> Cell<E> {
         }
     }
 
-    /// The outbox rows of a decision. An answer takes the place reserved when its request was sent; a request
-    /// needs room at its target now.
+    /// Builds the outbox rows of a decision. A response uses the slot reserved when its request was sent; a
+    /// request needs room in its target's backlog now.
     fn messages(
         &self,
         decision: &Decision<E>,
@@ -346,7 +349,8 @@ impl<E: Registered> Cell<E> {
                 }
                 _ => None,
             };
-            // A later answer has its place as well: the entity that gives it bounds how many requests it holds.
+            // A deferred response needs no check either, because the responding entity limits how many
+            // requests it holds.
             let needs_room = answers.is_none() && send.message.role() == MessageRole::Request;
             if needs_room && !env.depths.has_room(&self.key, &target) {
                 if send.message.can_be_left_out() {
@@ -363,12 +367,12 @@ impl<E: Registered> Cell<E> {
         Ok(sent)
     }
 
-    /// The rows of the bodies that a decision stores or deletes.
+    /// Builds the row changes for the payloads that a decision stores or deletes.
     fn kept(&self, decision: &Decision<E>, trigger: &Trigger<'_>) -> Vec<RowChange> {
         let input = match trigger {
             Trigger::Call(call) => match E::command_of(&call.command) {
                 Some(command) => Input::Command(command),
-                // Nothing is decided on a command of another kind.
+                // Unreachable in practice: a command of another kind is refused before it is decided.
                 None => return Vec::new(),
             },
             Trigger::Message { content, .. } => Input::Message(content),
@@ -389,7 +393,8 @@ impl<E: Registered> Cell<E> {
             .collect()
     }
 
-    /// Applies timer changes to `self.timers` and lists them for the commit. True: the reserved part changed.
+    /// Applies timer changes to `self.timers` and appends them to `out`. Returns true if the reserved timers
+    /// part changed.
     fn change_timers(
         &mut self,
         changes: &[DomainTimer],
@@ -402,7 +407,7 @@ impl<E: Registered> Cell<E> {
             self.timers.retain(|known| known != fired);
         }
         let mut moved = self.timers.len() != before;
-        // The last change of a name counts: one commit sets a name at most once.
+        // The last change of each name wins, because a commit may set a name only once.
         let mut last: BTreeMap<&str, Option<i64>> = BTreeMap::new();
         for change in changes {
             match change {
@@ -427,7 +432,8 @@ impl<E: Registered> Cell<E> {
         moved
     }
 
-    /// Evolves the state and fills in root, parts and rows. False: something cannot be encoded.
+    /// Evolves the state and fills in the commit's root, parts and rows. Returns false if something cannot be
+    /// encoded.
     fn fold(
         &mut self,
         decision: &Decision<E>,
@@ -446,7 +452,7 @@ impl<E: Registered> Cell<E> {
         }
         let after = self.rows(&touched);
 
-        // What needs a higher level has been refused with the event that brings it.
+        // Data that needs a higher feature level was already refused with the event that introduces it.
         let stored = |record: Record| Value { tag: record.tag, body: share(record.body, events) };
         let Ok(root) = codec::encode_at(What::Root(E::KIND), level, &self.state.root()) else { return false };
         commit.root = Some(stored(root));
@@ -489,7 +495,7 @@ impl<E: Registered> Cell<E> {
         true
     }
 
-    /// The index rows of the root and the touched parts; those of other parts cannot have changed.
+    /// Returns the index rows of the root and the touched parts. Rows of other parts cannot have changed.
     fn rows(&self, touched: &BTreeSet<String>) -> BTreeSet<Row> {
         let parts = touched.iter().map(|part| Some(part.as_str()));
         std::iter::once(None).chain(parts).flat_map(|part| self.state.rows(part)).collect()
@@ -498,7 +504,8 @@ impl<E: Registered> Cell<E> {
 
 const _: () = assert!(okno_domain::level::BASE == level::BASE, "the domain and storage count levels alike");
 
-/// The refusal of a decision that the feature level does not allow yet: a member might be unable to read it.
+/// Returns a refusal if the decision needs a higher feature level than the cluster has, since some member
+/// might be unable to read it.
 fn level_needed<E: Registered>(decision: &Decision<E>, level: u32) -> Option<Refusal> {
     let events = decision.events.iter().map(E::level);
     let sends = decision.sends.iter().map(|send| send.message.level());
@@ -506,22 +513,23 @@ fn level_needed<E: Registered>(decision: &Decision<E>, level: u32) -> Option<Ref
     (!okno_domain::level::allows(level, needed)).then(|| okno_domain::level::low(level, needed))
 }
 
-/// Why a decision's messages were not made.
+/// The reason why a decision's messages could not be built.
 enum Unsent {
     Refused(Refusal),
     NotNow(Cause),
 }
 
-/// A body stands in a commit once: where an event holds it already, the row points there.
+/// Deduplicates a body within a commit: returns a reference into an event that already contains it, or else
+/// the body inline.
 fn share(body: Bytes, events: &[Record]) -> Body {
     if body.len() >= SHARE_BYTES_MIN {
-        // Looking for the head alone and comparing the rest: a searcher for the whole body would cost more to
-        // prepare than to run.
+        // Search only for the prefix and compare the rest. Building a searcher for the whole body would cost
+        // more than running it.
         let head = memmem::Finder::new(&body[..SHARE_HEAD_BYTES]);
         for (place, event) in events.iter().enumerate() {
             for start in head.find_iter(&event.body).take(SHARE_HEADS_MAX) {
                 if event.body[start..].starts_with(&body) {
-                    // All three fit: a commit has at most 65,535 events and 256 KiB.
+                    // The casts cannot overflow: a commit has at most 65,535 events and 256 KiB.
                     return Body::OfEvent {
                         event: place as u16,
                         start: start as u32,
@@ -534,7 +542,8 @@ fn share(body: Bytes, events: &[Record]) -> Body {
     Body::Inline(body)
 }
 
-/// The domain made what no commit may hold (a part's name too long, a timer without a name): its bug.
+/// Reports an invalid commit, such as one with an overlong part name or an unnamed timer. It indicates a bug
+/// in the domain.
 fn broken(error: StorageError) -> CellOutput {
     CellOutput::Failed { reason: format!("not a commit: {error}") }
 }

@@ -1,6 +1,8 @@
-//! An entry of an office's journal becomes a commit of its entity, with the time, the origin and the request of then.
+//! Replays an entry of an office's offline journal as a commit of its entity, with the original time, origin
+//! and request.
 //!
-//! Invariant: the message is consumed by one commit, which answers it. What does not come into force goes back whole.
+//! Invariant: exactly one commit consumes the message that carries the entry, and that commit sends the
+//! response. An entry that does not take effect is returned in full.
 
 use super::{Cell, CellEnv, CellOutput, message_request_id, principal_text, propose::Trigger};
 use crate::{
@@ -24,17 +26,18 @@ use okno_storage::{
 };
 use std::sync::Arc;
 
-/// Who gives commands at an office's machine.
+/// The kinds of principal that can issue commands on an office server.
 const IN_AN_OFFICE: [&str; 6] = ["operator", "workstation", "kiosk", "board", "web", "node"];
-/// Commits of an entity that are searched for a request that memory has dropped. One that crossed the breaking line is among
-/// the first behind the office's copy.
+/// The number of an entity's commits searched for a request whose record has expired. A request that reached
+/// the cluster just as the link failed is among the first commits after the office's replica position.
 const SEARCHED_MAX: usize = 256;
 
-/// What the cluster knows of an entry's request.
+/// The result of looking up a journal entry's request in the cluster's request records.
 #[derive(Default)]
 struct Known {
     repeated: bool,
-    /// To be remembered. One that is too old for that goes with the next purge, and stays in the journal.
+    /// The request to record, if it is new. One that is already too old is removed by the next purge but
+    /// stays in the journal.
     new: Option<RequestRef>,
 }
 
@@ -128,7 +131,8 @@ impl<E: Registered> Cell<E> {
         )
     }
 
-    /// An old image of a machine's disk gives numbers again. The case then asks for another with its next step.
+    /// Returns true if another case already has the entry's number. This happens when an office server is
+    /// restored from an old disk image. The case then requests a new number at its next step.
     fn number_is_taken(&self, entry: &Entry, env: &CellEnv) -> Result<bool, StorageError> {
         let (Some(number), Some(reader)) = (entry.number(), env.worlds.reader()) else { return Ok(false) };
         let row = rows::case_by_number(number);
@@ -161,7 +165,7 @@ fn answer(source: &EntityRef, finding: Option<Finding>) -> Send {
     Send { target: source.clone(), message: DomainMessage::Retold(finding.map(Arc::new)) }
 }
 
-/// Its names are such as a commit can hold, and its caller one who works in an office.
+/// Returns true if the entry's names fit in a commit and its principal is of a kind that works in an office.
 fn is_plain(entry: &Entry) -> bool {
     let origin = &entry.origin;
     let timer = |name: &String| (1..=TIMER_NAME_BYTES_MAX).contains(&name.len()) && !name.contains('\0');

@@ -1,13 +1,14 @@
-//! The task that keeps the leader's leases: it follows channels as they apply, reports deliveries whose lease ran
-//! out, and answers the nodes' questions (supervised like courier and scanner).
+//! The background task that manages delivery leases on the leader. It follows applied channel commits,
+//! reports expired leases and serves other nodes' requests. It is supervised like the courier and the timer
+//! scanner.
 //!
 //! Invariants:
-//! - its state belongs to one term: it is dropped when leadership ends, and the next leader grants every delivery one
-//!   full work time;
-//! - an answer takes in all commits applied before the question: a delivery that applied is known;
-//! - at most one lapse of a channel is under way;
-//! - no rows are read while the state is locked: what was read is merged afterwards, and counts only if it is of the same
-//!   term and newer than what is known.
+//! - Its state belongs to one term. It is dropped when leadership ends, and the next leader grants every
+//!   delivery a full work timeout.
+//! - A response reflects all commits applied before the request, so an applied delivery is always known.
+//! - At most one `Lapse` command per channel is in flight.
+//! - No rows are read while the state is locked. Data is merged after reading, and only if it belongs to the
+//!   same term and is newer than the state.
 
 use super::{
     leases::{Leases, Phase},
@@ -41,11 +42,11 @@ use std::{
 };
 use tokio::sync::broadcast::{self, error::RecvError};
 
-/// How often deadlines are looked at: a fifth of the shortest time to acknowledge that settings allow.
+/// The interval between checks for expired leases: a fifth of the shortest allowed acknowledgement timeout.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// Pause before the leader is asked again.
+/// The pause before retrying a request to the leader.
 const ASK_AGAIN: Duration = Duration::from_millis(50);
-/// A lapse that takes longer is given up, and proposed again.
+/// The timeout of a `Lapse` command, after which it is proposed again.
 const LAPSE_WITHIN: Duration = Duration::from_secs(5);
 /// Commits of one channel read at a time.
 const HISTORY_PAGE: usize = 256;
@@ -53,7 +54,7 @@ const HISTORY_PAGE: usize = 256;
 const LIST_PAGE: usize = 256;
 
 struct State {
-    /// The term of leadership that all of this belongs to.
+    /// The leadership term that this state belongs to.
     term: Option<u64>,
     leases: Leases,
     presence: Presence,
@@ -70,26 +71,26 @@ struct Inner {
     state: Mutex<State>,
 }
 
-/// See the module. Cheap to clone.
+/// A handle to the task that tracks delivery leases and attached connectors on the leader. Cheap to clone.
 #[derive(Clone)]
 pub struct Keeper(Arc<Inner>);
 
-/// What a keeper is made of.
+/// The dependencies of a [`Keeper`].
 pub(crate) struct KeeperParts {
     pub proposer: Arc<dyn Proposer>,
     pub forwarder: Arc<dyn Forwarder>,
     pub gateway: Gateway,
     pub query: Query,
     pub clock: Clock,
-    /// `node/<id>`.
+    /// This node's principal, `node/<id>`.
     pub principal: Principal,
 }
 
-/// Deliveries of one channel, for metrics.
+/// Delivery counts of one channel, for metrics.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KeeperFigures {
     pub channel: String,
-    /// Not acknowledged yet, and worked on.
+    /// Deliveries that are not acknowledged yet. `working` counts the acknowledged ones.
     pub delivered: usize,
     pub working: usize,
 }
@@ -107,10 +108,10 @@ impl Keeper {
         Self(Arc::new(Inner { proposer, forwarder, gateway, query, clock, principal, state }))
     }
 
-    /// Runs until the node stops. `Err`: storage failed.
+    /// Runs until the node stops. Returns `Err` if storage fails.
     pub(crate) async fn run(self) -> Result<(), End> {
         let mut slices = self.0.query.subscribe();
-        // After a restart everything is read again: it missed what applied meanwhile.
+        // A restarted task has missed commits, so it reloads everything.
         let known = self.0.state.lock().term.take();
         self.follow_role(known)?;
         let mut roles = self.0.proposer.roles();
@@ -130,7 +131,8 @@ impl Keeper {
         }
     }
 
-    /// Begins or ends with the leadership. `known`: the term in which clocks were kept before a restart.
+    /// Builds or drops the state when leadership changes. `known` is the term in which the task tracked
+    /// leases before it was restarted.
     fn follow_role(&self, known: Option<u64>) -> Result<(), End> {
         let term = self.0.proposer.role().leading_term();
         if self.0.state.lock().term == term {
@@ -141,7 +143,7 @@ impl Keeper {
             let take_up = |code: &str, read: &Read<Channel>| {
                 let now_ms = self.0.clock.now_ms();
                 if known == Some(term) {
-                    // A connector that has acknowledged will not do so again.
+                    // Assume that they are acknowledged, because a connector does not acknowledge twice.
                     leases.take_up(code, &read.value, read.head_index, Phase::Working, now_ms);
                 } else {
                     leases.begin(code, &read.value, read.head_index, term, now_ms);
@@ -154,7 +156,7 @@ impl Keeper {
         Ok(())
     }
 
-    /// Reads every channel with its backlog.
+    /// Loads every channel with its backlog and passes it to the callback.
     fn each_channel(&self, mut with: impl FnMut(&str, &Read<Channel>)) -> Result<(), StorageError> {
         let snapshot = self.0.query.snapshot()?;
         let mut after: Option<String> = None;
@@ -173,10 +175,11 @@ impl Keeper {
         }
     }
 
-    /// Takes in a channel as read. Deliveries not known yet are new: nobody can have acknowledged them.
+    /// Merges a freshly read channel into the state. Unknown deliveries are new, so they count as
+    /// unacknowledged.
     fn merge(&self, term: u64, code: &str, read: &Read<Channel>) {
         let mut state = self.0.state.lock();
-        // A question may have brought the state further meanwhile.
+        // A concurrent request may have advanced the state meanwhile.
         let newer = state.leases.through(code).is_none_or(|through| through < read.head_index);
         if state.term == Some(term) && newer {
             let now_ms = self.0.clock.now_ms();
@@ -184,13 +187,13 @@ impl Keeper {
         }
     }
 
-    /// Commits were missed.
+    /// Reloads all channels after missed commits.
     fn read_all_again(&self) -> Result<(), End> {
         let Some(term) = self.0.state.lock().term else { return Ok(()) };
         blocking(|| self.each_channel(|code, read| self.merge(term, code, read))).map_err(end)
     }
 
-    /// Takes in the channels that changed in this slice and in those queued behind it.
+    /// Catches up on the channels changed by this slice and by any slices queued after it.
     fn applied(
         &self,
         slice: &AppliedSlice,
@@ -212,8 +215,8 @@ impl Keeper {
         blocking(|| moved.iter().try_for_each(|code| self.catch_up(term, code))).map_err(end)
     }
 
-    /// Takes in what applied of one channel. Several callers may do so at once: each begins to read no later than
-    /// where the state is, so every commit counts once and in order.
+    /// Processes one channel's newly applied commits. Concurrent calls are safe: each starts reading no later
+    /// than the state's position, so every commit is processed once and in order.
     fn catch_up(&self, term: u64, code: &str) -> Result<(), StorageError> {
         let through = self.0.state.lock().leases.through(code);
         let snapshot = self.0.query.snapshot()?;
@@ -258,8 +261,9 @@ impl Keeper {
         }
     }
 
-    /// Proposes a lapse; one that is not applied is proposed again. A late one does no harm: its token is void once
-    /// the delivery is over, its term once another node leads and keeps the clocks.
+    /// Proposes a `Lapse` command for expired leases. If it is not applied, it is proposed again later. A
+    /// late command is harmless: its token is void once the delivery has ended, and its term is void once
+    /// another node leads.
     async fn lapse(self, code: String, lapsed: Vec<Lapsed>, term: u64) {
         let count = lapsed.len();
         let call = Call {
@@ -267,7 +271,7 @@ impl Keeper {
             workstation: String::new(),
             request_id: self.0.query.request_id(),
             attempt: 1,
-            // The id is used once, by this call.
+            // No hash is needed, because the request id is never reused.
             hash: [0; 32],
             target: EntityRef { kind: Kind::Channel, id: code.clone() },
             command: AnyCommand::Channel(Command::Lapse { lapsed, term }),
@@ -281,7 +285,8 @@ impl Keeper {
         self.0.state.lock().lapsing.remove(&code);
     }
 
-    /// Asks whichever node leads; `None`: nobody answered in time.
+    /// Sends a request to the current leader, with retries. Returns `None` if no leader responds by the
+    /// deadline.
     pub async fn ask(&self, ask: Ask, deadline: Instant) -> Option<LeaderAnswer> {
         loop {
             let told = match self.0.proposer.role().role {
@@ -307,7 +312,7 @@ impl Keeper {
         answer.ok().and_then(|bytes| wire::decode_told(&bytes)).unwrap_or(LeaderAnswer::NotLeading)
     }
 
-    /// Answers a question on the leader.
+    /// Serves a request on the leader.
     fn answer(&self, ask: Ask) -> LeaderAnswer {
         let leading = || self.0.proposer.role().leading_term();
         let Some(term) = self.0.state.lock().term.filter(|term| leading() == Some(*term)) else {
@@ -321,7 +326,7 @@ impl Keeper {
             Ask::Present { .. } | Ask::Attached { .. } => Ok(()),
         };
         if let Err(error) = current {
-            // The keeper's own loop meets the same error and acts on it.
+            // The task's main loop will hit the same error and handle it.
             tracing::error!(%error, "a channel cannot be read");
             return LeaderAnswer::NotLeading;
         }
@@ -339,7 +344,7 @@ impl Keeper {
         }
     }
 
-    /// Figures of all channels on the leader; empty on other nodes.
+    /// Returns delivery counts for all channels on the leader, and an empty list on other nodes.
     pub fn figures(&self) -> Vec<KeeperFigures> {
         let state = self.0.state.lock();
         let count = |code: &str| {
@@ -350,7 +355,7 @@ impl Keeper {
     }
 }
 
-/// Takes a forward that is about deliveries, and gives everything else to the gateway.
+/// Routes forwarded payloads: requests about deliveries go to the [`Keeper`], all others to the gateway.
 pub(crate) struct Forwards {
     pub keeper: Keeper,
     pub gateway: Gateway,
@@ -372,7 +377,7 @@ impl ForwardHandler for Forwards {
     }
 }
 
-/// Channels that moved in a slice.
+/// Collects the codes of the channels that changed in a slice.
 fn gather(slice: &AppliedSlice, moved: &mut BTreeSet<String>) {
     let entities = slice.entries.iter().filter(|entry| entry.moved).filter_map(|entry| entry.entity.as_ref());
     for entity in entities.filter(|entity| entity.kind() == Kind::Channel.name()) {
@@ -382,7 +387,8 @@ fn gather(slice: &AppliedSlice, moved: &mut BTreeSet<String>) {
     }
 }
 
-/// Reads rows without holding up what else this thread has to do, where the runtime has threads to spare.
+/// Runs a blocking read. On a multi-thread runtime, the thread's other tasks move to another worker
+/// meanwhile.
 fn blocking<T>(read: impl FnOnce() -> T) -> T {
     match tokio::runtime::Handle::try_current().map(|handle| handle.runtime_flavor()) {
         Ok(tokio::runtime::RuntimeFlavor::MultiThread) => tokio::task::block_in_place(read),

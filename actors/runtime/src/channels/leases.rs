@@ -1,10 +1,12 @@
-//! The clocks of deliveries: acknowledged within seconds, settled within the work time. Pure: applied commits and the
-//! time go in, leases that ran out come out.
+//! Delivery leases. A connector must acknowledge a delivery within seconds and settle it within the work
+//! timeout. The code is pure: it takes applied commits and the time, and returns expired leases.
 //!
 //! Invariants:
-//! - there is a lease for exactly the messages that are out as of `through`, with the token of their newest delivery;
-//! - so their number is bounded by the `parallel` of the channels' settings;
-//! - a lease that has run out is reported again until a commit ends it: a lost lapse holds nothing up for ever.
+//! - Exactly the messages that are dispatched as of `through` have a lease, which holds the token of their
+//!   newest delivery.
+//! - The `parallel` setting of the channels therefore bounds the number of leases.
+//! - An expired lease is reported repeatedly until a commit ends it, so a lost `Lapse` command cannot block a
+//!   message forever.
 
 use super::wire::{Ask, Delivered, LeaderAnswer};
 use okno_domain::{
@@ -13,15 +15,15 @@ use okno_domain::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A lapse that was asked for and has not applied is asked for again after this.
+/// The delay before an expired lease is reported again if its `Lapse` command has not been applied.
 const LAPSE_AGAIN_MS: u64 = 5_000;
 
-/// How far a delivery is known to have come.
+/// The known progress of a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Phase {
-    /// Handed out; nobody has said that it arrived.
+    /// The message was dispatched but is not acknowledged yet.
     Delivered,
-    /// Acknowledged.
+    /// The connector has acknowledged the message.
     Working,
 }
 
@@ -32,9 +34,9 @@ struct Lease {
     connector: String,
     instance: String,
     phase: Phase,
-    /// Monotonic, milliseconds.
+    /// The expiry time, in monotonic milliseconds.
     until_ms: u64,
-    /// Its connector detached and gave it up, or came back without it.
+    /// True if the connector gave the delivery up by detaching, or reattached without it.
     gone: bool,
 }
 
@@ -42,31 +44,32 @@ struct Lease {
 struct Watched {
     ack_ms: u64,
     work_ms: u64,
-    /// Log index up to which the channel's commits are taken in.
+    /// The log index up to which the channel's commits have been processed.
     through: u64,
-    /// By message id.
+    /// The leases, by message id.
     leases: BTreeMap<String, Lease>,
 }
 
-/// A reason code: why a delivery counts no longer.
+/// A reason code that explains why a delivery is no longer valid.
 pub type Reason = &'static str;
 
-/// The leases of one term; see the module.
+/// The acknowledgement and work deadlines of all dispatched messages, tracked by the leader for one term.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Leases {
     channels: BTreeMap<String, Watched>,
 }
 
 impl Leases {
-    /// Takes in a channel when a leader begins. Deliveries of earlier terms get a full work time: their clocks were
-    /// in the former leader's memory. Nobody can have acknowledged those of this term, made before clocks were kept.
+    /// Loads a channel at the start of leadership. Deliveries from earlier terms get a full work timeout,
+    /// because their leases lived in the previous leader's memory. Deliveries from this term were made before
+    /// tracking began, so they cannot have been acknowledged.
     pub fn begin(&mut self, code: &str, channel: &Channel, through: u64, term: u64, now_ms: u64) {
         let found = |token: Token| if token.term == term { Phase::Delivered } else { Phase::Working };
         self.take_in(code, channel, through, found, now_ms);
     }
 
-    /// Takes in a channel as it stands: when it is new, when commits were missed, or when its keeper was restarted. A
-    /// delivery that is known keeps its clock; any other begins with a full one in phase `found`.
+    /// Loads a channel's current state: when it is new, after missed commits, or after the task was
+    /// restarted. A known delivery keeps its lease; any other gets a full lease in phase `found`.
     pub fn take_up(&mut self, code: &str, channel: &Channel, through: u64, found: Phase, now_ms: u64) {
         self.take_in(code, channel, through, |_| found, now_ms);
     }
@@ -95,17 +98,18 @@ impl Leases {
         self.channels.insert(code.to_owned(), watched);
     }
 
-    /// How far a channel's commits were taken in; `None`: it is not known yet.
+    /// Returns the log index up to which a channel's commits have been processed, or `None` for an unknown
+    /// channel.
     pub fn through(&self, code: &str) -> Option<u64> {
         self.channels.get(code).map(|watched| watched.through)
     }
 
-    /// The channels that are known.
+    /// Returns the codes of the tracked channels.
     pub fn codes(&self) -> impl Iterator<Item = &str> {
         self.channels.keys().map(String::as_str)
     }
 
-    /// What one commit of a known channel changed.
+    /// Updates the leases with the events of one commit of a tracked channel.
     pub fn moved(&mut self, code: &str, index: u64, events: &[Event], now_ms: u64) {
         let Some(watched) = self.channels.get_mut(code).filter(|watched| watched.through < index) else {
             return;
@@ -132,7 +136,8 @@ impl Leases {
         }
     }
 
-    /// The delivery arrived: from here on the work time counts. Said twice it changes nothing.
+    /// Records that a delivery has arrived and starts its work timeout. A repeated acknowledgement changes
+    /// nothing.
     pub fn acknowledge(
         &mut self,
         code: &str,
@@ -143,7 +148,7 @@ impl Leases {
         let watched = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
         let until_ms = now_ms + watched.work_ms;
         let lease = watched.held(connector, id, token)?;
-        // A process that was thought to have lost it may learn of it by asking again how its call ended.
+        // A process believed to have lost the delivery may learn of it by retrying its last call.
         if lease.phase == Phase::Delivered || lease.gone {
             lease.phase = Phase::Working;
             lease.gone = false;
@@ -152,13 +157,15 @@ impl Leases {
         Ok(())
     }
 
-    /// The place in the channel of a message that the connector holds.
+    /// Checks that the connector holds this delivery, and returns the message's sequence number in the
+    /// channel.
     pub fn holds(&mut self, code: &str, connector: &str, (id, token): (&str, Token)) -> Result<u64, Reason> {
         let watched = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
         watched.held(connector, id, token).map(|lease| lease.sequence)
     }
 
-    /// Answers a node's question about deliveries. Who is attached is not known here: `NotLeading`.
+    /// Serves a node's request about deliveries. Requests about attached connectors are not handled here and
+    /// yield `NotLeading`.
     pub fn answer(&mut self, ask: &Ask, now_ms: u64) -> LeaderAnswer {
         match ask {
             Ask::Acknowledge { channel, connector, deliveries } => {
@@ -186,8 +193,9 @@ impl Leases {
         }
     }
 
-    /// The connection to the delivery's connector is lost. What was not acknowledged may never have arrived and
-    /// lapses now; the rest keeps its time, unless the connector detached on purpose (`gone`).
+    /// Records that the connection to a delivery's connector is lost. An unacknowledged delivery may never
+    /// have arrived and expires now. An acknowledged one keeps its lease unless the connector detached
+    /// deliberately (`gone`).
     pub fn lost(&mut self, code: &str, connector: &str, (id, token): (&str, Token), gone: bool, now_ms: u64) {
         let Some(watched) = self.channels.get_mut(code) else { return };
         let Ok(lease) = watched.held(connector, id, token) else { return };
@@ -197,8 +205,9 @@ impl Leases {
         }
     }
 
-    /// A process attaches again and holds these deliveries only. Any other that went to it never arrived or was lost
-    /// with its memory, and lapses now. A new leader cannot tell such a delivery from one that is worked on.
+    /// Records that a connector process has reattached and holds only the deliveries in `holds`. Any other
+    /// delivery sent to it never arrived or was lost with its memory, and expires now. Without this report a
+    /// new leader could not distinguish such a delivery from one in progress.
     pub fn resumed(
         &mut self,
         code: &str,
@@ -216,7 +225,8 @@ impl Leases {
         }
     }
 
-    /// Leases that have run out, by channel, at most as many as one command takes. Channels in `busy` are left out.
+    /// Returns the expired leases by channel, at most one command's worth each. Channels in `busy` are
+    /// skipped.
     pub fn due(&mut self, now_ms: u64, busy: &BTreeSet<String>) -> Vec<(String, Vec<Lapsed>)> {
         let mut found = Vec::new();
         for (code, watched) in self.channels.iter_mut().filter(|(code, _)| !busy.contains(*code)) {
@@ -240,7 +250,7 @@ impl Leases {
         found
     }
 
-    /// Deliveries of a channel by phase: not acknowledged, and worked on.
+    /// Returns the numbers of a channel's unacknowledged and acknowledged deliveries.
     pub fn count(&self, code: &str) -> (usize, usize) {
         let Some(watched) = self.channels.get(code) else { return (0, 0) };
         let working = watched.leases.values().filter(|lease| lease.phase == Phase::Working).count();
@@ -277,7 +287,7 @@ impl Watched {
             return;
         };
         match self.leases.get_mut(&message.id).filter(|lease| lease.token == *token) {
-            // A connector that reports progress has received it.
+            // A progress report implies that the connector has received the message.
             Some(lease) if why == Move::Progressed => {
                 lease.phase = Phase::Working;
                 lease.until_ms = now_ms + self.work_ms;
@@ -360,7 +370,7 @@ mod tests {
         Event::Moved { message, why }
     }
 
-    /// A channel with these messages out.
+    /// Builds a channel in which these messages are dispatched.
     fn channel(messages: &[Arc<Outgoing>]) -> Channel {
         let settings = Settings { ack_ms: 1_000, work_ms: 10_000, ..Settings::default() };
         let mut parts = vec![("settings".to_owned(), Part::Settings(Arc::new(settings)))];
@@ -393,7 +403,7 @@ mod tests {
         assert_eq!(due(&mut leases, ACK + LAPSE_AGAIN_MS).len(), 1, "and again until a commit ends it");
         leases.moved("egrn", 9, &[moved(message(1, MessageState::Ready), Move::Unheard)], 7_000);
         assert_eq!(due(&mut leases, 900 + WORK), [("m2".to_owned(), Lapse::Overdue)]);
-        // Said twice, an acknowledgement does not begin the time anew.
+        // A repeated acknowledgement does not restart the timeout.
         assert_eq!(leases.acknowledge("egrn", "one", ("m2", token(2)), 9_999), Ok(()));
         leases.moved("egrn", 10, &[Event::Ended(Box::new(ended(2)))], 12_000);
         assert_eq!(leases.count("egrn"), (0, 0));
@@ -451,19 +461,20 @@ mod tests {
 
     #[test]
     fn what_a_process_does_not_have_when_it_comes_back_is_not_waited_for() {
-        // As a new leader finds them; the third went to another process with the same certificate.
+        // The deliveries as a new leader finds them. The third went to another process with the same
+        // certificate.
         let of_b =
             MessageState::Out { token: token(3), connector: "one".into(), instance: "b".into(), since_ms: 0 };
         let mut leases = leases(&[out(1, 1), out(2, 2), message(3, of_b)], Phase::Working);
-        // It names an older delivery of the second message, which does not count.
+        // The process names an older delivery of the second message, which does not count.
         leases.resumed("egrn", ("one", "a"), &[("m1", token(1)), ("m2", token(1))], 10);
         leases.resumed("egrn", ("two", "b"), &[], 10);
         assert_eq!(due(&mut leases, 10), [("m2".to_owned(), Lapse::Gone)]);
-        // It asked again what became of its last call, and was told of the second.
+        // The process retried its last call and learned of the second delivery.
         leases.resumed("egrn", ("one", "a"), &[("m1", token(1))], 15);
         assert_eq!(leases.acknowledge("egrn", "one", ("m2", token(2)), 15), Ok(()));
         assert!(due(&mut leases, 10 + LAPSE_AGAIN_MS).is_empty());
-        // One that was handed out just now, and may be on its way to a stream that is gone.
+        // This message was just dispatched, possibly to a stream that no longer exists.
         leases.moved("egrn", 8, &[moved(out(4, 4), Move::HandedOut)], 20);
         leases.resumed("egrn", ("one", "a"), &[("m1", token(1)), ("m2", token(2))], 20);
         assert_eq!(due(&mut leases, 20), [("m4".to_owned(), Lapse::Unheard)], "no attempt was made");
@@ -474,7 +485,8 @@ mod tests {
     fn a_new_leader_grants_one_full_work_time_and_missed_commits_are_made_up_for() {
         let mut leases = leases(&[out(1, 1)], Phase::Working);
         assert!(due(&mut leases, WORK - 1).is_empty());
-        // Commits were missed: what is known keeps its clock, what is new is not acknowledged, what ended is gone.
+        // After missed commits, known deliveries keep their leases, new ones are unacknowledged, and ended
+        // ones are dropped.
         leases.take_up("egrn", &channel(&[out(1, 1), out(2, 2)]), 20, Phase::Delivered, 4_000);
         assert_eq!(leases.through("egrn"), Some(20));
         assert_eq!(due(&mut leases, 4_000 + ACK), [("m2".to_owned(), Lapse::Unheard)]);

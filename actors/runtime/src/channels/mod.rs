@@ -1,11 +1,14 @@
-//! Channels on the leader: the clocks of deliveries, who is attached, and what nodes ask each other about both
-//! (`docs/client-developer/channels.md`, ADR 0014).
+//! The leader's in-memory state for integration channels: delivery leases, attached connectors, and the
+//! requests that nodes send about them (`docs/client-developer/channels.md`, ADR 0014).
 //!
-//! - [`leases`]: the clocks, pure · [`presence`]: who is attached, pure · [`wire`]: what is asked between nodes
-//! - [`keeper`]: the task around them · [`reads`]: how services read channels without loading their backlog
+//! - [`leases`]: lease timeouts (pure).
+//! - [`presence`]: attached connectors (pure).
+//! - [`wire`]: requests between nodes.
+//! - [`keeper`]: the background task that drives these.
+//! - [`reads`]: channel reads that do not load the backlog.
 //!
-//! Handing out is a commit; only the lease's clock is memory. The clock follows commits as they apply, so that every
-//! delivery has one, however it was made, and loses it, however it ended.
+//! Dispatching a message is a commit; only the lease timeout lives in memory. Leases follow applied commits,
+//! so every delivery gets one however it started, and loses it however it ended.
 
 pub mod keeper;
 pub mod leases;

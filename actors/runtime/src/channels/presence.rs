@@ -1,36 +1,39 @@
-//! Which connectors are attached to which node, as the nodes tell the leader. Pure.
+//! The leader's table of which connectors are attached to which node, built from the nodes' reports. The code
+//! is pure.
 //!
 //! Invariants:
-//! - of sessions with one channel, certificate and instance the newest stays, whichever node it is attached to;
-//! - a session that was not reported for [`FORGET_MS`] is gone;
-//! - a node reports at most [`SESSIONS_MAX`] sessions, so that the number of members bounds the table.
+//! - Among sessions with the same channel, certificate and instance, only the newest is retained, whichever
+//!   node it is on.
+//! - A session that has not been reported for [`FORGET_MS`] is dropped.
+//! - A node reports at most [`SESSIONS_MAX`] sessions, so the number of members bounds the table.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Five times the pause between two reports.
+/// The time after which an unreported session is dropped: five report intervals.
 pub const FORGET_MS: u64 = 10_000;
-/// Sessions one node may have; with the longest names they fit one message between nodes.
+/// The maximum number of sessions per node. Even with the longest names, they fit in one message between
+/// nodes.
 pub const SESSIONS_MAX: usize = 512;
 
-/// One attached process.
+/// A connector process that is attached to a channel.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     pub channel: String,
-    /// Id of its certificate.
+    /// The id in the connector's certificate.
     pub connector: String,
     pub instance: String,
-    /// Name and version, for people.
+    /// The connector's software name and version, for display.
     pub software: String,
-    /// By the clock of its node, milliseconds since the Unix epoch.
+    /// The time of attachment by the node's clock, in Unix milliseconds.
     pub attached_ms: i64,
     pub heard_ms: i64,
-    /// Deliveries it has not acknowledged, and those it works on.
+    /// The number of deliveries not yet acknowledged. `working` counts the acknowledged ones.
     pub unacknowledged: u32,
     pub working: u32,
 }
 
-/// Channel, certificate, instance.
+/// The identity of a session: channel code, certificate id and instance.
 pub type SessionName = (String, String, String);
 
 impl Session {
@@ -43,19 +46,20 @@ impl Session {
 struct Present {
     node: u64,
     session: Session,
-    /// Monotonic, milliseconds.
+    /// The time of the last report, in monotonic milliseconds.
     told_ms: u64,
 }
 
-/// See the module.
+/// The leader's table of attached connector sessions and the nodes that they are on.
 #[derive(Debug, Clone, Default)]
 pub struct Presence {
     sessions: BTreeMap<SessionName, Present>,
 }
 
 impl Presence {
-    /// Takes in a node's report of all its sessions. Returns those that a newer one has replaced, each with the time
-    /// it attached: by the time the node hears of it, the name may belong to a third session.
+    /// Records a node's report of all its sessions. Returns those that a newer session has replaced. Each
+    /// comes with its attach time, because the name may belong to a third session by the time the node gets
+    /// the response.
     pub fn told(&mut self, node: u64, sessions: Vec<Session>, now_ms: u64) -> Vec<(SessionName, i64)> {
         self.sessions.retain(|_, present| present.node != node && present.told_ms + FORGET_MS > now_ms);
         let mut replaced = Vec::new();
@@ -74,7 +78,7 @@ impl Presence {
         replaced
     }
 
-    /// Who is attached to a channel, each with its node.
+    /// Returns the sessions attached to a channel, each with its node id.
     pub fn of(&self, channel: &str, now_ms: u64) -> Vec<(u64, Session)> {
         self.sessions
             .values()
@@ -114,7 +118,7 @@ mod tests {
             presence.of("egrn", 3).into_iter().map(|(node, s)| (node, s.instance)).collect();
         assert_eq!(attached, [(2, "a".to_owned()), (1, "b".to_owned())]);
         assert!(presence.of("other", 3).is_empty());
-        // The same node again with less: what is gone is gone.
+        // A session missing from the same node's next report is dropped.
         presence.told(1, Vec::new(), 4);
         assert_eq!(presence.of("egrn", 4).len(), 1);
         assert!(presence.of("egrn", 1 + FORGET_MS).is_empty(), "a node that fell silent");

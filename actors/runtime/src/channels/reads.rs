@@ -1,5 +1,5 @@
-//! Reads of channels for services. A backlog may hold a hundred thousand messages: frequent reads take the root, the
-//! settings and single messages, never all of it.
+//! Channel reads for services. A backlog may hold a hundred thousand messages, so frequent reads load only
+//! the root, the settings or single messages.
 
 use crate::{
     codec::{self, What},
@@ -24,24 +24,25 @@ pub struct ChannelHead {
     pub code: String,
     pub root: Root,
     pub settings: Arc<Settings>,
-    /// Log index of its last commit.
+    /// The log index of the channel's last commit.
     pub head_index: u64,
     pub applied_index: u64,
 }
 
-/// Is it worth asking the channel for messages?
+/// An estimate of when polling a channel for messages may succeed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Worth {
-    /// There may be some.
+    /// Messages may be available now.
     Now,
-    /// Not before then (milliseconds since the epoch), unless the channel changes.
+    /// No message is available before this time (Unix milliseconds) unless the channel changes.
     At(i64),
-    /// Only when the channel changes.
+    /// No message is available until the channel changes.
     Moved,
 }
 
 impl ChannelHead {
-    /// An estimate, so that few requests are in vain: the channel alone decides what is handed out.
+    /// Estimates when the channel may have messages to dispatch, to avoid useless requests. The channel
+    /// entity makes the actual decision.
     pub fn worth_asking(&self, now_ms: i64) -> Worth {
         let counts = &self.root.counts;
         let busy = counts.out.saturating_add(counts.asking).saturating_add(counts.awaiting);
@@ -62,7 +63,7 @@ impl ChannelHead {
 }
 
 fn key_of(code: &str) -> Option<EntityKey> {
-    // No channel has a code that cannot stand in a key.
+    // A code that is not valid in a key cannot belong to a channel.
     entity_key(&EntityRef { kind: Kind::Channel, id: code.to_owned() }).ok()
 }
 
@@ -71,7 +72,7 @@ fn part(key: &EntityKey, record: &Record) -> Result<Part, StorageError> {
 }
 
 impl Snapshot {
-    /// `None`: the channel was never configured.
+    /// Reads a channel's root and settings. Returns `None` if the channel has never been configured.
     pub fn channel_head(&self, code: &str) -> Result<Option<ChannelHead>, StorageError> {
         let Some(key) = key_of(code) else { return Ok(None) };
         let Some((head_index, record)) = self.view.root(&key)? else { return Ok(None) };
@@ -88,14 +89,14 @@ impl Snapshot {
         }))
     }
 
-    /// Codes of channels behind `after`, in order, at most `limit`.
+    /// Returns up to `limit` channel codes after `after`, in order.
     pub fn channels(&self, after: Option<&str>, limit: usize) -> Result<Vec<String>, StorageError> {
         let after = after.and_then(key_of);
         let found = self.view.entities(Kind::Channel.name(), after.as_ref(), limit)?;
         Ok(found.into_iter().map(|key| key.id().to_owned()).collect())
     }
 
-    /// One message of the backlog by its place.
+    /// Reads one outbound message of the backlog by its sequence number.
     pub fn channel_message(&self, code: &str, sequence: u64) -> Result<Option<Arc<Outgoing>>, StorageError> {
         let Some(key) = key_of(code) else { return Ok(None) };
         let Some(record) = self.view.part(&key, message_part(sequence).as_bytes())? else { return Ok(None) };
@@ -105,7 +106,7 @@ impl Snapshot {
         }
     }
 
-    /// A letter from outside by its number.
+    /// Reads one inbound message by its number.
     pub fn channel_letter(&self, code: &str, number: u64) -> Result<Option<Arc<Inbox>>, StorageError> {
         let Some(key) = key_of(code) else { return Ok(None) };
         let Some(record) = self.view.part(&key, letter_part(number).as_bytes())? else { return Ok(None) };

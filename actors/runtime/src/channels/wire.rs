@@ -1,5 +1,5 @@
-//! What a node asks the leader about deliveries and their connectors. No commit follows, so nothing of it is durable.
-//! It travels as a forward in a form of its own.
+//! The requests that a node sends to the leader about deliveries and connectors. They cause no commit, so
+//! nothing here is durable. They are forwarded in their own wire format.
 
 use super::presence::{Session, SessionName};
 use crate::codec::{self, CodecError};
@@ -7,58 +7,60 @@ use bytes::Bytes;
 use okno_domain::channel::Token;
 use serde::{Deserialize, Serialize};
 
-/// A delivery as its connector names it.
+/// Identifies a delivery by its message id and fencing token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delivered {
     pub id: String,
     pub token: Token,
 }
 
-/// Asked of the leader.
+/// A node's request to the leader about deliveries or attached connectors.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ask {
-    /// These deliveries arrived.
+    /// Reports that the connector has received these deliveries.
     Acknowledge { channel: String, connector: String, deliveries: Vec<Delivered> },
-    /// The connection to the connector of these is lost; `gone`: it will not come back for them.
+    /// Reports a lost connection to the connector of these deliveries. `gone` means that it will not return
+    /// for them.
     Lost { channel: String, connector: String, deliveries: Vec<Delivered>, gone: bool },
-    /// A process of a connector attaches, and has these deliveries and no others.
+    /// Reports that a connector process has attached and holds exactly these deliveries.
     Resumed { channel: String, connector: String, instance: String, holds: Vec<Delivered> },
-    /// Does the connector hold this message?
+    /// Checks whether the connector holds this delivery.
     Holds { channel: String, connector: String, delivery: Delivered },
-    /// All sessions of a node.
+    /// Reports all connector sessions of a node.
     Present { node: u64, sessions: Vec<Session> },
-    /// Who is attached to a channel?
+    /// Lists the sessions attached to a channel.
     Attached { channel: String },
 }
 
-/// What the leader says.
+/// The leader's response to an [`Ask`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LeaderAnswer {
-    /// It leads no longer, or not yet.
+    /// The node is not, or not yet, the leader.
     NotLeading,
-    /// To [`Ask::Acknowledge`]: a reason code for each delivery; empty: it counts.
+    /// The response to [`Ask::Acknowledge`]: a reason code per delivery, empty if the acknowledgement was
+    /// accepted.
     Acknowledged(Vec<String>),
     Done,
-    /// To [`Ask::Holds`]: the message's place in the channel, or a reason code.
+    /// The response to [`Ask::Holds`]: the message's sequence number, or a reason code.
     Holds(Result<u64, String>),
-    /// To [`Ask::Present`]: those that newer ones have replaced, each with when it attached.
+    /// The response to [`Ask::Present`]: the sessions replaced by newer ones, each with its attach time.
     Replaced(Vec<(SessionName, i64)>),
-    /// To [`Ask::Attached`]: each with its node.
+    /// The response to [`Ask::Attached`]: the sessions, each with its node id.
     Attached(Vec<(u64, Session)>),
 }
 
-/// `None`: too large to carry.
+/// Encodes a request. Returns `None` if it is too large to send.
 pub fn encode_ask(ask: &Ask) -> Option<Bytes> {
     codec::encode_channels(ask)
 }
 
-/// `None`: not a question about channels; anything else that is forwarded has another form.
+/// Decodes a request. Returns `None` if the payload is another kind of forwarded message.
 pub fn decode_ask(payload: &[u8]) -> Option<Result<Ask, CodecError>> {
     codec::decode_channels(payload)
 }
 
 pub fn encode_told(told: &LeaderAnswer) -> Bytes {
-    // An answer names no more than was asked for; a node that cannot read this asks again.
+    // A response is no larger than its request warrants. A node that cannot decode it retries.
     codec::encode_channels(told).unwrap_or_default()
 }
 

@@ -1,14 +1,20 @@
-//! An office's own machine without its network and its clock (R-R8, R-R10; ADR 0021). `okno-office` and the simulator run it.
+//! The core of an office server, without networking or clocks (R-R8, R-R10; ADR 0021). It keeps a replica of
+//! the office's state and decides commands locally while the link to the cluster is down. Both `okno-office`
+//! and the simulator run it.
 //!
-//! - `wire` what crosses the line · `share` the cluster's side of it · `ledger` the leader's count of leases · `outposts` a node's reads
-//! - `line` the lease, what is asked next, where calls go · `copy` the office's share of the state
-//! - `decide` working alone, and the journal · `disk` what is kept
+//! - `wire`: the sync protocol. `share`: its cluster side. `ledger`: the leader's office leases. `outposts`:
+//!   a node's reads of the sync state.
+//! - `line`: the link's lease, the next request, and call routing. `copy`: the office's replica.
+//! - `decide`: offline decisions and the journal. `disk`: the stored data.
 //!
 //! Invariants:
-//! - what the cluster answered through the office is in its copy, with the request, before anybody sees it;
-//! - what the office answered alone is on its disk, and stays there until the cluster has had it for a week;
-//! - calls go to the cluster again only when it has every entry, and the copy has what came of them;
-//! - a case number is given once: blocks are the generation's own, and the place in them only grows.
+//! - A result that the cluster returned through the office is in the replica, with its request, before any
+//!   client sees it.
+//! - A result decided offline is on the office's disk, and stays there until the cluster has had it for a
+//!   week.
+//! - Calls go to the cluster again only when it has every journal entry and the replica has their results.
+//! - A case number is issued only once: each generation has its own blocks, and the position in them only
+//!   advances.
 
 mod copy;
 mod decide;
@@ -52,21 +58,22 @@ use std::{
 };
 use tokio::sync::broadcast;
 
-/// The kinds whose decisions are told.
+/// The entity kinds whose offline decisions are synced to the cluster.
 const DECIDED: [Kind; 4] = [Kind::Case, Kind::Queue, Kind::Draft, Kind::Account];
-/// Slices that a watcher may lag before it reads the journal.
+/// The number of slices that a watcher may lag before it has to read the journal.
 const WATCH_SLICES: usize = 256;
 
-/// The machine's clocks, in milliseconds.
+/// A reading of the office server's two clocks, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
-    /// Since the Unix epoch.
+    /// Wall-clock time since the Unix epoch.
     pub wall_ms: i64,
-    /// Since any moment; it never goes back.
+    /// Monotonic time since an arbitrary origin.
     pub steady_ms: u64,
 }
 
-/// See the module. Its methods block on the disk. After an error of one, the program ends.
+/// The state machine of an office server: its replica, its offline journal and its link to the cluster. The
+/// methods block on disk I/O. After any of them returns an error, the program must exit.
 pub struct Office {
     office: Box<str>,
     pass: Pass,
@@ -76,29 +83,30 @@ pub struct Office {
     saved: Saved,
     line: line::Line,
     env: CellEnv,
-    /// The cluster's generation, for decisions.
+    /// The cluster's generation, used in offline decisions.
     generation: Arc<AtomicU64>,
-    /// Of commits made here; each start has its own.
+    /// The term of local commits. Each start uses a new one.
     term: u64,
-    /// Catalogue and directory are to be as of this index.
+    /// The index as of which the catalogue and directory must be loaded.
     world_at: u64,
     queue: Option<Box<Cell<Queue>>>,
-    /// The cell that decided last must not be used again.
+    /// True if the most recently used cell is invalid and must not be reused.
     spoiled: bool,
-    /// In the outbox, and to be delivered here.
+    /// Outbox messages that are still to be delivered locally.
     messages: VecDeque<Message>,
-    /// Applied and not synced.
+    /// Slices that are applied but not yet synced to disk.
     unpublished: Vec<Arc<AppliedSlice>>,
     watchers: broadcast::Sender<Arc<AppliedSlice>>,
 }
 
 impl Office {
-    /// Opens an office's store, which may be empty. The engine must sync when a write says so, whatever the batch holds.
+    /// Opens an office's store, which may be empty. The engine must honour every sync request, whatever the
+    /// batch contains.
     pub fn open(engine: Arc<dyn Engine>, office: &str, pass: Pass, now: Now) -> Result<Self, StorageError> {
         let mut saved: Saved =
             engine.get(Cf::Log, disk::SAVED)?.map_or(Ok(Saved::default()), |row| disk::decode(&row))?;
         if saved.origin == 0 {
-            // Nothing was kept of what was fetched.
+            // None of the fetched data was stored.
             saved.place = None;
         }
         if planted::is(Mutant::ForgetNumberPlace) {
@@ -142,17 +150,18 @@ impl Office {
         Ok(opened)
     }
 
-    /// Code of the office.
+    /// Returns the office's code.
     pub fn code(&self) -> &str {
         &self.office
     }
 
-    /// Reads the copy, with what was decided alone. It needs no lock, and is up to date while the route is [`Route::Here`].
+    /// Returns a query handle over the replica, including offline decisions. It needs no lock, and is current
+    /// while the route is [`Route::Here`].
     pub fn query(&self) -> Query {
         Query::new(self.state.reader(), Arc::clone(&self.env.worlds), self.watchers.clone())
     }
 
-    /// The same as storage has it.
+    /// Returns a storage-level reader of the replica, including offline decisions.
     pub fn reader(&self) -> StateReader {
         self.state.reader()
     }
@@ -161,12 +170,12 @@ impl Office {
         Notes(Arc::clone(&self.engine))
     }
 
-    /// The cluster's generation, and the term of decisions here.
+    /// Returns the cluster's generation and the term of local decisions.
     pub fn fence(&self) -> (u64, u64) {
         (self.generation.load(Ordering::Relaxed), self.term)
     }
 
-    /// Writes a batch together with what a start goes on from.
+    /// Writes a batch together with the saved state from which a restart resumes.
     fn save(&self, mut batch: Batch, sync: Sync) -> Result<(), StorageError> {
         batch.put(Cf::Log, disk::SAVED.to_vec(), disk::encode(&self.saved)?);
         self.engine.write(batch, sync)
