@@ -1,6 +1,8 @@
-//! An applicant of any kind as groups of fields: by them forms show it, forms change it and pages print it.
+//! Presents an applicant of any kind as groups of text fields, which forms use to display and edit the
+//! applicant and pages use to print it.
 //!
-//! Fields are named as the cluster's refusals name them, so that what is wrong stands beside its field.
+//! Field names match those in the cluster's refusals, so that each validation error can be shown beside its
+//! field.
 
 use crate::{
     screens::reception::{countries, typed},
@@ -8,25 +10,27 @@ use crate::{
 };
 use okno_client::v1::{self, applicant::Kind};
 
-/// Russian and English.
+/// A label in Russian and English.
 pub type Words = (&'static str, &'static str);
 
-/// Fields that belong together.
+/// A titled group of related applicant fields, such as the name or the identity document.
 pub struct Group<'a> {
     pub title: Words,
     pub fields: Vec<Field<'a>>,
 }
 
 impl Group<'_> {
-    /// Names and papers are read as one line; other fields each have their own.
+    /// Returns true if the group is displayed on a single line, as names and documents are. Other fields get
+    /// a line each.
     pub fn is_one_line(&self) -> bool {
         let place = self.fields.first().map_or("", |field| &field.name);
         [".last_name", ".identity.kind", ".authority.number"].iter().any(|end| place.ends_with(end))
     }
 
-    /// `Паспорт гражданина РФ 0000 000001 от 01.03.2010, Вымышленным отделом`.
+    /// Formats the group as one line, e.g. `Паспорт гражданина РФ 0000 000001 от 01.03.2010, Вымышленным
+    /// отделом`.
     pub fn line(&self, l: Language) -> String {
-        // A kind alone is no document.
+        // Omit the document's kind if it has no number.
         let mut known = self.fields.iter().filter(|field| !field.value.is_empty()).peekable();
         known.next_if(|field| field.name.ends_with(".kind") && self.fields[2].value.is_empty());
         known.fold(String::new(), |line, field| {
@@ -44,10 +48,10 @@ impl Group<'_> {
 }
 
 pub struct Field<'a> {
-    /// Such as `applicants[0].identity.series`.
+    /// The form field name, such as `applicants[0].identity.series`.
     pub name: String,
     pub label: Words,
-    /// Where it stands in the applicant.
+    /// A reference to the field's value inside the applicant.
     pub value: &'a mut String,
 }
 
@@ -65,7 +69,8 @@ const BORN: Words = ("Дата рождения", "Date of birth");
 const BORN_AT: Words = ("Место рождения", "Place of birth");
 const DETAILS: Words = ("Сведения", "Details");
 
-/// All fields of an applicant. `who` is the title of the first group.
+/// Returns all fields of an applicant, creating missing sub-messages so that they can be edited. `who` is the
+/// title of the applicant's main group.
 pub fn groups<'a>(applicant: &'a mut v1::Applicant, path: &str, who: Words) -> Vec<Group<'a>> {
     match &mut applicant.kind {
         None => Vec::new(),
@@ -212,7 +217,7 @@ fn contact<'a>(path: &str, contact: &'a mut Option<v1::Contact>) -> Group<'a> {
     )
 }
 
-/// Takes away what [`groups`] has put in for forms and nobody has filled in.
+/// Removes identity documents that [`groups`] created for a form and that were left empty.
 pub fn tidy(applicant: &mut v1::Applicant) {
     let identity = match &mut applicant.kind {
         Some(Kind::Person(one)) => &mut one.identity,
@@ -224,7 +229,7 @@ pub fn tidy(applicant: &mut v1::Applicant) {
         }
         Some(Kind::SoleTrader(_) | Kind::LegalEntity(_)) | None => return,
     };
-    // The kind is chosen from a list and never empty.
+    // Ignore the kind, which comes from a drop-down list and is never empty.
     identity.take_if(|one| {
         [&one.series, &one.number, &one.issued_on, &one.issued_by].iter().all(|text| text.trim().is_empty())
     });
@@ -239,7 +244,7 @@ pub const DOCUMENTS: [(&str, Words); 6] = [
     ("other", ("Другой документ", "Another document")),
 ];
 
-/// A field's value as people read it.
+/// Formats a field's value for display, according to the field's name.
 pub fn shown(l: Language, name: &str, value: &str) -> String {
     match name.rsplit('.').next().unwrap_or_default() {
         "kind" => DOCUMENTS
@@ -255,16 +260,17 @@ pub fn shown(l: Language, name: &str, value: &str) -> String {
     }
 }
 
-/// Somebody who may come for the result without further papers.
+/// A person who may collect the result without a further power of attorney.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Comer {
     pub name: String,
-    /// Such as `паспорт 0000 000001`; empty: none was written down.
+    /// The person's identity document, such as `паспорт 0000 000001`, or empty if none was recorded.
     pub document: String,
     pub phone: String,
 }
 
-/// The people behind an applicant, who asked for the service first.
+/// Returns the people who may collect the result for an applicant. The person who applied comes first,
+/// followed by the principal of a representative.
 pub fn comers(l: Language, applicant: &v1::Applicant) -> Vec<Comer> {
     let comer = |name: &Option<v1::PersonName>,
                  identity: Option<&v1::IdentityDocument>,
@@ -296,17 +302,18 @@ fn full_name(name: &v1::PersonName) -> String {
     parts.map(String::as_str).into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// `паспорт гражданина РФ 0000 000001`.
+/// Formats an identity document for use within a sentence, e.g. `паспорт гражданина РФ 0000 000001`.
 fn document(l: Language, identity: &v1::IdentityDocument) -> String {
     let kind = shown(l, "kind", &identity.kind);
     let mut letters = kind.chars();
-    // It stands within a sentence.
+    // Convert the first letter to lowercase, because the text appears mid-sentence.
     let kind: String = letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect();
     let parts = [kind.as_str(), &identity.series, &identity.number];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// What other cases of an applicant are found by: СНИЛС, ИНН or the identity document; of a principal before a representative.
+/// Returns the key by which an applicant's other cases are found: the СНИЛС, the ИНН or the identity
+/// document's number. A principal's key takes precedence over the representative's.
 pub fn number(applicant: &v1::Applicant) -> Option<String> {
     let mut applicant = applicant.clone();
     let groups = groups(&mut applicant, "", DETAILS);
@@ -317,7 +324,7 @@ pub fn number(applicant: &v1::Applicant) -> Option<String> {
     last(".snils").or(last(".inn")).and_then(|number| typed::digits(number)).or_else(document)
 }
 
-/// Whom the case is of, in one line.
+/// Returns the name of the person or organisation that the case is for.
 pub fn title(l: Language, applicant: &v1::Applicant) -> String {
     match &applicant.kind {
         Some(Kind::LegalEntity(one)) => one.name.clone(),

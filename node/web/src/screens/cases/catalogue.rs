@@ -1,9 +1,9 @@
-//! The catalogue's names, so that nobody reads codes.
+//! Looks up display names in the service catalogue, so that pages never show raw codes.
 
 use crate::{trouble::Shown, ui::Language, visit::Signed};
 use okno_client::v1;
 
-/// All services; a region has some hundred.
+/// All services of the catalogue, loaded for one request. A region has a few hundred.
 pub struct Catalogue {
     l: Language,
     services: Vec<v1::Service>,
@@ -33,24 +33,24 @@ impl Catalogue {
         text.map_or("", |text| if english && !text.en.is_empty() { &text.en } else { &text.ru })
     }
 
-    /// Name of a service; its code if the catalogue has lost it.
+    /// Returns a service's name, or its code if the service is not in the catalogue.
     pub fn service<'a>(&'a self, code: &'a str) -> &'a str {
         self.find(code).map_or(code, |service| self.text(service.name.as_ref()))
     }
 
-    /// Name of a document's kind within a service.
+    /// Returns the name of one of a service's document kinds, or the code if it is unknown.
     pub fn document<'a>(&'a self, service: &str, code: &'a str) -> &'a str {
         let kinds = self.find(service).map_or(&[][..], |service| &service.documents);
         kinds.iter().find(|kind| kind.code == code).map_or(code, |kind| self.text(kind.name.as_ref()))
     }
 
-    /// Name of a suspension reason of a service.
+    /// Returns the name of one of a service's suspension reasons, or the code if it is unknown.
     pub fn suspension<'a>(&'a self, service: &str, code: &'a str) -> &'a str {
         let reasons = self.find(service).map_or(&[][..], |service| &service.suspension_reasons);
         reasons.iter().find(|one| one.code == code).map_or(code, |one| self.text(one.name.as_ref()))
     }
 
-    /// Short names of all authorities by code, each once.
+    /// Returns the code and short name of every authority, sorted and without duplicates.
     pub fn authorities(&self) -> Vec<(&str, &str)> {
         let all = self.services.iter().filter_map(|service| service.authority.as_ref());
         let mut all: Vec<_> =
@@ -60,7 +60,8 @@ impl Catalogue {
         all
     }
 
-    /// An authority as a request names it: by its code, or in words if the catalogue does not know it.
+    /// Returns the short name of the authority named in an interagency request. The request holds a code, or
+    /// free text for an authority outside the catalogue, which is returned unchanged.
     pub fn authority<'a>(&'a self, named: &'a str) -> &'a str {
         self.authorities().into_iter().find(|(code, _)| *code == named).map_or(named, |(_, name)| name)
     }

@@ -1,4 +1,5 @@
-//! Putting right what was written down wrongly about the applicants. What stood there before stays in the history.
+//! The form that corrects mistakes in a case's applicant data. The previous values remain in the case
+//! history.
 
 use super::{
     WORKERS,
@@ -32,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}/applicants", get(show).post(save))
 }
 
-/// Fields of all applicants, as forms and refusals name them.
+/// Returns the field groups of all applicants, with the field names that forms and refusals use.
 fn groups(l: Language, applicants: &mut [v1::Applicant]) -> Vec<Group<'_>> {
     let who = (l.t("Заявитель", "Applicant"), "Applicant");
     let numbered = applicants.iter_mut().enumerate();
@@ -67,7 +68,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-/// With `focus` the page begins here.
+/// Renders the input for one applicant field. If `focus` is set, it receives the initial focus.
 fn input(l: Language, one: &Own<'_>, focus: bool) -> Markup {
     let label = l.t(one.label.0, one.label.1);
     if one.name.ends_with(".kind") {
@@ -82,7 +83,7 @@ fn input(l: Language, one: &Own<'_>, focus: bool) -> Markup {
     field(Field { name: &one.name, label, value: &value, kind, focus, ..Field::default() })
 }
 
-/// Countries are typed by their names, and the contract wants codes.
+/// Returns true for country fields, which are typed as names and must be converted to codes for the API.
 fn is_country(name: &str) -> bool {
     name.ends_with(".citizenship") || name.ends_with(".country")
 }
@@ -109,7 +110,8 @@ async fn save(signed: Signed, Path(id): Path<String>, Form(form): Form<BTreeMap<
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }
 
-/// Puts what is wrong beside its field. The cluster tells the fields by their places in the applicant.
+/// Attaches the cluster's validation errors to their form fields. The cluster identifies each field by its
+/// path in the applicant.
 fn beside_fields(l: Language, mut trouble: Trouble) -> Trouble {
     if trouble.is("METHOD_UNKNOWN") || trouble.is("FEATURE_LEVEL_LOW") {
         let words = l.t(
@@ -127,7 +129,8 @@ fn beside_fields(l: Language, mut trouble: Trouble) -> Trouble {
         ".authorised_representative.",
     ];
     for place in std::mem::take(&mut trouble.details).into_keys() {
-        // Dates are read before the applicant's kind is left behind.
+        // Date errors arise while the API message is parsed, so their paths still contain the applicant's
+        // kind. Strip it.
         let place = KINDS.iter().fold(place, |place, kind| place.replace(kind, "."));
         let words = people::expected(l, &people::field_of(&place, false));
         trouble.fields.insert(place, words.to_owned());

@@ -1,4 +1,5 @@
-//! Documents of a case: what was taken, what is missing, and what somebody brings later.
+//! The documents section of a case: the documents received, those still missing, and adding one that is
+//! submitted later.
 
 use super::{WORKERS, catalogue::Catalogue};
 use crate::{
@@ -30,7 +31,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/documents/remove", post(remove))
 }
 
-/// Names of documents that the applicant must bring and has not brought, as long as the authority has not decided without them.
+/// Returns the names of the required documents that the applicant has not submitted. The list is empty once
+/// the authority has decided or the case is closed.
 pub fn missing<'a>(case: &v1::Case, catalogue: &'a Catalogue) -> Vec<&'a str> {
     let kinds = catalogue.find(&case.service).map_or(&[][..], |service| &service.documents);
     let open = matches!(
@@ -48,12 +50,12 @@ pub fn missing<'a>(case: &v1::Case, catalogue: &'a Catalogue) -> Vec<&'a str> {
         .collect()
 }
 
-/// Are documents still taken in this state?
+/// Returns true if a case in this state still accepts documents.
 pub fn taken(state: CaseState) -> bool {
     !matches!(state, CaseState::Issued | CaseState::Withdrawn | CaseState::Unclaimed | CaseState::Archived)
 }
 
-/// What a document is called.
+/// Returns a document's display name.
 pub fn name<'a>(
     l: Language,
     case: &v1::Case,
@@ -111,7 +113,7 @@ fn adding(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     let missing = missing(case, catalogue);
     let kinds = catalogue.find(&case.service).map_or(&[][..], |service| &service.documents);
     let kinds = kinds.iter().map(|kind| (kind.code.as_str(), catalogue.text(kind.name.as_ref())));
-    // What is missing is what is brought later.
+    // Preselect a missing document, since that is what applicants usually submit later.
     let first = kinds.clone().find(|(_, name)| missing.contains(name)).map_or("", |(code, _)| code);
     html! {
         details.unprinted {

@@ -1,6 +1,8 @@
-//! One box for whatever a visitor has at hand: number of the case, СНИЛС, ИНН, identity document, telephone, name.
+//! A single search box for anything a visitor can provide: a case number, СНИЛС, ИНН, identity document,
+//! phone number or name.
 //!
-//! Eleven digits may be three of these: all that fit are asked for, and the cluster checks the check digits.
+//! Eleven digits may be a case number, a СНИЛС or a phone number. Every interpretation that fits is queried,
+//! and the cluster validates the check digits.
 
 use crate::{
     trouble::{Shown, Trouble},
@@ -12,10 +14,10 @@ use maud::{Markup, html};
 use okno_client::v1::{self, case_filter::By};
 use std::collections::BTreeSet;
 
-/// Cases shown of each way; who gets more types more.
+/// The maximum number of cases displayed per kind of search. The user narrows a larger result by typing more.
 const SHOWN: u32 = 20;
 
-/// What a typed text may be.
+/// A possible interpretation of the search text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Way {
     Number,
@@ -39,7 +41,7 @@ fn ways(text: &str) -> Vec<Way> {
     }
 }
 
-/// What was pasted together with its name: `Паспорт: 0000 000001`.
+/// Strips a label that was pasted together with a number, e.g. `Паспорт: 0000 000001` → `0000 000001`.
 fn bare(text: &str) -> String {
     let russian = |letter: char| matches!(letter, 'А'..='я' | 'Ё' | 'ё' | '.' | ':' | ',');
     let names = |word: &str| word.chars().count() > 2 && word.chars().all(russian);
@@ -62,15 +64,15 @@ fn filter(way: Way, office: &str, text: String) -> By {
 #[derive(Default)]
 pub struct Found {
     pub cases: Vec<v1::CaseSummary>,
-    /// The full number of one case was typed or scanned.
+    /// True if the text is the full number of exactly one case.
     pub exact: bool,
-    /// There are more than are shown.
+    /// True if more cases match than are displayed.
     more: bool,
-    /// Ways that could not be gone.
+    /// The searches that failed, with their errors.
     troubles: Vec<(Way, Trouble)>,
-    /// Too little was typed to look for.
+    /// True if the text is too short to search for.
     short: bool,
-    /// Only the office's copy was searched.
+    /// True if the office is offline, so that only its replica was searched.
     alone: bool,
 }
 
@@ -101,7 +103,8 @@ pub async fn find(signed: &Signed, text: &str) -> Shown<Found> {
 }
 
 impl Found {
-    /// What there is to say beside the cases.
+    /// Renders the notes that accompany the results, such as "nothing found", an offline notice or search
+    /// errors.
     pub fn remarks(&self, l: Language) -> Markup {
         let wrong_digit =
             |(way, trouble): &&(Way, Trouble)| *way == Way::Number && trouble.is("FIELD_INVALID");
@@ -126,7 +129,8 @@ impl Found {
     }
 }
 
-/// A list that the cluster cannot give: during an upgrade, some of its programs do not know it yet.
+/// Renders the message for a list that the cluster failed to return. During an upgrade, some nodes may not
+/// support the query yet.
 pub fn not_yet(l: Language, trouble: &Trouble) -> Markup {
     let upgrading = trouble.is("FIELD_INVALID") || trouble.is("FEATURE_LEVEL_LOW");
     nothing(if upgrading {
@@ -136,7 +140,8 @@ pub fn not_yet(l: Language, trouble: &Trouble) -> Markup {
     })
 }
 
-/// The box. With `open`, which Enter sends along, the full number of a case leads to it at once; results as one types do not jump.
+/// Renders the search box. Pressing Enter also sends `open`, which makes a full case number open that case
+/// directly. Results fetched while typing never navigate.
 pub fn search_box(l: Language, action: &str, typed: &str) -> Markup {
     html! {
         form.find role="search" method="get" action=(action) {

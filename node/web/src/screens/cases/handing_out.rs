@@ -1,4 +1,5 @@
-//! What lies ready, and giving it to whoever came: their identity is checked and written down first.
+//! Lists the results that are ready and hands them out. The recipient's identity is checked and recorded
+//! first.
 
 use super::{
     WORKERS,
@@ -45,10 +46,11 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/handing-out/{id}", get(ask).post(issue))
 }
 
-/// Each line is read in full for its telephone number.
+/// The page size of the list. It is small because each row's case is fetched in full for its phone number.
 const PAGE: u32 = 20;
 
-/// Is there something to hand out? Some come after the storage term.
+/// Returns true if a case in this state has a result to hand out. Unclaimed cases count, because some
+/// applicants come after the storage period.
 pub const fn is_ready(state: CaseState) -> bool {
     matches!(state, CaseState::ReadyForIssue | CaseState::Unclaimed)
 }
@@ -64,7 +66,7 @@ async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown {
         let ready: Vec<_> = found.cases.iter().filter(|one| is_ready(one.state())).collect();
         match (&ready[..], &found.cases[..]) {
             _ if ask.open.is_empty() => {}
-            // Whoever came, this is all there is for them.
+            // Exactly one matching case is ready, so go straight to handing it out.
             ([one], _) => return Ok(Redirect::to(&format!("/handing-out/{}", one.case_id)).into_response()),
             ([], [one]) if found.exact => {
                 return Ok(Redirect::to(&format!("/cases/{}", one.case_id)).into_response());
@@ -78,7 +80,7 @@ async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown {
     Ok(page::full(&signed, title, content).into_response())
 }
 
-/// What is found while somebody types; all that lies ready when the box is empty.
+/// Renders the search results while the user types, or all ready cases if the box is empty.
 async fn found(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     match ask.find.trim() {
@@ -146,7 +148,7 @@ fn ready_since(case: &v1::Case) -> Option<&prost_types::Timestamp> {
     case.steps.iter().rev().find(|step| step.step == "make-ready")?.time.as_ref()
 }
 
-/// Everybody who may come without a new power of attorney.
+/// Returns everyone who may collect the result without a new power of attorney.
 fn all_comers(l: Language, case: &v1::Case) -> Vec<Comer> {
     let all = case.applicants.iter().flat_map(|one| comers(l, one));
     all.filter(|comer| !comer.name.is_empty()).collect()
@@ -164,7 +166,7 @@ async fn ask(signed: Signed, Path(id): Path<String>) -> Shown {
     let l = signed.l;
     let (case, catalogue) = tokio::try_join!(case(&signed, &id), Catalogue::load(&signed))?;
     if !is_ready(case.state()) {
-        // Handed out meanwhile, or not ready yet: the case says which.
+        // The case was handed out in the meantime or is not ready yet. Its page shows which.
         return Ok(Redirect::to(&format!("/cases/{id}")).into_response());
     }
     let comers = all_comers(l, &case);
@@ -212,7 +214,7 @@ async fn ask(signed: Signed, Path(id): Path<String>) -> Shown {
 #[serde(default)]
 struct Came {
     request: String,
-    /// Place among the comers, or `other`.
+    /// The index into the case's known recipients, or `other` for someone else.
     comer: String,
     name: String,
     authority: String,
@@ -222,7 +224,8 @@ struct Came {
 }
 
 impl Came {
-    /// Who received it, as the receipt names them: name, document, power of attorney.
+    /// Validates the form and describes the recipient for the receipt: name, identity document and any power
+    /// of attorney.
     fn received_by(&self, l: Language, comers: &[Comer]) -> Shown<String> {
         let wrong = |field, words| Err(Trouble::new(l, "").at(field, words));
         let typed = self.document.trim();

@@ -1,4 +1,4 @@
-//! What happened to a case, in the words of those who did it: the newest first (R-C2).
+//! A case's history in the staff's own terms, newest event first (R-C2).
 
 use super::{applicant::Words, catalogue::Catalogue};
 use crate::{
@@ -10,7 +10,8 @@ use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};
 use std::collections::BTreeMap;
 
-/// The whole history, oldest first; `None`: the office works alone, and has no journal.
+/// Fetches a case's whole history, oldest first. Returns `None` if the office is offline, because its server
+/// does not have the cluster's journal.
 pub async fn events(signed: &Signed, id: &str) -> Shown<Option<Vec<v1::JournalEvent>>> {
     let mut events = Vec::new();
     let mut page_token = String::new();
@@ -33,7 +34,7 @@ pub async fn events(signed: &Signed, id: &str) -> Shown<Option<Vec<v1::JournalEv
     }
 }
 
-/// What the case itself knows of its history: the opening and the steps.
+/// Builds a partial history from the case record alone: its opening and its steps.
 pub fn of_steps(case: &v1::Case) -> Vec<v1::JournalEvent> {
     let (time, actor) = (case.opened_at, case.opened_by.clone());
     let opened = v1::JournalEvent { kind: "opened".to_owned(), time, actor, ..Default::default() };
@@ -48,20 +49,21 @@ pub fn of_steps(case: &v1::Case) -> Vec<v1::JournalEvent> {
     std::iter::once(opened).chain(steps).collect()
 }
 
-/// Id of who works on the case; empty: nobody. Whoever opened it has it until somebody else gets it.
+/// Returns the id of the officer responsible for the case, or an empty string if there is none. The officer
+/// who opened the case is responsible until it is reassigned.
 pub fn officer<'a>(case: &'a v1::Case, events: &'a [v1::JournalEvent]) -> &'a str {
     let given = events.iter().rev().find_map(|event| event.details.get("officer"));
     let opened = case.opened_by.as_ref().filter(|actor| actor.kind == "operator");
     given.or(opened.map(|actor| &actor.id)).map_or("", String::as_str)
 }
 
-/// A state as events name it: `at-authority`.
+/// Parses a case state as journal events name it, e.g. `at-authority`.
 pub fn state(name: &str) -> CaseState {
     let name = format!("CASE_STATE_{}", name.replace('-', "_").to_uppercase());
     CaseState::from_str_name(&name).unwrap_or_default()
 }
 
-/// A step that was taken, by its name.
+/// The history label of each completed step, by step name.
 const STEPS: [(&str, Words); 15] = [
     ("accept", ("Документы приняты", "Documents accepted")),
     ("request-interagency", ("Направлен межведомственный запрос", "Interagency request sent")),
@@ -89,12 +91,13 @@ pub fn section(
     offset: i32,
     partial: bool,
 ) -> Markup {
-    // What the cluster does within itself tells an officer nothing, and a refusal is told by its step.
+    // Hide internal events, which mean nothing to an officer. A refused application is already displayed
+    // through its step.
     let within =
         ["application_refused", "number_given", "ticket_answered", "listed", "timers_set", "noticed"];
     let told = events.iter().filter(|event| !within.contains(&event.kind.as_str()));
     let told: Vec<_> = told.collect();
-    // Documents that were taken together are one line.
+    // Merge documents that were accepted together into one line.
     let together = |one: &&v1::JournalEvent, next: &&v1::JournalEvent| {
         one.kind == "document_added" && next.kind == one.kind && next.actor == one.actor
     };
@@ -113,7 +116,7 @@ pub fn section(
     }
 }
 
-/// What happened, in words; several events are documents.
+/// Describes one history line. `events` has several elements only for documents that were accepted together.
 fn told_by(
     l: Language,
     case: &v1::Case,
@@ -150,7 +153,7 @@ fn told_by(
     }
 }
 
-/// What was noted with a step, without codes.
+/// Formats a step's note, replacing codes with names.
 fn remark(case: &v1::Case, step: &str, note: &str, catalogue: &Catalogue) -> String {
     match (step, note.split_once("; ")) {
         ("recount", _) if !note.is_empty() => {
@@ -162,7 +165,7 @@ fn remark(case: &v1::Case, step: &str, note: &str, catalogue: &Catalogue) -> Str
     }
 }
 
-/// Who did it and where; the cluster itself is not named.
+/// Renders who performed an action and at which window. It is empty for the cluster's own actions.
 fn who(l: Language, actor: Option<&v1::Actor>, people: &BTreeMap<String, String>) -> Markup {
     html! {
         @if let Some(actor) = actor.filter(|actor| actor.kind != "node") {
@@ -172,7 +175,7 @@ fn who(l: Language, actor: Option<&v1::Actor>, people: &BTreeMap<String, String>
     }
 }
 
-/// The state in words that a refusal's details name.
+/// Returns the label of a case state, given its name in a refusal's details.
 pub fn state_words(l: Language, name: &str) -> &'static str {
     words::case(l, state(name))
 }

@@ -1,4 +1,5 @@
-//! Расписка о выдаче: what was handed out, to whom, when and by whom, with room for signatures. It can be printed again.
+//! The hand-out receipt (расписка о выдаче): what was handed out, to whom, when and by whom, with room for
+//! signatures. It can be reprinted.
 
 use super::{WORKERS, applicant, case, catalogue::Catalogue, handing_out::is_ready, list::listed};
 use crate::{screens::prints, server::App, trouble::Shown, ui::page, visit::Signed};
@@ -19,11 +20,12 @@ pub fn routes() -> Router<Arc<App>> {
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Anything: the page is printed as it opens.
+    /// If it is non-empty, the page prints as soon as it opens.
     print: String,
 }
 
-/// What else lies ready for whoever came for this; a help that may fail.
+/// Returns the same applicant's other cases that are ready at this office. This is only a hint, so errors
+/// yield an empty list.
 async fn others(signed: &Signed, case: &v1::Case) -> Vec<v1::CaseSummary> {
     let Some(number) = case.applicants.first().and_then(applicant::number) else { return Vec::new() };
     let found =

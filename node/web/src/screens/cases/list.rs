@@ -1,4 +1,4 @@
-//! The cases that want something of me: search, my own, deadlines, and the office's by state.
+//! The officer's case lists: search results, own cases, cases that are due, and the office's cases by state.
 
 use super::{
     WORKERS,
@@ -31,7 +31,7 @@ pub fn routes() -> Router<Arc<App>> {
 
 const PAGE: u32 = 25;
 
-/// States to look through, as an office's work flows.
+/// The states by which cases can be browsed, in workflow order.
 const STATES: [CaseState; 9] = [
     CaseState::Draft,
     CaseState::Accepted,
@@ -48,10 +48,10 @@ const STATES: [CaseState; 9] = [
 #[serde(default)]
 pub struct Ask {
     pub find: String,
-    /// Sent by Enter: the full number of a case opens it.
+    /// A flag sent when the user presses Enter. It makes a full case number open that case.
     pub open: String,
     state: i32,
-    /// Page tokens of the lists.
+    /// The page token of the officer's own cases. `due` and `page` are the tokens of the other lists.
     mine: String,
     due: String,
     pub page: String,
@@ -76,7 +76,7 @@ async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown {
     Ok(page::full(&signed, title, content).into_response())
 }
 
-/// What is found while somebody types; the lists again when the box is empty.
+/// Renders the search results while the user types, or the default lists if the box is empty.
 async fn found(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     let catalogue = Catalogue::load(&signed).await?;
@@ -143,7 +143,8 @@ fn states(l: Language, now: CaseState) -> Markup {
     }
 }
 
-/// A page of a list; its first one if the place was lost, as at midnight.
+/// Fetches one page of a case list. It falls back to the first page if the token is stale, as happens at
+/// midnight.
 pub async fn listed(signed: &Signed, by: By, token: &str, page_size: u32) -> Shown<v1::ListCasesResponse> {
     let request = v1::ListCasesRequest {
         filter: Some(v1::CaseFilter { by: Some(by) }),
@@ -159,7 +160,7 @@ pub async fn listed(signed: &Signed, by: By, token: &str, page_size: u32) -> Sho
     }
 }
 
-/// Ways to the next page and to the first. `address` ends where the page's token stands.
+/// Renders links to the first and next pages. The page token is appended to `address`.
 pub fn pages(l: Language, address: &str, token: &str, next: &str) -> Markup {
     html! {
         @if !token.is_empty() || !next.is_empty() {
@@ -199,7 +200,7 @@ fn table(signed: &Signed, catalogue: &Catalogue, cases: &[v1::CaseSummary]) -> S
     })
 }
 
-/// When a result is due, and whether that is urgent. Only a term that runs can be.
+/// Renders a case's due date, with an urgency badge if the deadline is currently running.
 pub fn due(l: Language, state: CaseState, deadline: Option<&v1::Deadline>, today: &str) -> Markup {
     use CaseState::{Accepted, AtAuthority, Interagency, Refused, ResultReceived};
     let runs = matches!(state, Accepted | Interagency | AtAuthority | ResultReceived | Refused);
@@ -207,7 +208,7 @@ pub fn due(l: Language, state: CaseState, deadline: Option<&v1::Deadline>, today
         @if let Some(deadline) = deadline {
             span.date { (time::day(&deadline.date)) }
             @if runs {
-                // ISO dates sort as they pass.
+                // ISO dates compare chronologically as strings.
                 @if deadline.passed || deadline.date.as_str() < today { " " span.tag.late { (l.t("просрочено", "overdue")) } }
                 @else if deadline.date == today { " " span.tag.soon { (l.t("сегодня", "today")) } }
                 @else if deadline.near { " " span.tag.soon { (l.t("скоро", "soon")) } }

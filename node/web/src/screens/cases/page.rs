@@ -1,4 +1,4 @@
-//! One case: what it is, how it stands, and what can be done with it now.
+//! The page of a single case: its details, its status and the actions now available.
 
 use super::{
     WORKERS, applicant, case,
@@ -48,7 +48,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
         Err(trouble) if trouble.waits_for_line() => None,
         notices => Some(notices?),
     };
-    // A node of the release before knows no scans, and the case is shown all the same.
+    // A node of the previous release does not support scans. Display the case anyway.
     let scans = scans.unwrap_or_default();
     let printed = prints::list(&signed, &id).await.unwrap_or_default();
     let asked = asks::load(&signed, &id).await;
@@ -101,13 +101,14 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
     Ok(page::full(&signed, &title, content))
 }
 
-/// Without the history, this is all that can be known of who has a case.
+/// Returns true if the case is among the user's own. Without the history, nothing more can be known about who
+/// is responsible for it.
 async fn is_mine(signed: &Signed, id: &str) -> bool {
     let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
     listed(signed, mine, "", 200).await.is_ok_and(|mine| mine.cases.iter().any(|case| case.case_id == id))
 }
 
-/// What needs attention, above everything else.
+/// Renders the warnings at the top of the page, such as missing documents or expired periods.
 fn remarks(l: Language, case: &v1::Case, catalogue: &Catalogue, offset: i32) -> Markup {
     let missing = documents::missing(case, catalogue);
     let today = time::today(offset).to_string();
@@ -202,7 +203,7 @@ fn person(l: Language, applicant: &v1::Applicant) -> Markup {
         h3 { (title) }
         dl { @for group in &groups { @if group.is_one_line() {
             @let line = group.line(l);
-            // A name that stands above already.
+            // Skip a name that is already displayed as the heading.
             @if !line.is_empty() && line != title { dt { (l.t(group.title.0, group.title.1)) } dd { (line) } }
         } @else { @for field in group.fields.iter().filter(|field| !field.value.is_empty() && **field.value != title) {
             dt { (l.t(field.label.0, field.label.1)) }
@@ -215,7 +216,7 @@ fn person(l: Language, applicant: &v1::Applicant) -> Markup {
     }
 }
 
-/// The interagency requests that are not for kinds of data.
+/// Renders the case's free-form interagency requests, meaning those that are not requests for a kind of data.
 fn requests(l: Language, case: &v1::Case, asked: &Requests, catalogue: &Catalogue, offset: i32) -> Markup {
     let others: Vec<_> = case.interagency_requests.iter().filter(|one| !asked.has(one.number)).collect();
     html! {

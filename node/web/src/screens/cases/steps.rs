@@ -1,7 +1,8 @@
-//! The steps an officer can take now: the usual one stands open, the others wait behind their names.
+//! The steps that an officer can take on a case now. The usual step's form is expanded, and the others are
+//! collapsed under their names.
 //!
-//! The table of `offered` only spares people buttons that the cluster would refuse; what is possible, the cluster decides
-//! (docs/administrator/case-states.md).
+//! The table in `offered` only hides buttons that the cluster would refuse. The cluster decides what is
+//! possible (docs/administrator/case-states.md).
 
 use super::{WORKERS, catalogue::Catalogue, history};
 use crate::{
@@ -32,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/take-over", post(take_over))
 }
 
-/// Names of the steps by hand, the usual one first.
+/// Returns the names of the manual steps offered in a state, the usual one first.
 const fn offered(state: CaseState) -> &'static [&'static str] {
     match state {
         CaseState::Draft => &["accept", "withdraw"],
@@ -72,7 +73,7 @@ pub fn section(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     }
 }
 
-/// A step as its button says it.
+/// Returns the button label of a step.
 fn words(l: Language, step: &str) -> &'static str {
     match step {
         "accept" => l.t("Принять документы", "Accept the documents"),
@@ -94,7 +95,7 @@ fn words(l: Language, step: &str) -> &'static str {
 
 fn form(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     if step == "issue" {
-        // Whoever came is looked at first.
+        // Handing out has its own page, where the recipient's identity is checked first.
         return html! { a.button href=(format!("/handing-out/{}", case.case_id)) { (words(l, step)) } };
     }
     html! {
@@ -106,7 +107,8 @@ fn form(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Mark
     }
 }
 
-/// What a step needs. Several forms of a page have fields of one name, so ids begin with the step.
+/// Renders a step's input fields. Several forms on the page share field names, so element ids are prefixed
+/// with the step.
 fn fields(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     let text = |name: &str, label, required| {
         field(Field { id: &format!("{step}-{name}"), name, label, required, ..Field::default() })
@@ -163,7 +165,7 @@ fn fields(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Ma
     }
 }
 
-/// A line of text with what is usual there.
+/// Renders a text input with a list of suggested values.
 pub fn suggested<'a>(
     name: &str,
     label: &str,
@@ -204,7 +206,7 @@ fn suspension(l: Language, service: Option<&v1::Service>, catalogue: &Catalogue)
     }
 }
 
-/// `до 30 календарных дней`.
+/// Formats a maximum duration, e.g. `до 30 календарных дней`.
 fn days(l: Language, term: &v1::Term) -> String {
     let kind = match term.kind() {
         DayKind::Working => l.t("рабочих", "working"),
@@ -213,7 +215,7 @@ fn days(l: Language, term: &v1::Term) -> String {
     format!("{} {} {kind} {}", l.t("до", "up to"), term.days, l.t("дней", "days"))
 }
 
-/// What the forms of the steps send; each has some of it.
+/// The fields of all step forms. Each form sends a subset.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Fields {
@@ -285,7 +287,7 @@ async fn advance(signed: Signed, Path((id, step)): Path<(String, String)>, RawFo
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }
 
-/// A step that came too late: a colleague was faster.
+/// Rewords the refusal of a step that is no longer possible because a colleague changed the case first.
 pub fn explained(l: Language, mut trouble: Trouble) -> Trouble {
     if trouble.is("CASE_STEP_IMPOSSIBLE")
         && let Some(state) = trouble.details.get("state")

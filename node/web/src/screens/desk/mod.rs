@@ -1,9 +1,12 @@
-//! The officer's desk: the queue's strip, which every page of an officer has, and the office's tickets and appointments (R-Q4 to R-Q10).
+//! The officer's desk: the queue strip at the top of every officer's page, and the office's tickets and
+//! appointments (R-Q4 to R-Q10).
 //!
-//! Code map
-//! - `strip` what is always in sight · `commands` what its buttons do
-//! - `ticket` one ticket, and a new one without the kiosk · `bookings` appointments
-//! - `services` services as people type them
+//! Code map:
+//! - `strip`: the bar that is always visible.
+//! - `commands`: the handlers of its buttons.
+//! - `ticket`: a single ticket, and issuing one without the kiosk.
+//! - `bookings`: appointments.
+//! - `services`: choosing a service by typing.
 
 mod bookings;
 mod commands;
@@ -49,7 +52,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(commands::routes())
 }
 
-/// A ticket as forms name it: `2026-12-22:А015`.
+/// Returns the string that identifies a ticket in forms, e.g. `2026-12-22:А015`.
 pub fn name(ticket: &v1::Ticket) -> String {
     format!("{}:{}", ticket.day, ticket.number)
 }
@@ -59,13 +62,14 @@ pub fn reference(name: &str) -> Option<v1::TicketRef> {
     Some(v1::TicketRef { day: day.to_owned(), number: number.to_owned() })
 }
 
-/// All tickets of the office in these states; none named: in any. An office has some hundred.
+/// Fetches all of an office's tickets in the given states, or in any state if `states` is empty. An office
+/// has a few hundred.
 async fn tickets(signed: &Signed, office: &str, states: &[TicketState]) -> Shown<Vec<v1::Ticket>> {
     let states = || states.iter().map(|state| (*state).into()).collect();
     Ok(every!(signed.call, ListTicketsRequest { office: office.to_owned(), states: states() }, tickets))
 }
 
-/// A page of the desk with the way to the others.
+/// Wraps content in a desk page with tabs to the other desk pages.
 fn frame(signed: &Signed, title: &str, content: Markup) -> Markup {
     let l = signed.l;
     let pages = [
@@ -87,9 +91,9 @@ fn frame(signed: &Signed, title: &str, content: Markup) -> Markup {
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// The day was ended just now.
+    /// True if the head has just ended the office's day.
     ended: bool,
-    /// Visits that are booked for the rest of it.
+    /// The number of visits booked for the rest of the ended day.
     booked: u64,
 }
 
@@ -116,7 +120,7 @@ async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     Ok(frame(&signed, &format!("{} · {}", l.t("Очередь", "Queue"), office.name), content))
 }
 
-/// The head may end the day before its time.
+/// Renders the control with which the head can end the day early.
 fn end(l: Language) -> Markup {
     html! {
         details.discard {
@@ -128,19 +132,19 @@ fn end(l: Language) -> Markup {
     }
 }
 
-/// Whose tickets are listed, and for whom.
+/// The parameters of the ticket lists: the office, and the settings that affect their display.
 #[derive(Debug, Serialize, Deserialize)]
 struct Of {
     office: String,
-    /// Minutes ahead of UTC.
+    /// The office's UTC offset, in minutes.
     offset: i32,
-    /// Whoever reads it stands at a window, and may call.
+    /// True if the user is at a window and can therefore call tickets.
     window: bool,
-    /// Minutes that a visitor may wait.
+    /// The waiting time target, in minutes.
     norm: u32,
 }
 
-/// The lists alone, which the page asks for whenever the queue changes.
+/// Renders only the ticket lists, which the page fetches whenever the queue changes.
 async fn part(visit: Visit, Query(of): Query<Of>) -> Shown<Markup> {
     lists(&visit, &of).await
 }
