@@ -1,4 +1,4 @@
-//! Appointments: who is expected today, who has come, and booking for somebody on the telephone (R-Q1).
+//! Appointments: who is expected today, who has arrived, and booking on behalf of a phone caller (R-Q1).
 
 use super::{frame, services, ticket};
 use crate::{
@@ -24,15 +24,16 @@ use okno_client::v1::{self, BookingHindrance, BookingState, VisitPurpose};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Days that are offered at a time.
+/// The number of days ahead that are offered for booking.
 const DAYS: i32 = 14;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 pub struct Ask {
-    /// ISO 8601; empty: today, or the first day with a free slot.
+    /// The selected day in ISO 8601. If empty, it is today in the list, or the first day with a free slot
+    /// when booking.
     day: String,
-    /// Code of what was booked just now.
+    /// The code of the booking that was just made, for the confirmation message.
     booked: String,
     service: String,
     q: String,
@@ -47,7 +48,7 @@ fn state(l: Language, state: BookingState) -> &'static str {
     }
 }
 
-/// Why a visit cannot take place as it was booked.
+/// Returns the label that says why a visit cannot take place as booked.
 fn hindered(l: Language, hindrance: BookingHindrance) -> &'static str {
     match hindrance {
         BookingHindrance::Unspecified => "",
@@ -58,7 +59,7 @@ fn hindered(l: Language, hindrance: BookingHindrance) -> &'static str {
     }
 }
 
-/// Visits of all days that something hinders, for whoever warns their visitors.
+/// Renders, by day, the number of booked visits that cannot take place, so that staff can warn the visitors.
 fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
     let mut days: BTreeMap<&str, usize> = BTreeMap::new();
     for booking in hindered.iter().filter_map(|booking| booking.booking.as_ref()) {
@@ -76,7 +77,7 @@ fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
     }
 }
 
-/// `GET /desk/bookings`.
+/// `GET /desk/bookings`: lists the appointments of one day.
 pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let l = signed.l;
@@ -112,7 +113,7 @@ fn days(today: Date) -> impl Iterator<Item = Date> {
     (0..DAYS).map(move |days| today.saturating_add(days.days()))
 }
 
-/// `сегодня`, `завтра`, `чт 24.12`.
+/// Formats a date relative to today: `сегодня`, `завтра` or `чт 24.12`.
 fn short(l: Language, date: Date, today: Date) -> String {
     const DAYS: [&str; 7] = ["пн", "вт", "ср", "чт", "пт", "сб", "вс"];
     match (date - today).get_days() {
@@ -126,7 +127,7 @@ fn short(l: Language, date: Date, today: Date) -> String {
     }
 }
 
-/// What the officer reads out to whoever is on the telephone.
+/// Returns the booking confirmation that the officer reads out to the caller.
 fn told(l: Language, booking: &v1::Booking, offset: i32) -> String {
     let code = grouped(booking);
     let at = time::local(booking.slot.as_ref(), offset).unwrap_or_default();
@@ -187,7 +188,7 @@ pub struct Act {
     day: String,
     code: String,
     service: String,
-    /// Beginning of the slot, milliseconds.
+    /// The start of the slot, in milliseconds since the Unix epoch.
     slot: i64,
 }
 
@@ -197,7 +198,7 @@ impl Act {
     }
 }
 
-/// The visitor has come: the ticket's page says the number.
+/// Checks in a visitor who has arrived, and redirects to the page with the new ticket's number.
 pub async fn came(signed: Signed, Form(form): Form<Act>) -> Shown {
     let office = signed.office()?.code.clone();
     let meta = forms::meta(&form.request, 0);
@@ -212,7 +213,7 @@ pub async fn cancel(signed: Signed, Form(form): Form<Act>) -> Shown {
     Ok(Redirect::to(&address("/desk/bookings", &[("day", &form.day)])).into_response())
 }
 
-/// `GET /desk/book`: the service first, then a day and a time.
+/// `GET /desk/book`: lets the officer choose a service, and then a day and a time.
 pub async fn choose(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let l = signed.l;

@@ -1,4 +1,5 @@
-//! The queue's commands, each a form of the strip or of a page. What they do is the cluster's; here is only where one goes then.
+//! The handlers of queue commands, each submitted by a form in the strip or on a page. The cluster carries
+//! the commands out, and this module only chooses the page to show next.
 
 use super::{name, reference, services, tickets};
 use crate::{
@@ -20,22 +21,22 @@ use okno_client::v1::{self, TicketState, VisitOutcome, VisitPurpose, redirect_ti
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// Whatever a command needs; fields that a form has not are empty.
+/// The fields of all queue command forms. Fields that a form does not send are empty.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Act {
     request: String,
     ticket: String,
-    /// A ticket's number as it was typed.
+    /// A ticket number as the officer typed it.
     number: String,
     minutes: u32,
     window: String,
-    /// Code of the service that was pressed.
+    /// The code of the service whose button was pressed.
     service: String,
-    /// Name of a service as it was typed.
+    /// The text typed into the service search.
     q: String,
     note: String,
-    /// The officer was asked, and is sure.
+    /// Non-empty if the officer has confirmed the action.
     sure: String,
 }
 
@@ -76,7 +77,7 @@ fn desk() -> axum::response::Response {
     Redirect::to("/desk").into_response()
 }
 
-/// The window that the officer sits at.
+/// Returns the window of the officer's workstation, or an error if it has none.
 pub fn here(signed: &Signed, _: &impl Sized) -> Shown<String> {
     match signed.window() {
         "" => {
@@ -107,7 +108,7 @@ fn no_show(_: &Signed, _: &Act) -> Shown<i32> {
     Ok(VisitOutcome::NoShow.into())
 }
 
-/// Where a visitor's business is done, in the officer's words.
+/// Returns the page that handles a visit purpose: its path, and the button label in Russian and English.
 pub fn work(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
     match purpose {
         VisitPurpose::CollectResult => ("/handing-out", "К выдаче", "Hand out"),
@@ -127,7 +128,8 @@ async fn begin(signed: Signed, Form(act): Form<Act>) -> Shown {
     Ok(Redirect::to(work(ticket.purpose()).0).into_response())
 }
 
-/// A visitor whose documents are half taken in is not sent away by a key pressed too early.
+/// Finishes a visit. If a reception is half done it asks for confirmation first, so that a key pressed too
+/// early does not send the visitor away.
 async fn finish(signed: Signed, Form(act): Form<Act>) -> Shown {
     if act.sure.is_empty() {
         let reception = Reception::open(signed.clone(), act.ticket.clone()).await?;
@@ -169,7 +171,7 @@ async fn call_number(signed: Signed, Form(act): Form<Act>) -> Shown {
     Ok(desk())
 }
 
-/// To the window that was chosen, or to a service.
+/// Redirects a ticket to the chosen window, or to another service if no window was chosen.
 async fn redirect(signed: Signed, Form(act): Form<Act>) -> Shown {
     let to = match act.window.as_str() {
         "" => To::ToService(services::chosen(&signed, &act.service, &act.q).await?),

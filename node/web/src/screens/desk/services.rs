@@ -1,4 +1,5 @@
-//! Choosing a service by a few letters, in any form of the desk: a field, and buttons that send the form with the service.
+//! A service picker for the desk's forms: a search field, and result buttons that submit the form with the
+//! chosen service.
 
 use crate::{
     screens::reception::{search::search, service},
@@ -11,14 +12,16 @@ use maud::{Markup, html};
 use okno_client::v1;
 use serde::Deserialize;
 
-/// More than that nobody reads while a visitor waits.
+/// The maximum number of suggestions. Nobody reads more while a visitor is waiting.
 const SHOWN_MAX: usize = 6;
 
-/// The field and the place for what it finds. `id` is the page's own; with `focus` the page begins there.
+/// Renders the search field and the container for its results. `id` must be unique on the page. If `focus` is
+/// set, the field receives the initial focus.
 pub fn field(l: Language, id: &str, label: &str, focus: bool) -> Markup {
     let list = format!("{id}-found");
     html! {
-        // Enter presses the first button: it takes the only service that has what was typed.
+        // Enter activates the form's first button. This hidden one selects the only service that matches the
+        // text.
         button.unseen tabindex="-1" aria-hidden="true" { (l.t("Выбрать", "Choose")) }
         div.field {
             label for=(id) { (label) }
@@ -35,7 +38,7 @@ pub struct Ask {
     q: String,
 }
 
-/// `GET /desk/services?q=…`: the buttons while somebody types.
+/// `GET /desk/services?q=…`: renders the result buttons while the officer types.
 pub async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let l = signed.l;
@@ -54,7 +57,8 @@ pub fn button(l: Language, service: &v1::Service) -> Markup {
     html! { button.small name="service" value=(service.code) { (service::name(l, service)) } }
 }
 
-/// Code of the service that was pressed, or of the only one that has what was typed.
+/// Returns the code of the service whose button was pressed, or else of the only service that matches the
+/// typed text.
 pub async fn chosen(signed: &Signed, pressed: &str, typed: &str) -> Shown<String> {
     if !pressed.is_empty() {
         return Ok(pressed.to_owned());

@@ -1,7 +1,8 @@
-//! The strip that is always in sight: window, visitor, running time, how many wait, and what can be done now.
+//! The queue strip, a bar on every officer's page. It shows the window, the current visitor, the elapsed
+//! time, the number of people waiting and the available actions.
 //!
-//! Each key does one thing only, so that a key pressed twice never does the next thing: F2 calls, F4 calls again, F6 is for who did not
-//! come, F8 takes the visitor to the officer's work, F10 finishes.
+//! Each key has a single meaning, so that pressing it twice never triggers the next action: F2 calls, F4
+//! calls again, F6 records a no-show, F8 begins service and opens the work page, and F10 finishes.
 
 use super::{commands::work, name, services};
 use crate::{
@@ -16,13 +17,13 @@ use crate::{
 use maud::{Markup, html};
 use okno_client::v1::{self, DeskState, TicketState};
 
-/// Minutes within which documents are to be taken in, by the regulations of the centres.
+/// The time within which documents must be accepted under the centres' regulations, in minutes.
 const SERVICE_NORM: u32 = 15;
-/// A called visitor who does not come within so many minutes will hardly come.
+/// The number of minutes after which a called visitor is flagged as unlikely to come.
 const COMING_NORM: u32 = 2;
 const MINUTES: [(&str, &str); 5] = [("5", "5"), ("10", "10"), ("15", "15"), ("30", "30"), ("60", "60")];
 
-/// What an officer's page shows of the office's queue.
+/// Renders the queue strip for an officer from a snapshot of the office's queue.
 pub fn strip(signed: &Signed, office: &v1::Office, picture: &Picture) -> Markup {
     let l = signed.l;
     let window = signed.window();
@@ -51,7 +52,7 @@ pub fn strip(signed: &Signed, office: &v1::Office, picture: &Picture) -> Markup 
     }
 }
 
-/// Would the window's next call reach this visitor some time?
+/// Returns true if this window is eligible to call the ticket.
 fn may_call(window: &v1::Window, ticket: &v1::Ticket) -> bool {
     let serves = window.ticket_groups.is_empty() || window.ticket_groups.contains(&ticket.group);
     match ticket.bound_window.as_str() {
@@ -60,7 +61,7 @@ fn may_call(window: &v1::Window, ticket: &v1::Ticket) -> bool {
     }
 }
 
-/// What is rarely needed, one click away.
+/// Renders a drop-down menu for rarely used actions.
 fn more(words: &str, content: Markup) -> Markup {
     html! { details.menu name="strip" { summary { (words) } div { (content) } } }
 }
@@ -105,7 +106,7 @@ fn of(ticket: &v1::Ticket) -> Markup {
     html! { input type="hidden" name="ticket" value=(name(ticket)); }
 }
 
-/// Who it is, why they came, and since when.
+/// Renders the current visitor: the ticket number, the purpose and the elapsed time.
 fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Markup) -> Markup {
     html! {
         p.ticket data-state=(state) {
@@ -146,7 +147,7 @@ fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     }
 }
 
-/// To another window, or to whoever does another service.
+/// Renders the forms that redirect a ticket to another window or another service.
 fn send_on(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     let windows = others.iter().map(|window| (*window, *window));
     html! {

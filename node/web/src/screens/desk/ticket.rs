@@ -1,4 +1,4 @@
-//! One ticket with all that can be done with it, and a ticket for a visitor who took none at the kiosk.
+//! The page of a single ticket with its actions, and issuing a ticket to a visitor who did not use the kiosk.
 
 use super::{commands::here, frame, name, reference, services, tickets};
 use crate::{
@@ -24,13 +24,13 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 pub struct Ask {
-    /// Name of the ticket.
+    /// The ticket's day and number, e.g. `2026-12-22:А015`.
     of: String,
-    /// The ticket was given out just now; so many wait before it.
+    /// The number of people ahead in the queue. It is set only if the ticket was just issued.
     ahead: Option<u32>,
 }
 
-/// `GET /desk/ticket?of=2026-12-22:А015`.
+/// `GET /desk/ticket?of=2026-12-22:А015`: shows one ticket.
 pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let l = signed.l;
@@ -60,7 +60,7 @@ fn of(ticket: &v1::Ticket) -> Markup {
     html! { input type="hidden" name="ticket" value=(name(ticket)); }
 }
 
-/// What the officer tells the visitor.
+/// Returns the message that the officer passes on to the visitor for a newly issued ticket.
 fn given(l: Language, ticket: &v1::Ticket, ahead: u32) -> String {
     let number = &ticket.number;
     match (l, ahead) {
@@ -96,7 +96,7 @@ async fn facts(signed: &Signed, ticket: &v1::Ticket, offset: i32) -> Shown<Marku
     })
 }
 
-/// What can be changed while the visitor waits.
+/// Renders the forms that change a waiting ticket: its note, its window, or closing it.
 async fn changes(signed: &Signed, ticket: &v1::Ticket) -> Shown<Markup> {
     let l = signed.l;
     let request = v1::ListDesksRequest { office: signed.office()?.code.clone(), ..Default::default() };
@@ -131,7 +131,8 @@ async fn changes(signed: &Signed, ticket: &v1::Ticket) -> Shown<Markup> {
     })
 }
 
-/// A category in the officer's words; an administrator may as well write words where codes are.
+/// Returns the label of a priority category. Unknown codes are returned unchanged, because administrators may
+/// use free text as a code.
 fn category(l: Language, code: &str) -> &str {
     match code {
         "veterans" => l.t("Ветеран", "Veteran"),
@@ -144,10 +145,10 @@ fn category(l: Language, code: &str) -> &str {
     }
 }
 
-/// Purposes for which nobody asks for a service.
+/// The visit purposes that need no service to be chosen.
 const OTHERS: [VisitPurpose; 3] = [VisitPurpose::CollectResult, VisitPurpose::AskStatus, VisitPurpose::Other];
 
-/// `GET /desk/new`: a ticket for somebody who took none at the kiosk.
+/// `GET /desk/new`: the form that issues a ticket to a visitor who did not use the kiosk.
 pub async fn new(signed: Signed) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let l = signed.l;
@@ -161,7 +162,7 @@ pub async fn new(signed: Signed) -> Shown<Markup> {
     let content = html! {
         form.panel.new method="post" action="/desk/new" {
             (request())
-            // First what goes with the ticket: each button below gives it out.
+            // The ticket's options come first, because each button below issues the ticket immediately.
             @if !categories.is_empty() {
                 div.field {
                 label for="category" { (l.t("Льготная категория", "Priority")) }
@@ -221,7 +222,7 @@ pub async fn take(signed: Signed, Form(take): Form<Take>) -> Shown {
             ticket: reference(&name(&ticket)),
             window: here(&signed, &())?,
         };
-        // If the window is busy, the visitor has the ticket all the same, and its page says so.
+        // If the call fails because the window is busy, the ticket is still issued, and its page shows that.
         if signed.call(call).await.is_ok() {
             return Ok(Redirect::to("/desk").into_response());
         }
@@ -229,13 +230,13 @@ pub async fn take(signed: Signed, Form(take): Form<Take>) -> Shown {
     Ok(shown(&ticket, taken.ahead))
 }
 
-/// The page of a ticket that was given out just now.
+/// Redirects to the page of a ticket that was just issued.
 pub fn shown(ticket: &v1::Ticket, ahead: u32) -> Response {
     Redirect::to(&address("/desk/ticket", &[("of", &name(ticket)), ("ahead", &ahead.to_string())]))
         .into_response()
 }
 
-/// `GET /desk/unfinished?of=…`: the documents are half taken in; is the visit really over?
+/// `GET /desk/unfinished?of=…`: asks for confirmation before finishing a visit whose reception is half done.
 pub async fn unfinished(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     let l = signed.l;
     let content = html! {

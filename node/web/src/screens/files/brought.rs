@@ -1,5 +1,6 @@
-//! A form with files. The script has uploaded them and sends `<id>/<name>` for each; without it they are in the form, and are passed on
-//! here piece by piece.
+//! The extractor for a form with files. With the script, the files are already uploaded and the form holds
+//! `<id>/<name>` for each. Without it, the form contains the files, which are streamed to the cluster in
+//! chunks.
 
 use super::plain;
 use crate::{
@@ -16,14 +17,15 @@ use okno_client::{
 use sha2::{Digest, Sha256};
 use std::{sync::Arc, time::Duration};
 
-/// Fields of a form, files among them.
+/// The maximum number of fields in a form, including files.
 const FIELDS_MAX: usize = 200;
-/// Bytes of a field that is no file.
+/// The maximum size of a text field, in bytes.
 const TEXT_BYTES_MAX: usize = 16 * 1024;
 const PIECE_BYTES: usize = 256 * 1024;
-/// Without the script nobody asks again while a file is checked and copied.
+/// The deadline for finishing an upload. It is long because, without the script, nothing retries while the
+/// file is checked and replicated.
 const FINISHED_WITHIN: Duration = Duration::from_secs(180);
-/// The script puts it behind the name of a field whose file it has uploaded.
+/// The suffix that the script appends to the name of a field whose file it has already uploaded.
 const UPLOADED: &str = ".uploaded";
 
 pub struct Brought {
@@ -33,12 +35,13 @@ pub struct Brought {
 }
 
 impl Brought {
-    /// Empty: the form has none of that name.
+    /// Returns a text field's trimmed value, or an empty string if the field is missing.
     pub fn text(&self, name: &str) -> &str {
         self.texts.iter().find(|(own, _)| own == name).map_or("", |(_, text)| text.trim())
     }
 
-    /// They are in the cluster, and go after two weeks unless a command names them.
+    /// Returns the files of a field. They are already stored in the cluster, which deletes them after two
+    /// weeks unless a command references them.
     pub fn files(&self, name: &str) -> Vec<FileRef> {
         self.files.iter().filter(|(own, _)| own == name).map(|(_, file)| file.clone()).collect()
     }
@@ -56,7 +59,7 @@ impl Brought {
             let Some(mut field) = form.next_field().await.map_err(|_| self.cut())? else { return Ok(self) };
             let name = field.name().unwrap_or_default().to_owned();
             match field.file_name().map(plain) {
-                // Nothing was chosen.
+                // No file was chosen.
                 Some(file) if file.is_empty() => {}
                 Some(file) => {
                     let uploaded = self.upload(field, &file).await;
@@ -94,7 +97,8 @@ impl Brought {
         Ok(())
     }
 
-    /// A form does not say how long its files are: until its end, the upload has no size.
+    /// Streams one file to the cluster. A multipart form does not declare file sizes, so the upload's size is
+    /// set only at the end.
     async fn upload(&self, mut field: Field<'_>, name: &str) -> Shown<FileRef> {
         let (signed, l) = (&self.signed, self.signed.l);
         let office = signed.office()?.code.clone();

@@ -1,10 +1,13 @@
-//! Files in pages: the fields that upload them, links that download them, pictures of their pages (docs/administrator/scans.md).
+//! File handling in pages: upload fields, download links and page images (docs/administrator/scans.md).
 //!
-//! A screen that takes files puts a [`field`] into a form with `enctype="multipart/form-data"`, routes it by [`receives`] to an address
-//! below `/files/` (where the worker is patient), and takes [`Brought`].
+//! To accept files, a screen puts a [`field`] into a form with `enctype="multipart/form-data"`, routes it
+//! with [`receives`] to a path below `/files/` (where the service worker allows more time), and extracts
+//! [`Brought`].
 //!
-//! Code map
-//! - `brought` a form with its files, sent with or without the script · `pieces` the script's uploads · `out` downloads and pictures
+//! Code map:
+//! - `brought`: a form with its files, submitted with or without the script.
+//! - `pieces`: the script's chunked uploads.
+//! - `out`: downloads and page images.
 
 mod brought;
 mod out;
@@ -24,12 +27,14 @@ use maud::{Markup, html};
 use okno_client::v1::{self, FileRef};
 use std::sync::Arc;
 
-/// What the browser's dialogue offers first; the cluster judges by content.
+/// The file extensions that the browser's dialog offers by default. The cluster validates files by their
+/// content.
 pub const SCANS: &str = ".pdf,.jpg,.jpeg,.png,.tif,.tiff,.xml,.sig,.p7s";
 pub const SIGNATURES: &str = ".sig,.p7s,.sgn";
 /// The media type of a detached signature.
 pub const SIGNATURE: &str = "application/pkcs7-signature";
-/// Bytes of a form with its files, which pass through in pieces. The cluster's limit of a file is at most this.
+/// The maximum size of a form with files, which is streamed in chunks. The cluster's own file size limit
+/// never exceeds it.
 const FORM_BYTES_MAX: usize = 1 << 30;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -40,12 +45,13 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/files/{id}/pages/{page}", get(out::picture))
 }
 
-/// The route of a handler that takes [`Brought`].
+/// Builds the POST route for a handler that extracts [`Brought`], with the larger body limit.
 pub fn receives<H: Handler<T, Arc<App>>, T: 'static>(handler: H) -> MethodRouter<Arc<App>> {
     post(handler).layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
 }
 
-/// A field for files. Their upload begins when they are chosen; the form, once sent, waits for its end.
+/// Renders a file input. Uploading starts as soon as files are chosen, and a submitted form waits for it to
+/// finish.
 pub fn field(name: &str, label: &str, accept: &str, many: bool) -> Markup {
     html! {
         div.field {
@@ -55,8 +61,11 @@ pub fn field(name: &str, label: &str, accept: &str, many: bool) -> Markup {
     }
 }
 
-/// The same as one button, for a form with `data-at-once`: that sends itself when the files are there, wherever the officer is by then.
-/// `about` tells this button from its like; `form` is the id of its form, if it stands outside.
+/// Renders a file input as a single button, for a form with `data-at-once`. Such a form submits itself when
+/// the upload finishes, even if the officer has moved on.
+///
+/// `about` distinguishes the button from similar ones for screen readers. `form` is the id of its form, if
+/// the button is outside it.
 pub fn button(name: &str, id: &str, words: &str, about: &str, accept: &str, form: Option<&str>) -> Markup {
     let about = html! { @if !about.is_empty() { span.unseen { ": " (about) } } };
     html! {
@@ -68,22 +77,22 @@ pub fn button(name: &str, id: &str, words: &str, about: &str, accept: &str, form
     }
 }
 
-/// Where a file is downloaded; links to it carry `download`.
+/// Returns a file's download URL. Links to it must have the `download` attribute.
 pub fn link(file: &FileRef) -> String {
     address(&format!("/files/{}", file.id), &[("name", &file.name)])
 }
 
-/// Where a page is shown as a JPEG; `turn` is in degrees.
+/// Returns the URL of one page of a file, rendered as a JPEG. `turn` is the rotation in degrees.
 pub fn picture(file: &str, page: u32, turn: u32, full: bool) -> String {
     format!("/files/{file}/pages/{page}?turn={turn}&full={full}")
 }
 
-/// As commands name a file.
+/// Converts a file reference to the form that commands take.
 pub fn named(file: &FileRef) -> v1::NamedFile {
     v1::NamedFile { id: file.id.clone(), name: file.name.clone() }
 }
 
-/// `240 КБ`, `1,5 МБ`.
+/// Formats a file size, e.g. `240 КБ` or `1,5 МБ`.
 pub fn size(l: Language, bytes: u64) -> String {
     match bytes.div_ceil(1_024) {
         small @ ..1_024 => format!("{small} {}", l.t("КБ", "KB")),
@@ -93,7 +102,8 @@ pub fn size(l: Language, bytes: u64) -> String {
     }
 }
 
-/// A name without folders and control signs, cut before its ending to fit the cluster's 120 characters.
+/// Removes directories and control characters from a file name, and truncates its stem to fit the cluster's
+/// limit of 120 characters.
 fn plain(name: &str) -> String {
     let name = name.rsplit(['/', '\\']).next().unwrap_or_default().trim();
     let (stem, ending) =

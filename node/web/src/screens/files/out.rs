@@ -1,4 +1,4 @@
-//! Files on their way to a browser: whole, to be saved, and page by page as pictures.
+//! Serves files to the browser, either whole as downloads or page by page as images.
 
 use super::plain;
 use crate::{
@@ -15,10 +15,11 @@ use okno_client::{CallError, CallOptions, v1};
 use serde::Deserialize;
 use std::{io, time::Duration};
 
-/// Bytes that are fetched at once and held for a browser. All pages share one connection to the node, so no stream on it may wait for
-/// a slow line.
+/// The number of bytes fetched at a time and buffered for a browser. All pages share one connection to the
+/// node, so a stream on it must never wait for a slow client.
 const RANGE_BYTES: u64 = 512 * 1024;
-/// A browser does not ask again for a picture, and drawing stands back on a busy node.
+/// The deadline for rendering a page image. It is long because browsers do not retry images, and rendering
+/// has low priority on a busy node.
 const DRAWN_WITHIN: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Deserialize, Default)]
@@ -41,7 +42,7 @@ pub async fn picture(
     Ok(([(header::CONTENT_TYPE, "image/jpeg")], answer.response.jpeg).into_response())
 }
 
-/// At most [`RANGE_BYTES`] from `offset`, and none from `end` on.
+/// Fetches up to [`RANGE_BYTES`] of a file, starting at `offset` and stopping before `end`.
 async fn range(signed: &Signed, id: &str, offset: u64, end: u64) -> Result<Bytes, CallError> {
     let length = RANGE_BYTES.min(end - offset);
     let request = v1::GetFileContentRequest { id: id.to_owned(), offset, length, ..Default::default() };
@@ -52,15 +53,16 @@ async fn range(signed: &Signed, id: &str, offset: u64, end: u64) -> Result<Bytes
     Ok(bytes.into())
 }
 
-/// The start and end of `bytes=100-` or `bytes=100-199`, as browsers ask that go on with a download. Any other range gets the whole
-/// file, which RFC 9110 allows.
+/// Parses a `Range` header of the form `bytes=100-` or `bytes=100-199`, which browsers send to resume a
+/// download, into a start and an exclusive end. Any other range yields `None` and the whole file is sent, as
+/// RFC 9110 allows.
 fn wanted(headers: &HeaderMap, size: u64) -> Option<(u64, u64)> {
     let (first, last) = headers.get(header::RANGE)?.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
     let end = if last.is_empty() { size } else { size.min(last.parse::<u64>().ok()?.saturating_add(1)) };
     Some((first.parse().ok()?, end)).filter(|(start, end)| start < end)
 }
 
-/// Always to be saved, never shown: what somebody has uploaded must not run as a page of ours.
+/// Serves a file as an attachment and never inline, so that uploaded content cannot run as one of our pages.
 pub async fn download(
     signed: Signed,
     Path(id): Path<String>,
@@ -70,7 +72,8 @@ pub async fn download(
     let file = signed.call(v1::GetFileRequest { id, ..Default::default() }).await?.file.unwrap_or_default();
     let part = wanted(&sent, file.size);
     let (start, end) = part.unwrap_or((0, file.size));
-    // Before the answer begins, a refusal can still be told in words.
+    // Fetch the first range before the response starts, while a refusal can still be displayed as an error
+    // page.
     let first = range(&signed, &file.id, start, end).await.map_err(|error| Trouble::of(signed.l, &error))?;
     let name = Some(plain(&asked.name)).filter(|name| !name.is_empty()).unwrap_or_else(|| file.id.clone());
     let name: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
@@ -80,7 +83,7 @@ pub async fn download(
         (header::CONTENT_LENGTH, (end - start).to_string()),
         (header::ACCEPT_RANGES, "bytes".to_owned()),
         (header::ETAG, format!("\"{}\"", file.id)),
-        // Scans are packed already, and a range counts the file's own bytes.
+        // Disable compression: scans are already compressed, and ranges refer to the file's own bytes.
         (header::CONTENT_ENCODING, "identity".to_owned()),
     ];
     let status = if part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };

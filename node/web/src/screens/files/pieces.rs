@@ -1,4 +1,5 @@
-//! The script's uploads (`assets/uploads.js`): a piece a request, passed on as it is.
+//! Chunked uploads from the script (`assets/uploads.js`). Each request carries one chunk, which is forwarded
+//! unchanged.
 
 use super::plain;
 use crate::{
@@ -14,7 +15,8 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 pub struct Asked {
-    /// It names the upload, so that the same file goes on where it stopped, also after the browser was closed.
+    /// The file's SHA-256, which also serves as the upload id. The same file thus resumes where it stopped,
+    /// even after the browser was closed.
     sha256: String,
     size: u64,
     name: String,
@@ -29,13 +31,14 @@ impl Asked {
     }
 }
 
-/// Answers with the bytes that the node has.
+/// Forwards one chunk, and responds with the number of bytes that the node has received.
 pub async fn piece(signed: Signed, Query(asked): Query<Asked>, data: Bytes) -> Shown<Json<u64>> {
     let request = v1::UploadPieceRequest { upload: asked.upload(&signed)?, offset: asked.offset, data };
     Ok(Json(signed.call(request).await?.received))
 }
 
-/// Answers with the file's id, or with 202 while there is no outcome: a 503 would send the browser to a node that has none of the bytes.
+/// Finishes an upload and responds with the file's id. While the outcome is unknown it responds with 202,
+/// because a 503 would make the browser fail over to a node that has none of the bytes.
 pub async fn finish(signed: Signed, Query(asked): Query<Asked>) -> Shown<Json<String>> {
     let upload = asked.upload(&signed)?;
     let request =

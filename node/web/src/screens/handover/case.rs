@@ -1,4 +1,5 @@
-//! On a case's own page: the answer to an application that came electronically, and how its set goes to the authority.
+//! Panels on a case's page for reviewing an electronic application and for sending the case's document set to
+//! the authority.
 
 use super::{inbox::papers, lacking, line_words};
 use crate::{
@@ -29,7 +30,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/send-set", post(send))
 }
 
-/// The state of a case that the office refused, which the contract counts as withdrawn.
+/// Returns the "Not accepted" label if the office refused the application. The API reports such a case as
+/// withdrawn.
 pub fn refused(l: Language, case: &v1::Case) -> Option<&'static str> {
     let refused = case.review.as_ref().is_some_and(|review| review.refused);
     (refused && case.state() == CaseState::Withdrawn).then_some(l.t("Отказано в приёме", "Not accepted"))
@@ -40,7 +42,7 @@ pub async fn panel(signed: &Signed, case: &v1::Case) -> Markup {
         let outside = case.opened_by.as_ref().is_some_and(|by| by.kind != "operator");
         return html! { @if outside { (application(signed, case)) } };
     }
-    // A node of the release before knows no sets, and the case is shown all the same.
+    // A node of the previous release does not support document sets. Display the case anyway.
     let set = signed.call(v1::GetDocumentSetRequest { case_id: case.case_id.clone(), read: None }).await;
     let l = signed.l;
     match set {
@@ -132,7 +134,7 @@ fn way(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, alone: bo
     }
 }
 
-/// What the forms send; each has some of it.
+/// The fields of all forms in these panels. Each form sends a subset.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Fields {

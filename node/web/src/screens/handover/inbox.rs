@@ -1,4 +1,4 @@
-//! Applications that came electronically and wait for an officer, who answers on the case's own page.
+//! The inbox: electronic applications that are waiting for an officer, who reviews each one on its case page.
 
 use crate::{
     screens::{
@@ -19,7 +19,8 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/inbox", get(show))
 }
 
-/// How papers that were asked for stand. `today` is an ISO date.
+/// Renders the status of the documents requested from an applicant: received, overdue or awaited. `today` is
+/// an ISO date.
 pub fn papers(l: Language, review: &v1::ApplicationReview, today: &str) -> Markup {
     html! {
         @if review.papers_came { span.tag { (l.t("документы пришли", "papers came")) } }

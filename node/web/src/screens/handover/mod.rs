@@ -1,5 +1,7 @@
-//! The way of cases to authorities and the office's inbox (R-C4, R-C17): `overview` of what waits and what is out, one
-//! `register`, the `inbox`, and what a `case`'s own page says of them.
+//! The transfer of cases to authorities, and the office's inbox (R-C4, R-C17).
+//!
+//! `overview` lists waiting cases and unfinished transfer registers, `register` shows one register, `inbox`
+//! lists electronic applications, and `case` renders the related panels on a case's page.
 
 pub mod case;
 mod inbox;
@@ -32,18 +34,19 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(case::routes())
 }
 
-/// What came of the last number that was scanned. A refusal is said here too, on a page whose field is empty again: a scanner
-/// would type the next number behind the last.
+/// The outcome of the last scanned case number. Refusals are also reported this way, on a fresh page with an
+/// empty field, because a barcode scanner would otherwise append the next number to the previous one.
 #[derive(Default)]
 struct Said {
-    /// Good or bad, and the words.
+    /// The message to display, preceded by true for success or false for a refusal.
     note: Option<(bool, String)>,
-    /// "Ready to hand out at once" stays as it was set.
+    /// The state of the "Ready to hand out at once" checkbox, which is preserved between scans.
     ready: bool,
 }
 
 impl Said {
-    /// Only what may pass by itself is left to the script, which asks again.
+    /// Converts a call's success or refusal into a message. Other errors are returned, so that the script can
+    /// retry temporary failures.
     fn of(l: Language, typed: &str, done: Shown<String>) -> Shown<Self> {
         let note = match done {
             Ok(words) => (true, words),
@@ -83,7 +86,7 @@ fn explained(l: Language, trouble: &Trouble) -> String {
     }
 }
 
-/// The field that a scanner types into.
+/// Renders the case number field that a barcode scanner types into.
 fn scanned(l: Language) -> Markup {
     field(Field {
         name: "case",
@@ -95,7 +98,7 @@ fn scanned(l: Language) -> Markup {
     })
 }
 
-/// What the form of [`back_form`] sends.
+/// The fields of [`back_form`], which records that a case has returned from the authority.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Back {
@@ -124,7 +127,8 @@ fn back_form(l: Language, action: &str, said: &Said) -> Markup {
     }
 }
 
-/// `transfer_id` empty: against the register that the case went on.
+/// Records a case's return from the authority on a transfer register. If `transfer_id` is empty, the register
+/// on which the case was sent is used.
 async fn check_off(signed: &Signed, transfer_id: &str, back: Back) -> Shown<Said> {
     signed.needs(WORKERS)?;
     let (l, ready) = (signed.l, !back.ready.is_empty());
@@ -184,7 +188,7 @@ const fn line_words(l: Language, state: TransferLineState) -> &'static str {
     }
 }
 
-/// What a set lacks, in one line.
+/// Formats the documents missing from a set as one line.
 fn lacking(l: Language, gaps: &[v1::SetGap]) -> String {
     let told = gaps.iter().map(|gap| match gap.lack.as_str() {
         "original" => format!("{} ({})", gap.name, l.t("оригинал", "the original")),

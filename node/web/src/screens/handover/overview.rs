@@ -1,4 +1,5 @@
-//! What waits for a register, which registers are under way, and the field for whatever comes back.
+//! The transfer overview: cases waiting for a register, unfinished registers, and the scanner field for cases
+//! that return from authorities.
 
 use super::{Back, Said, back_form, check_off, state_words, title};
 use crate::{
@@ -35,7 +36,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/transfers/new", post(open))
 }
 
-/// Registers under way that the page shows; the list of all has the rest.
+/// The maximum number of unfinished registers displayed. The rest appear in the full list.
 const UNFINISHED: u32 = 100;
 
 async fn show(signed: Signed) -> Shown<Markup> {
@@ -73,7 +74,8 @@ async fn shown(signed: &Signed, said: &Said) -> Shown<Markup> {
         ..Default::default()
     };
     let (catalogue, listed) = tokio::try_join!(Catalogue::load(signed), signed.call(request))?;
-    // Between two barcodes nobody waits for a walk through the office's whole shelf.
+    // Between two barcode scans, skip the lists of ready cases, which are slow because they go through all of
+    // the office's cases.
     let scanning = said.note.is_some();
     let (sets, unclaimed) = match scanning {
         true => Default::default(),
@@ -108,7 +110,8 @@ async fn shown(signed: &Signed, said: &Said) -> Shown<Markup> {
     Ok(page::full(signed, heading, content))
 }
 
-/// Cases of one purpose, authority by authority.
+/// Renders the number of cases waiting for transfer to each authority. All `cases` must have the same
+/// purpose.
 fn waiting(
     signed: &Signed,
     catalogue: &Catalogue,

@@ -1,4 +1,5 @@
-//! One transfer register: cases are put on it, it is printed and handed over, and what comes back is checked off.
+//! The page of one transfer register: adding cases, printing it, handing it over and checking off the cases
+//! that return.
 
 use super::{
     Back, Said, back_form, case_link, check_off, lacking, line_words, overview::ready, scanned, state_words,
@@ -44,16 +45,16 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/files/transfers/{id}", files::receives(attach))
 }
 
-/// Cases that are offered below an open register: as many as it can hold.
+/// The maximum number of candidate cases listed below an open register, equal to a register's capacity.
 const OFFERED: usize = 100;
 
-/// What the forms send; each has some of it.
+/// The fields of all forms on this page. Each form sends a subset.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Fields {
     request: String,
     case: String,
-    /// Ids with spaces between them: those that the page showed.
+    /// The space-separated ids of the cases that the page displayed.
     cases: String,
     reason: String,
     given_by: String,
@@ -250,7 +251,7 @@ async fn put_on(signed: &Signed, id: &str, fields: &Fields, n: u32, case: &str) 
 async fn add(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     let done = put_on(&signed, &id, &fields, 0, &fields.case).await;
-    // A button of the list sends an id, which tells nobody anything.
+    // The list's buttons send a case id, which is meaningless in a message.
     let typed = if uuid::Uuid::try_parse(&fields.case).is_ok() {
         signed.l.t("Дело", "Case")
     } else {
@@ -286,7 +287,7 @@ async fn print(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields
     let transfer = signed.call(request).await?.transfer;
     let sheet = transfer.as_ref().and_then(|transfer| transfer.print.clone());
     let back = path(transfer);
-    // Without a sheet a case has left in this very moment: the register shows which.
+    // A missing printout means that a case has just left the register. The register's page shows which.
     let to = sheet.map(|sheet| address(&format!("/print/{}", sheet.id), &[("print", "1"), ("back", &back)]));
     Ok(Redirect::to(&to.unwrap_or(back)))
 }

@@ -1,25 +1,26 @@
-//! Bar charts as pictures that the server draws. Whoever cannot see them is told the same values.
+//! Bar charts rendered on the server as SVG. Screen readers get the same values as text.
 
 use maud::{Markup, html};
 
 pub struct Bar {
-    /// Below it.
+    /// The label below the bar.
     pub label: String,
     pub value: f64,
-    /// Above it: the value as people read it.
+    /// The formatted value, displayed above the bar.
     pub shown: String,
-    /// Beyond what is wanted.
+    /// True if the value misses its target, which highlights the bar.
     pub bad: bool,
 }
 
-/// Width of a bar with its gap, and height of the tallest one, in pixels.
+/// The width of a bar including its gap, followed by the height of the tallest bar, in pixels.
 const STEP: usize = 52;
 const HEIGHT: f64 = 130.0;
-/// Room for the words above and below.
+/// The space for labels above and below the bars, in pixels.
 const ABOVE: f64 = 22.0;
 const BELOW: f64 = 24.0;
 
-/// `title` says what is shown and in which unit. `norm`: a line across, with its words.
+/// Renders a bar chart. `title` names the quantity and its unit. `norm` is the value and label of an optional
+/// horizontal target line.
 pub fn bars(title: &str, bars: &[Bar], norm: Option<(f64, &str)>) -> Markup {
     let top = bars.iter().map(|bar| bar.value).chain(norm.map(|(value, _)| value)).fold(0.0, f64::max);
     let height = |value: f64| if top > 0.0 { value / top * HEIGHT } else { 0.0 };

@@ -1,4 +1,5 @@
-//! Figures for heads (R-Q11, R-P1 to R-P4): now, a period, deadlines, consultations, reports, signs of trouble.
+//! Statistics pages for office heads (R-Q11, R-P1 to R-P4): the current state, a period, deadlines,
+//! consultations, reports and early warnings.
 
 mod chart;
 mod consultations;
@@ -40,22 +41,23 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(reports::routes())
 }
 
-/// What a page of figures is asked for.
+/// The query parameters shared by the statistics pages.
 #[derive(Debug, Clone, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Code; empty: where the head works now.
+    /// The office's code. If empty, it is the office where the head is working now.
     office: String,
-    /// Name of a [`period::Period`].
+    /// The name of a [`period::Period`].
     period: String,
     from: String,
     to: String,
-    /// How many days ahead deadlines are listed.
+    /// The number of days ahead for which deadlines are listed.
     days: String,
     day: String,
 }
 
-/// The office that was chosen, for its head only.
+/// Returns the selected office, or the current one if the user does not work in the selected one. Fails
+/// unless the user is a head.
 fn office<'a>(signed: &'a Signed, ask: &Ask) -> Shown<&'a v1::Office> {
     signed.needs(&["head"])?;
     match signed.me.works_in.iter().find(|office| office.code == ask.office) {
@@ -64,7 +66,7 @@ fn office<'a>(signed: &'a Signed, ask: &Ask) -> Shown<&'a v1::Office> {
     }
 }
 
-/// A page of one office, with the way to other offices of the same head.
+/// Wraps content in a statistics page for one office, with a selector for the head's other offices.
 async fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Markup) -> Markup {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
@@ -82,7 +84,8 @@ async fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Marku
     surround(signed, &office.code, title, html! { (title) " · " (office.name) }, signs, content)
 }
 
-/// Heading, the way to the other pages of figures, and signs of trouble. Whoever heads no office has the region's pages only.
+/// Wraps content with the heading, the tabs of the statistics pages and the early warnings. Users who are not
+/// heads get only the region-wide tabs.
 fn surround(
     signed: &Signed,
     office: &str,
