@@ -1,16 +1,17 @@
-//! Refusals: every reason code this crate gives, in one list, with its texts; and their construction.
+//! The reason codes with which this crate refuses inputs, their messages, and helpers for building refusals.
 //!
-//! The codes are part of the public interface: stable, never given another meaning. `docs/client-developer/reasons.md` is made
-//! from [`ALL`] and the catalogue's own list. A refusal is built from an entry of the list only, so the list is complete.
+//! The codes are part of the public interface: they are stable and never change meaning.
+//! `docs/client-developer/reasons.md` is generated from [`ALL`] and the catalogue's own list. Refusals are
+//! built only from listed reasons, so the list is complete.
 
 use crate::entity::{Refusal, RefusalClass};
 
-/// A reason code with what it means.
+/// A refusal's reason code, with its error class and messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reason {
     pub code: &'static str,
     pub class: RefusalClass,
-    /// For people: Russian first.
+    /// The human-readable message in Russian, the default language.
     pub text_ru: &'static str,
     pub text_en: &'static str,
 }
@@ -23,7 +24,7 @@ macro_rules! reasons {
                 Reason { code: stringify!($code), class: RefusalClass::$class, text_ru: $ru, text_en: $en };
         )+
 
-        /// Every reason of this module.
+        /// All reasons defined in this module.
         pub const ALL: &[Reason] = &[$($code,)+];
     };
 }
@@ -496,10 +497,10 @@ reasons! {
         "The office has no open task of this number";
 }
 
-/// Characters of one detail: enough for any code or list of codes.
+/// The maximum length of a refusal detail, in characters. It is enough for any code or list of codes.
 const DETAIL_MAX: usize = 300;
 
-/// A refusal for a reason, with the texts of the list and no details.
+/// Creates a refusal with the reason's standard messages and no details.
 pub fn refuse(reason: Reason) -> Refusal {
     Refusal {
         class: reason.class,
@@ -511,7 +512,8 @@ pub fn refuse(reason: Reason) -> Refusal {
 }
 
 impl Refusal {
-    /// Adds a detail. A long value is cut: it may be the caller's own text, and refusals are remembered.
+    /// Adds a detail. A long value is truncated, because it may be the caller's own text and refusals are
+    /// stored as remembered replies.
     #[must_use]
     pub fn with(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
         let mut value = value.into();
@@ -524,14 +526,14 @@ impl Refusal {
     }
 }
 
-/// Every reason code of the domain, the catalogue's included, by code.
+/// Returns all reasons of the domain, including the catalogue's, sorted by code.
 pub fn all() -> impl Iterator<Item = &'static Reason> {
     let mut all: Vec<_> = ALL.iter().chain(crate::catalogue::REASONS).collect();
     all.sort_by_key(|reason| reason.code);
     all.into_iter()
 }
 
-/// The list as Markdown, for `docs/client-developer/reasons.md`.
+/// Renders all reasons as a Markdown table, for `docs/client-developer/reasons.md`.
 pub fn markdown() -> String {
     let mut text = String::from("| Reason | Class | Meaning | Shown to people |\n|---|---|---|---|\n");
     for Reason { code, class, text_ru, text_en } in all() {

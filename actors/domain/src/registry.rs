@@ -1,18 +1,20 @@
-//! The one registry of entity kinds: one line per kind, everything else follows from it.
+//! The registry of entity kinds. Each kind is declared in one line, from which the supporting code is
+//! generated.
 //!
-//! The line `4 "directory" directory::Directory;` gives the kind its stable number (keys and durable records carry
-//! it; never reuse one), its name in entity keys, and its module. From the lines come [`Kind`], the unions
-//! [`AnyCommand`], [`AnyReply`] and [`AnyEvent`], the conversions in [`Registered`], and
-//! [`with_kind!`](crate::with_kind), by which generic code is entered from a `Kind` known only at run time.
+//! The line `4 "directory" directory::Directory;` gives the kind's stable number, its name in entity keys,
+//! and its type. Keys and durable records contain the number, so it must never be reused. The macro generates
+//! [`Kind`], the unions [`AnyCommand`], [`AnyReply`] and [`AnyEvent`], the conversions in [`Registered`], and
+//! [`with_kind!`](crate::with_kind), which calls generic code for a `Kind` known only at run time.
 
 use crate::{command::Row, entity::Entity};
 use serde::{Deserialize, Serialize};
 
-/// An entity that stands in the registry: its commands, replies and events go into and out of the unions.
+/// An entity kind listed in the registry. Converts its commands, replies and events to and from the `Any…`
+/// unions.
 #[allow(clippy::result_large_err, reason = "what is given back is what came in")]
 pub trait Registered: Entity {
     fn command_into(command: Self::Command) -> AnyCommand;
-    /// `None`: it is another kind's.
+    /// Returns the inner command, or `None` if it belongs to another kind.
     fn command_of(any: &AnyCommand) -> Option<&Self::Command>;
     fn reply_into(reply: Self::Reply) -> AnyReply;
     fn reply_from(any: AnyReply) -> Result<Self::Reply, AnyReply>;
@@ -22,7 +24,7 @@ pub trait Registered: Entity {
 
 macro_rules! registry {
     ($d:tt $($number:literal $name:literal $module:ident::$Kind:ident;)+) => {
-        /// The kinds of entity. Encoded as its stable number.
+        /// An entity kind. It is encoded as its stable number.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(into = "u8", try_from = "u8")]
         pub enum Kind {
@@ -30,17 +32,17 @@ macro_rules! registry {
         }
 
         impl Kind {
-            /// Every kind, in the order of the numbers.
+            /// All kinds, ordered by number.
             pub const ALL: &'static [Self] = &[$(Self::$Kind,)+];
 
-            /// The kind as entity keys spell it.
+            /// Returns the kind's name as used in entity keys.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$Kind => $name,)+
                 }
             }
 
-            /// The stable number; durable records carry it.
+            /// Returns the kind's stable number, which durable records contain.
             pub const fn number(self) -> u8 {
                 self as u8
             }
@@ -60,34 +62,34 @@ macro_rules! registry {
             }
         }
 
-        /// A command of any kind, as it travels from the network to the entity.
+        /// A command for any entity kind, as passed from the network to the entity.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum AnyCommand {
             $($Kind(<crate::$module::$Kind as Entity>::Command),)+
         }
 
         impl AnyCommand {
-            /// The kind of entity it is for.
+            /// Returns the kind of entity that the command is for.
             pub const fn kind(&self) -> Kind {
                 match self {
                     $(Self::$Kind(_) => Kind::$Kind,)+
                 }
             }
 
-            /// What the command is.
+            /// Returns the command's specification.
             pub const fn row(&self) -> Row {
                 match self {
                     $(Self::$Kind(command) => command.row(),)+
                 }
             }
 
-            /// The rows of the commands of every kind.
+            /// Returns the specifications of all commands of all kinds.
             pub fn rows() -> impl Iterator<Item = &'static Row> {
                 [$(<<crate::$module::$Kind as Entity>::Command>::ROWS,)+].into_iter().flatten()
             }
         }
 
-        /// A reply of any kind.
+        /// A reply from any entity kind.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum AnyReply {
             $($Kind(<crate::$module::$Kind as Entity>::Reply),)+
@@ -101,7 +103,7 @@ macro_rules! registry {
             }
         }
 
-        /// An event of any kind, as the journal's readers see it.
+        /// An event of any entity kind, as seen by readers of the journal.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum AnyEvent {
             $($Kind(<crate::$module::$Kind as Entity>::Event),)+
@@ -150,8 +152,8 @@ macro_rules! registry {
             }
         )+
 
-        /// Enters generic code from a [`Kind`] known only at run time:
-        /// `with_kind!(kind, E => activate::<E>(id))`. Every arm must have the same type.
+        /// Calls generic code for a [`Kind`] known only at run time: `with_kind!(kind, E =>
+        /// activate::<E>(id))`. The expression must have the same type for every kind.
         #[macro_export]
         macro_rules! with_kind {
             ($d kind:expr, $d Entity:ident => $d body:expr) => {

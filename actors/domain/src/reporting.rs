@@ -1,9 +1,11 @@
-//! What a region has said about reports (R-P1, `docs/administrator/reports.md`), and the reports that leave by mail: one entity, `reporting/all`.
+//! A region's report configuration (R-P1, `docs/administrator/reports.md`) and the state of scheduled reports
+//! sent by e-mail. Both are stored in the single entity `reporting/all`.
 //!
-//! The texts are read by `okno-reports` before they come here, and again whenever they are used. Figures are not here: every node
-//! computes them from its journal.
+//! `okno-reports` parses the configuration files before they are stored here, and again whenever they are
+//! used. Report data is not stored here: every node computes it from its journal.
 //!
-//! Invariant: a recipient gets a schedule's report of one period once, whichever nodes offer it and however often.
+//! Invariant: a recipient gets a schedule's report for a period once, however many nodes offer it and however
+//! often.
 
 use crate::{
     access,
@@ -25,14 +27,14 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
 pub const ENTITY_ID: &str = "all";
-/// Of one schedule.
+/// The maximum number of recipients of one schedule.
 pub const RECIPIENTS_MAX: usize = 20;
-/// A channel tries a letter for so long.
+/// How long a channel keeps trying to deliver an e-mail.
 const LETTER_LIFE_MS: i64 = 3 * DAY_MS;
-/// A letter that no channel took is offered again after this.
+/// The delay before an e-mail that no channel accepted may be offered again.
 const AGAIN_MS: i64 = 10 * MINUTE_MS;
 
-/// As addresses, files and certificates take it.
+/// Returns true if `code` is a valid code, safe to use in URLs, file names and certificates.
 pub fn is_code(code: &str) -> bool {
     (1..=48).contains(&code.len())
         && code.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
@@ -41,7 +43,7 @@ pub fn is_code(code: &str) -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Sort {
     Report,
-    /// Its code is its year.
+    /// A plan for one year. Its code is the year.
     Plan,
     Schedule,
     Partner,
@@ -57,7 +59,8 @@ impl Sort {
         }
     }
 
-    /// How many there may be, and the bytes of one: together some 7 MB at most.
+    /// Returns the maximum number of files of this kind and the maximum bytes of each. All kinds together
+    /// take about 7 MB at most.
     pub const fn bounds(self) -> (usize, usize) {
         match self {
             Self::Report => (100, 32 * 1024),
@@ -66,7 +69,7 @@ impl Sort {
         }
     }
 
-    /// Refuses a text that is too long, before anybody reads it.
+    /// Refuses a text that is too large. Call this before parsing it.
     pub fn expect_fits(self, text: &str) -> Result<(), Refusal> {
         let most = self.bounds().1;
         if text.len() > most {
@@ -77,7 +80,7 @@ impl Sort {
     }
 }
 
-/// One file of the region.
+/// One of the region's report configuration files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
     pub sort: Sort,
@@ -86,11 +89,11 @@ pub struct Setting {
     pub changed_ms: i64,
 }
 
-/// The letters of a schedule's last period.
+/// The e-mails sent for a schedule's latest period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Round {
     pub schedule: String,
-    /// The period's last day.
+    /// The last day of the period.
     pub until: Date,
     pub letters: Vec<Letter>,
 }
@@ -98,18 +101,18 @@ pub struct Round {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Letter {
     pub to: String,
-    /// Of its body.
+    /// The number of the e-mail's stored body.
     pub number: u64,
     pub at_ms: i64,
-    /// `None`: the channel has it.
+    /// The result of the delivery, or `None` while the channel is still working on it.
     pub outcome: Option<Outcome>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// An empty text takes it away.
+    /// Stores a configuration file. An empty text removes it.
     Put { sort: Sort, code: String, text: String },
-    /// A node offers a letter; `body` is an order for a connector of mail.
+    /// A node offers a report e-mail for sending. `body` is the request for the mail connector.
     Offer { schedule: String, until: Date, to: String, channel: String, body: Content },
 }
 
@@ -118,11 +121,12 @@ rows! { Command {
     Self::Offer { .. } => begins(&[], NODE).since(level::STATE),
 } }
 
-/// The first two share their places with [`Part`], so that a commit holds their bytes once.
+/// A change to the reporting state. The first two variants have the same indexes as those of [`Part`], so a
+/// commit stores their bytes only once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Put(Arc<Setting>),
-    /// As it is now.
+    /// The new state of a schedule's mailing.
     Round(Arc<Round>),
     Removed {
         sort: Sort,
@@ -136,7 +140,8 @@ pub enum Event {
     },
 }
 
-/// `report:<code>`, `plan:<year>`, `schedule:<code>`, `partner:<code>`, and `round:<schedule>`.
+/// A part of the reporting entity: `report:<code>`, `plan:<year>`, `schedule:<code>`, `partner:<code>` or
+/// `round:<schedule>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Setting(Arc<Setting>),
@@ -145,7 +150,7 @@ pub enum Part {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// Counts events.
+    /// The number of events folded so far.
     pub revision: u64,
     pub last_body: u64,
 }
@@ -169,7 +174,7 @@ impl Reporting {
         EntityRef { kind: Kind::Reporting, id: ENTITY_ID.to_owned() }
     }
 
-    /// By code.
+    /// Returns the configuration files of one kind, ordered by code.
     pub fn settings(&self, sort: Sort) -> impl Iterator<Item = &Setting> {
         self.parts.values().filter_map(move |part| match part {
             Part::Setting(setting) if setting.sort == sort => Some(setting.as_ref()),
@@ -192,7 +197,7 @@ impl Reporting {
         self.rounds().find(|round| round.schedule == schedule)
     }
 
-    /// Has this recipient yet to get the period that ends on this day?
+    /// Returns true if this recipient still needs the report for the period ending on `until`.
     pub fn wants(&self, schedule: &str, until: Date, to: &str, now_ms: i64) -> bool {
         let Some(round) = self.round(schedule).filter(|round| round.until >= until) else { return true };
         let again = |letter: &Letter| {
@@ -224,7 +229,7 @@ impl Reporting {
         Ok(before.is_none_or(|before| before.text != text).then(|| Event::Put(Arc::new(setting))))
     }
 
-    /// A channel is done with a letter, or has not taken it.
+    /// Returns the events for an e-mail that the channel has finished or refused.
     fn ended(&self, id: &str, outcome: &Outcome) -> Vec<Event> {
         let Some(number) = id.rsplit('.').next().and_then(|number| number.parse().ok()) else {
             return Vec::new();
@@ -278,7 +283,8 @@ impl Entity for Reporting {
                 let before = self.round(schedule).filter(|round| round.until == *until);
                 let mut letters = before.map(|round| round.letters.clone()).unwrap_or_default();
                 letters.retain(|letter| letter.to != *to);
-                // Somebody keeps changing the recipients: the oldest are no longer among them.
+                // If the recipients keep changing, drop the oldest e-mails: their addressees are no longer
+                // recipients.
                 letters.drain(..letters.len().saturating_sub(4 * RECIPIENTS_MAX));
                 letters.push(Letter { to: to.clone(), number, at_ms: now_ms, outcome: None });
                 let request = ChannelRequest {
@@ -308,7 +314,7 @@ impl Entity for Reporting {
         _: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
-            // A report can be made again at any time: nothing of it is kept.
+            // A report can be regenerated at any time, so none of its bodies are retained.
             Message::ChannelAnswer(answer) => {
                 let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
                 let sends =

@@ -1,64 +1,74 @@
-//! The index tables that queries read, and the order of their keys. Nobody formats a key elsewhere.
+//! The index tables that queries read, and the layout of their keys. Keys are built only in this module.
 //!
-//! Rows are key-only: the stored key also holds the entity, and the entity's root has the rest. Text in a key
-//! ends with a zero byte, numbers are big-endian with the sign bit flipped, so that byte order is the order of
-//! the values; within a prefix the newest comes last, unless its table says otherwise. A document added to a case changes no row.
+//! Index rows have no value: the stored key also identifies the entity, whose root holds the rest. Text in a
+//! key ends with a zero byte, and numbers are big-endian with the sign bit flipped, so byte order matches
+//! value order. Within a prefix the newest row comes last, unless the table says otherwise. Adding a document
+//! to a case changes no row.
 
 use crate::{case::State, entity::Row, number::CaseNumber, people::NameKey};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
-/// A table or index. The numbers are part of stored keys: never reuse one.
+/// A table or index. In the key layouts, `‖` means concatenation. The numbers are part of stored keys and
+/// must never be reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(into = "u16", try_from = "u16")]
 #[repr(u16)]
 pub enum Table {
-    /// Applicant's key (16 bytes) ‖ opened. R-C6: the history of an applicant's requests.
+    /// Cases by applicant, for the history of an applicant's requests (R-C6). Key: applicant key (16 bytes) ‖
+    /// opening time.
     CaseByApplicant = 1,
-    /// Office ‖ opened.
+    /// Cases by office. Key: office ‖ opening time.
     CaseByOffice = 2,
-    /// State ‖ office ‖ opened.
+    /// Cases by state. Key: state ‖ office ‖ opening time.
     CaseByState = 3,
-    /// Deadline ‖ office, while the deadline runs (R-C2).
+    /// Cases whose term is running (R-C2). Key: deadline ‖ office.
     CaseByDeadline = 4,
-    /// Number, from acceptance on.
+    /// Accepted cases. Key: case number.
     CaseByNumber = 5,
-    /// Office ‖ last, first and middle name ‖ opened, the newest first ‖ applicant. Folded by [`crate::typed::name_key`].
+    /// Cases by applicant name. Key: office ‖ last, first and middle name ‖ opening time (newest first) ‖
+    /// applicant. Names are normalised by [`crate::typed::name_key`].
     CaseByName = 6,
-    /// Office ‖ telephone ‖ opened, the newest first ‖ applicant. Folded by [`crate::typed::phone_key`].
+    /// Cases by telephone number. Key: office ‖ telephone ‖ opening time (newest first) ‖ applicant. Numbers
+    /// are normalised by [`crate::typed::phone_key`].
     CaseByPhone = 7,
-    /// Who works on it ‖ opened, until it is closed.
+    /// Unfinished cases by assigned officer. Key: officer ‖ opening time.
     CaseByOfficer = 8,
-    /// Number of a body. The one table whose rows have a value: a body as it was sent or received, with its SHA-256
-    /// (R-I2). See [`crate::entity::Kept`].
+    /// Stored bodies. Key: body number. This is the only table whose rows have a value: the body as sent or
+    /// received, with its SHA-256 (R-I2). See [`crate::entity::Kept`].
     Body = 32,
-    /// When it was buried ‖ sequence: the dead letters of a channel.
+    /// A channel's dead letters. Key: time of dead-lettering ‖ sequence.
     ChannelDead = 33,
-    /// When it came ‖ number: letters of a channel that wait for a person.
+    /// A channel's inbound messages that are parked for a person. Key: arrival time ‖ number.
     ChannelParked = 34,
-    /// When it was stored last: the files that the cluster keeps.
+    /// The files that the cluster stores. Key: time of the latest upload.
     FileKept = 40,
-    /// For whom it was stored last ‖ when ‖ size: what an office has brought on a day.
+    /// Files by uploading office, for totalling a day's uploads. Key: the reader it was last uploaded for ‖
+    /// upload time ‖ size.
     FileBrought = 41,
-    /// No key: the files that the cluster keeps in the order of their ids, as backups go through them.
+    /// The files that the cluster stores, as backups iterate over them. The key is empty, so rows are ordered
+    /// by file id.
     FileNamed = 44,
-    /// Office ‖ its count of registers, the newest first.
+    /// Transfer registers by office. Key: office ‖ register's sequence number (newest first).
     TransferByOffice = 50,
-    /// The same, while a register is open or something of it is out.
+    /// Transfer registers that are open or still have cases at the authority. The key is that of
+    /// [`Table::TransferByOffice`].
     TransferUnfinished = 51,
-    /// Register ‖ number, the newest first.
+    /// Register entries by number. Key: register ‖ number (newest first).
     EntryByNumber = 60,
-    /// Register ‖ word ‖ number, the newest first. Folded by [`crate::register::words::of`].
+    /// Register entries by search word. Key: register ‖ word ‖ number (newest first). Words are normalised by
+    /// [`crate::register::words::of`].
     EntryByWord = 61,
-    /// Office ‖ day of registration ‖ recorded.
+    /// Complaints by day. Key: office ‖ registration date ‖ recording time.
     ComplaintByDay = 62,
-    /// The same, until it is ended.
+    /// Open complaints. The key is that of [`Table::ComplaintByDay`].
     ComplaintOpen = 63,
-    /// Id of a guide that has a text.
+    /// Guides that have a text. Key: guide id.
     Guide = 64,
-    /// Office ‖ day ‖ the five marks ‖ standing ‖ service; see [`crate::mark::Listed`].
+    /// Quality ratings by day. Key: office ‖ day ‖ the five scores ‖ status ‖ service. See
+    /// [`crate::mark::Listed`].
     MarkByDay = 80,
-    /// ESIA's id of the person that an account is linked to.
+    /// Accounts linked to ESIA. Key: the person's ESIA id.
     AccountByEsia = 96,
 }
 
@@ -111,7 +121,7 @@ impl TryFrom<u16> for Table {
     }
 }
 
-/// Bytes of an applicant's key; see [`crate::people::applicant_key`].
+/// The hash of an applicant's identifier, used in index keys; see [`crate::people::applicant_key`].
 pub type ApplicantKey = [u8; 16];
 
 pub fn case_by_applicant(applicant: &ApplicantKey, opened_ms: i64) -> Row {
@@ -146,7 +156,8 @@ pub fn case_by_state(state: State, office: &str, opened_ms: i64) -> Row {
     })
 }
 
-/// Without an office: the cases of every office, office by office.
+/// Returns the key prefix of the cases in a state. Without an office, it covers all offices, one after
+/// another.
 pub fn case_by_state_prefix(state: State, office: Option<&str>) -> Vec<u8> {
     let mut key = vec![state.number()];
     if let Some(office) = office {
@@ -162,12 +173,13 @@ pub fn case_by_deadline(deadline: Date, office: &str) -> Row {
     })
 }
 
-/// The first key of a day and the first key after it bound a range over deadlines.
+/// Returns the first key of a deadline date, for use as a range bound.
 pub fn case_by_deadline_from(date: Date) -> Vec<u8> {
     day(date).to_vec()
 }
 
-/// The office in a key of [`Table::CaseByDeadline`] (without the entity). `None`: not such a key.
+/// Extracts the office from a [`Table::CaseByDeadline`] key without its entity suffix. Returns `None` if the
+/// key is malformed.
 pub fn case_by_deadline_office(key: &[u8]) -> Option<&str> {
     let (text, last) = key.get(4..)?.split_at_checked(key.len().checked_sub(5)?)?;
     if last != [0] { None } else { std::str::from_utf8(text).ok() }
@@ -177,8 +189,8 @@ pub fn case_by_number(number: CaseNumber) -> Row {
     row(Table::CaseByNumber, 8, |key| key.extend_from_slice(&number.to_bytes()))
 }
 
-/// `applicant`: whose name it is, by place in the case. With it no two parts of a case have one row, which would go with the
-/// first of them.
+/// Builds a [`Table::CaseByName`] row. `applicant` is the applicant's position in the case. It prevents two
+/// parts of a case from sharing a row, which would be deleted with the first of them.
 pub fn case_by_name(office: &str, name: &NameKey, opened_ms: i64, applicant: u8) -> Row {
     let len = office.len() + name.iter().map(String::len).sum::<usize>() + 13;
     row(Table::CaseByName, len, |key| {
@@ -189,25 +201,27 @@ pub fn case_by_name(office: &str, name: &NameKey, opened_ms: i64, applicant: u8)
     })
 }
 
-/// Before the first and the middle name in a key: below every letter, so that short names come before those that begin with
-/// them.
+/// The separator between the parts of a name in a key. It sorts below every letter, so a name comes before
+/// longer names that start with it.
 const BETWEEN_NAMES: &str = "\u{1}";
 
-/// The keys of names whose first part begins so.
+/// Returns the key prefix of an office's cases where the first part of the name starts with `beginning`.
 pub fn case_by_name_prefix(office: &str, beginning: &str) -> Vec<u8> {
     let mut key = case_by_office_prefix(office);
     key.extend_from_slice(beginning.as_bytes());
     key
 }
 
-/// The parts of the name in a key of [`Table::CaseByName`] (without the entity). `None`: not such a key.
+/// Extracts the three name parts from a [`Table::CaseByName`] key without its entity suffix. Returns `None`
+/// if the key is malformed.
 pub fn case_by_name_parts(key: &[u8]) -> Option<[&str; 3]> {
     let name = key.splitn(3, |byte| *byte == 0).nth(1)?;
     let parts: Vec<_> = std::str::from_utf8(name).ok()?.split(BETWEEN_NAMES).collect();
     parts.try_into().ok()
 }
 
-/// `applicant` as in [`case_by_name`].
+/// Builds a [`Table::CaseByPhone`] row. `applicant` is the applicant's position in the case, as in
+/// [`case_by_name`].
 pub fn case_by_phone(office: &str, phone: &str, opened_ms: i64, applicant: u8) -> Row {
     row(Table::CaseByPhone, office.len() + phone.len() + 11, |key| {
         put_text(key, office);
@@ -251,7 +265,8 @@ pub fn entry_by_word(register: &str, word: &str, number: u64) -> Row {
     })
 }
 
-/// The keys of a register's words that begin so; with none, all its keys in either table.
+/// Returns the key prefix of a register's search words that start with `beginning`. If that is empty, the
+/// prefix covers all of the register's keys in either entry table.
 pub fn entry_prefix(register: &str, beginning: &str) -> Vec<u8> {
     [register.as_bytes(), &[0], beginning.as_bytes()].concat()
 }
@@ -266,7 +281,7 @@ pub fn complaint_open(office: &str, on: Date, at_ms: i64) -> Row {
     Row { table: Table::ComplaintOpen, ..complaint_by_day(office, on, at_ms) }
 }
 
-/// The keys of an office's complaints of one day, in either table.
+/// Returns the key prefix of an office's complaints of one day, in either complaint table.
 pub fn complaint_prefix(office: &str, on: Date) -> Vec<u8> {
     [office.as_bytes(), &[0], &day(on)].concat()
 }
@@ -279,7 +294,7 @@ pub fn account_by_esia(oid: u64) -> Row {
     row(Table::AccountByEsia, 8, |key| key.extend_from_slice(&oid.to_be_bytes()))
 }
 
-/// The key of a body among those of its holder.
+/// Returns the row of a body within its holder.
 pub fn body(number: u64) -> Row {
     row(Table::Body, 8, |key| key.extend_from_slice(&number.to_be_bytes()))
 }
@@ -298,7 +313,8 @@ pub fn channel_parked(at_ms: i64, number: u64) -> Row {
     })
 }
 
-/// The sequence or number in a key of [`Table::ChannelDead`] or [`Table::ChannelParked`] (without the entity).
+/// Extracts the sequence or number from a [`Table::ChannelDead`] or [`Table::ChannelParked`] key without its
+/// entity suffix.
 pub fn channel_entry(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(8..)?.try_into().ok()?))
 }
@@ -323,7 +339,8 @@ pub fn file_named() -> Row {
     row(Table::FileNamed, 0, |_| {})
 }
 
-/// A row of [`Table::TransferByOffice`] or [`Table::TransferUnfinished`]. Their prefix is [`case_by_office_prefix`].
+/// Builds a row of [`Table::TransferByOffice`] or [`Table::TransferUnfinished`]. Use
+/// [`case_by_office_prefix`] for their prefix.
 pub fn transfer(table: Table, office: &str, n: u32) -> Row {
     row(table, office.len() + 5, |key| {
         put_text(key, office);
@@ -331,7 +348,7 @@ pub fn transfer(table: Table, office: &str, n: u32) -> Row {
     })
 }
 
-/// Year, month and day as four bytes that order like the date.
+/// Encodes a date as four bytes that sort in date order.
 fn day(date: Date) -> [u8; 4] {
     let year = (date.year() as u16 ^ 0x8000).to_be_bytes();
     [year[0], year[1], date.month() as u8, date.day() as u8]

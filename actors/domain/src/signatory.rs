@@ -1,7 +1,8 @@
-//! Which certificates are an officer's own: those that bear the СНИЛС which an administrator has entered for them. One entity for
-//! each person, `signatory/<person>`.
+//! Links an officer to their signing certificates. A certificate is the officer's own if it contains the
+//! СНИЛС that an administrator entered for them. Each person has one entity, `signatory/<person>`.
 //!
-//! Every qualified certificate of a person has their СНИЛС, so a new certificate needs no new entry. Names decide nothing.
+//! Every qualified certificate contains its holder's СНИЛС, so a new certificate needs no new entry. Names
+//! are never compared.
 
 use crate::{
     access,
@@ -23,13 +24,13 @@ pub struct Signatory {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// Eleven digits; empty: it was taken away. `None`: never entered.
+    /// The person's СНИЛС as eleven digits. It is empty if removed, and `None` if never entered.
     pub snils: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// As people write it; empty takes it away.
+    /// Sets the СНИЛС, which may contain separators. An empty string removes it.
     Put { snils: String },
 }
 
@@ -42,12 +43,12 @@ pub enum Event {
     Put { snils: String },
 }
 
-/// It has none.
+/// A signatory has no parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {}
 
 impl Signatory {
-    /// Eleven digits, or empty.
+    /// Returns the СНИЛС as eleven digits, or an empty string if there is none.
     pub fn snils(&self) -> &str {
         self.root.snils.as_deref().unwrap_or_default()
     }

@@ -1,8 +1,9 @@
-//! Fields that came after the first release: how stored records and forwarded calls grow.
+//! Versioned fields, which let stored records and forwarded calls gain fields after the first release.
 //!
-//! A record says which feature level it was written at. A field marked `#[serde(with = "Since::<4>")]` does not exist
-//! in records of lower levels: it is read as its default there, and takes no bytes. Writing another value than the
-//! default at a lower level fails as [`Written::needed`], since members with an older program would lose it.
+//! A record states the feature level it was written at. A field marked `#[serde(with = "Since::<4>")]` is
+//! absent from records of lower levels: it takes no bytes there and is read as its default. Writing a
+//! non-default value at a lower level is reported in [`Written::needed`], since members running an older
+//! binary would lose it.
 //!
 //! ```
 //! use okno_domain::since::{self, Since};
@@ -21,17 +22,17 @@
 //! assert_eq!(read, person);
 //! ```
 //!
-//! The level is a setting of the thread, because serde hands nothing down to fields. Without one, as in JSON and in
-//! tests, all fields are there.
+//! The level is thread-local, because serde cannot pass context down to fields. If no level is set, as in
+//! JSON and in tests, all fields are present.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cell::Cell;
 
-/// What is written or read now.
+/// The state of the encoding or decoding in progress on this thread.
 #[derive(Clone, Copy)]
 struct Now {
     level: u32,
-    /// The highest level needed by a value that could not be written; 0: none.
+    /// The highest level required by a value that could not be written, or 0 if there was none.
     needed: u32,
 }
 
@@ -39,7 +40,8 @@ thread_local! {
     static NOW: Cell<Now> = const { Cell::new(Now { level: u32::MAX, needed: 0 }) };
 }
 
-/// Marks a field that records have from the feature level `LEVEL` on. Its type has a default, which means "not given".
+/// Marks a field that records contain from feature level `LEVEL` on. The default of the field's type must
+/// mean "not given".
 #[derive(Debug)]
 pub struct Since<const LEVEL: u32>;
 
@@ -56,7 +58,7 @@ impl<const LEVEL: u32> Since<LEVEL> {
         if *value != T::default() {
             NOW.set(Now { needed: now.needed.max(LEVEL), ..now });
         }
-        // Takes no bytes in bincode, the only encoding that is written at a level.
+        // A unit takes no bytes in bincode, the only encoding that is written at a specific level.
         serializer.serialize_unit()
     }
 
@@ -69,15 +71,15 @@ impl<const LEVEL: u32> Since<LEVEL> {
     }
 }
 
-/// What was written at a level.
+/// The result of encoding at a feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Written<T> {
     pub value: T,
-    /// `Some`: fields are missing in `value` that only this level has. It must not be used.
+    /// If set, `value` lacks fields that require this level, and must not be used.
     pub needed: Option<u32>,
 }
 
-/// Encodes in the form of a feature level.
+/// Runs `encode` using the format of the given feature level.
 pub fn write_at<T>(level: u32, encode: impl FnOnce() -> T) -> Written<T> {
     let _restore = Restore::enter(level);
     let value = encode();
@@ -85,13 +87,14 @@ pub fn write_at<T>(level: u32, encode: impl FnOnce() -> T) -> Written<T> {
     Written { value, needed: (needed > 0).then_some(needed) }
 }
 
-/// Decodes what was written at a feature level.
+/// Runs `decode` on data written at the given feature level.
 pub fn read_at<T>(level: u32, decode: impl FnOnce() -> T) -> T {
     let _restore = Restore::enter(level);
     decode()
 }
 
-/// Puts back what held before, also when encoding panics: the thread goes on with other entities.
+/// Restores the thread's previous level when dropped. This also covers a panic during encoding, after which
+/// the thread continues with other entities.
 struct Restore(Now);
 
 impl Restore {
@@ -123,7 +126,7 @@ mod tests {
         first: String,
         #[serde(with = "Since::<4>")]
         second: Vec<Inner>,
-        /// A field in the middle, and one that was always there after it.
+        /// An unversioned field that follows a versioned one.
         last: u8,
     }
 

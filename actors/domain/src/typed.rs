@@ -1,10 +1,10 @@
-//! Texts as people type, paste and scan them, in the form that checks and searches know.
+//! Normalises text that people type, paste or scan into the form that validation and search expect.
 //!
-//! Word processors put no-break spaces and long dashes into numbers, scanners end with a line break, and a Latin «С» looks
-//! like a Russian one. Nothing that is good as it came is changed.
+//! Word processors put no-break spaces and long dashes into numbers, scanners append a line break, and a
+//! Latin «C» looks like a Russian one. Text that is already valid is left unchanged.
 //!
-//! `code`: codes of the catalogue and the directory · `contact`: telephones and e-mail · `date`: days · `paper`: identity
-//! documents
+//! The submodules handle catalogue and directory codes (`code`), telephone numbers and e-mail addresses
+//! (`contact`), dates (`date`) and identity documents (`paper`).
 
 mod code;
 mod contact;
@@ -16,7 +16,7 @@ pub use contact::{EXTENSION, email, phone};
 pub use date::date;
 pub use paper::{applicant_number, applicant_numbers, series};
 
-/// Characters that nobody sees: joiners, marks of the byte order and of the writing direction, soft hyphens.
+/// Returns true for invisible characters: joiners, byte order marks, direction marks and soft hyphens.
 const fn is_invisible(letter: char) -> bool {
     matches!(
         letter,
@@ -38,7 +38,8 @@ const fn is_dash(letter: char) -> bool {
     )
 }
 
-/// A character as a keyboard has it; `None`: nobody sees it. Full-width ones come from East Asian keyboards.
+/// Maps a character to its ordinary keyboard form, or to `None` if it is invisible. Full-width characters
+/// come from East Asian keyboards.
 fn plain(letter: char) -> Option<char> {
     match letter {
         letter if is_invisible(letter) => None,
@@ -49,12 +50,12 @@ fn plain(letter: char) -> Option<char> {
     }
 }
 
-/// A text in plain characters, without spaces at its ends.
+/// Maps every character to its keyboard form and trims the text.
 fn plainly(text: &str) -> String {
     text.chars().filter_map(plain).collect::<String>().trim().to_owned()
 }
 
-/// What is copied together with a number from a form or a letter.
+/// Labels that are often copied along with a number from a form or letter.
 const LABELS: [&str; 14] = [
     "снилс",
     "инн",
@@ -72,15 +73,15 @@ const LABELS: [&str; 14] = [
     "tel",
 ];
 
-/// A number without the words that say what it is.
+/// Strips leading labels such as «ИНН» from a number.
 fn unlabelled(text: &str) -> &str {
     let text = text.trim_start_matches(['№', '#', ':', '.', ' ']);
     let word = text.find(|letter: char| !letter.is_alphabetic()).unwrap_or(text.len());
     if LABELS.contains(&text[..word].to_lowercase().as_str()) { unlabelled(&text[word..]) } else { text }
 }
 
-/// A number whose separators belong to its form, such as СНИЛС or a telephone number: plain spaces and hyphens, none at the
-/// ends. Between digits alone, dots and slashes part them as hyphens do.
+/// Normalises a number that is written with separators, such as a СНИЛС or a telephone number, to plain
+/// spaces and hyphens, and trims it. If it has only digits and separators, dots and slashes become hyphens.
 pub fn separated(text: &str) -> String {
     let text = plainly(text);
     let text = unlabelled(&text);
@@ -88,18 +89,19 @@ pub fn separated(text: &str) -> String {
     if text.chars().all(parts) { text.replace(['.', '/', '_'], "-") } else { text.to_owned() }
 }
 
-/// A number of digits alone, such as ИНН: without separators. A text with anything else in it keeps them, so that whoever
-/// reads the refusal knows it again.
+/// Strips the separators from a digits-only number such as an ИНН. If the text contains anything else, the
+/// separators are retained so that the user recognises it in the refusal.
 pub fn digits(text: &str) -> String {
     let text = separated(text);
     let bare = text.replace([' ', '-'], "");
     if bare.bytes().all(|byte| byte.is_ascii_digit()) { bare } else { text }
 }
 
-/// A line of text: single plain spaces, none at the ends, and words in one alphabet.
+/// Normalises a line of text: trims it, collapses whitespace to single spaces, and converts each word to a
+/// single alphabet.
 pub fn line(text: &str) -> String {
     let mut seen: String = text.chars().filter(|letter| !is_invisible(*letter)).collect();
-    // Macs write Й and Ё as two characters.
+    // macOS writes Й and Ё as two code points.
     for (two, one) in [("и\u{306}", "й"), ("И\u{306}", "Й"), ("е\u{308}", "ё"), ("Е\u{308}", "Ё")] {
         if seen.contains(two) {
             seen = seen.replace(two, one);
@@ -108,11 +110,11 @@ pub fn line(text: &str) -> String {
     seen.split_whitespace().map(one_alphabet).collect::<Vec<_>>().join(" ")
 }
 
-/// Parts of names that are written small.
+/// Name particles that are written in lower case.
 const SMALL: [&str; 8] = ["оглы", "кызы", "заде", "фон", "де", "ван", "дер", "эль"];
 
-/// A part of a person's name: a line with the capitals that were not typed, or typed with the caps lock on. A dash alone says
-/// that there is none.
+/// Normalises a part of a person's name like [`line`](fn@line), and fixes the capitals if it was typed in
+/// lower case or with caps lock on. A lone dash means that the part is absent, and gives an empty string.
 pub fn name(text: &str) -> String {
     let text = line(text);
     if !text.contains(char::is_alphabetic) {
@@ -137,20 +139,22 @@ const fn is_russian(letter: char) -> bool {
     matches!(letter, 'А'..='я' | 'Ё' | 'ё')
 }
 
-/// A word of Latin and Russian letters in the alphabet that has them all: letters of the other one only looked alike. Others stay
-/// as they are.
+/// Converts a word that mixes Latin and Russian look-alike letters to the alphabet that can spell all of it.
+/// Other words are unchanged.
 fn one_alphabet(word: &str) -> String {
     let russian = russian(word);
     if russian != word { russian } else { latin(word) }
 }
 
-/// A word with Russian letters, in which Latin letters that look alike become Russian too. Others stay as they are.
+/// Replaces Latin look-alikes with Russian letters in a word that contains Russian letters. The word is
+/// unchanged if any of its Latin letters has no look-alike.
 pub fn russian(word: &str) -> String {
     let known = |letter: char| !letter.is_ascii_alphabetic() || look_alike(letter).is_some();
     if word.contains(is_russian) && word.chars().all(known) { folded(word) } else { word.to_owned() }
 }
 
-/// The same for a word with Latin letters.
+/// Replaces Russian look-alikes with Latin letters in a word that contains Latin letters. The word is
+/// unchanged if any of its Russian letters has no look-alike.
 fn latin(word: &str) -> String {
     let known = |letter: char| !is_russian(letter) || latin_look_alike(letter).is_some();
     if word.contains(|letter: char| letter.is_ascii_alphabetic()) && word.chars().all(known) {
@@ -160,8 +164,9 @@ fn latin(word: &str) -> String {
     }
 }
 
-/// The number of a ticket, whatever separators stand in it: a Russian capital, whichever was typed for it, and three digits at
-/// least. The letter of a group alone is one, too. Any other text stays as it is, such as the number of another system.
+/// Normalises a ticket number to a Russian capital prefix and at least three digits, ignoring separators,
+/// case and alphabet. A prefix alone is also accepted. Any other text, such as another system's number, is
+/// only trimmed.
 pub fn ticket(text: &str) -> String {
     let plain = plainly(text);
     let typed = plain.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase);
@@ -175,22 +180,25 @@ pub fn ticket(text: &str) -> String {
     }
 }
 
-/// What the code of an office and the number of a window are compared by: whoever types one may take the other case or
-/// alphabet.
+/// Returns the key for comparing office codes and window numbers, which ignores case, whitespace and
+/// Latin/Russian look-alikes.
 pub fn place_key(text: &str) -> String {
     let seen = text.chars().filter(|letter| !letter.is_whitespace() && !is_invisible(*letter));
     folded(&seen.flat_map(char::to_uppercase).collect::<String>())
 }
 
-/// Characters of a name's part that are looked at: keys stay short, and no two people differ only behind them.
+/// The number of characters of a name part that its search key uses. This keeps keys short and is enough to
+/// tell people apart.
 pub const NAME_KEY_MAX: usize = 48;
-/// Digits of a telephone number without the country's.
+/// The number of digits in a telephone number without its country code.
 const PHONE_KEY: usize = 10;
 
-/// A part of a name as it is looked for: letters and digits alone, in capitals, one alphabet, and without the marks of Ё and
-/// Й, which some leave out and some systems write as letters of their own.
+/// Returns the search key of a name part: only letters and digits, in upper case, with look-alikes mapped to
+/// Russian. Ё and Й become Е and И, because some people omit the diacritics and some systems encode them
+/// separately.
 ///
-/// Frozen: the rows of every case are written with it, and searched with it. A change needs a new table.
+/// This function is frozen: the index rows of all cases are written and searched with it. Changing it
+/// requires a new table.
 pub fn name_key(text: &str) -> String {
     let letters = text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase);
     let plain = |letter: char| match look_alike(letter).unwrap_or(letter) {
@@ -201,8 +209,8 @@ pub fn name_key(text: &str) -> String {
     letters.map(plain).take(NAME_KEY_MAX).collect()
 }
 
-/// A telephone number as it is looked for: its last ten digits, since +7 and 8 before them mean the same. Frozen, as
-/// [`name_key`] is. `None`: there are no digits.
+/// Returns the search key of a telephone number: its last ten digits, since the prefixes +7 and 8 are
+/// equivalent. Returns `None` if there are no digits. This function is frozen, like [`name_key`].
 pub fn phone_key(text: &str) -> Option<String> {
     let number = text.split_once(EXTENSION).map_or(text, |(number, _)| number);
     let digits: Vec<char> = number.chars().filter(char::is_ascii_digit).collect();
@@ -214,7 +222,7 @@ fn folded(text: &str) -> String {
     text.chars().map(|letter| look_alike(letter).unwrap_or(letter)).collect()
 }
 
-/// The Russian letter that looks like this Latin one.
+/// Returns the Russian letter that looks like this Latin one.
 const fn look_alike(letter: char) -> Option<char> {
     Some(match letter {
         'A' => 'А',
@@ -240,7 +248,7 @@ const fn look_alike(letter: char) -> Option<char> {
     })
 }
 
-/// The Latin letter that looks like this Russian one.
+/// Returns the Latin letter that looks like this Russian one.
 fn latin_look_alike(letter: char) -> Option<char> {
     if !is_russian(letter) {
         return None;
@@ -310,7 +318,7 @@ mod tests {
         }
     }
 
-    /// Golden values: rows that were written with the old ones would not be found with others.
+    /// Golden values. If they changed, existing index rows could no longer be found.
     #[test]
     fn what_names_and_telephones_are_looked_for_by_never_changes() {
         for (text, key) in [

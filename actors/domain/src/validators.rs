@@ -1,8 +1,9 @@
-//! Checks of the field's numbers and texts: form and check digits.
+//! Validators for the format and check digits of official identifiers and other fields.
 //!
-//! Each function answers with what was expected when the text is wrong. An official sample of a state system
-//! breaks its own check digit, so what arrives from outside is only warned about; what an officer types is refused
-//! (`crate::case::check` decides which). An empty text is never valid here: whether it may be missing, the caller knows.
+//! On failure, each function returns what was expected. Invalid input typed by an officer is refused. Invalid
+//! input from an external system only produces a warning, because an official sample of one state system
+//! fails its own check digit. `crate::case::check` makes that choice. An empty text is never valid here: the
+//! caller knows whether a field is optional.
 
 use crate::{
     entity::Refusal,
@@ -10,11 +11,11 @@ use crate::{
     typed::EXTENSION,
 };
 
-/// `Err`: what was expected.
+/// The result of a validator. The error describes what was expected.
 pub type Check = Result<(), &'static str>;
 
-/// СНИЛС: eleven digits, separators allowed; the last two are Σ digitᵢ·(9…1) mod 101 with 100 → 00. Numbers up to
-/// 001-001-998 carry no check digits.
+/// Validates a СНИЛС: eleven digits, with optional separators. The last two are Σ digitᵢ·(9…1) mod 101, with
+/// 100 → 00. Numbers up to 001-001-998 have no check digits.
 pub fn snils(text: &str) -> Check {
     const EXPECTED: &str = "СНИЛС of 11 digits with its check digits, e.g. 112-233-445 95";
     let digits = digits_of(text, &['-', ' ']).ok_or(EXPECTED)?;
@@ -30,7 +31,7 @@ pub fn snils(text: &str) -> Check {
     if value <= 1_001_998 || sum % 101 % 100 == tens * 10 + ones { Ok(()) } else { Err(EXPECTED) }
 }
 
-/// ИНН of a legal entity: ten digits, the last a check digit.
+/// Validates the ИНН of a legal entity: ten digits, the last of which is a check digit.
 pub fn inn_of_entity(text: &str) -> Check {
     const EXPECTED: &str = "ИНН of 10 digits with its check digit";
     let digits = digits_of(text, &[]).filter(|digits| digits.len() == 10).ok_or(EXPECTED)?;
@@ -41,7 +42,7 @@ pub fn inn_of_entity(text: &str) -> Check {
     }
 }
 
-/// ИНН of a person: twelve digits, the last two check digits.
+/// Validates the ИНН of a person: twelve digits, the last two of which are check digits.
 pub fn inn_of_person(text: &str) -> Check {
     const EXPECTED: &str = "ИНН of 12 digits with its check digits";
     let digits = digits_of(text, &[]).filter(|digits| digits.len() == 12).ok_or(EXPECTED)?;
@@ -50,19 +51,20 @@ pub fn inn_of_person(text: &str) -> Check {
     if not_all_zero(&digits) && first && second { Ok(()) } else { Err(EXPECTED) }
 }
 
-/// ОГРН: thirteen digits; the first twelve as a number mod 11 mod 10 give the last.
+/// Validates an ОГРН: thirteen digits, the last of which is the number formed by the first twelve mod 11 mod 10.
 pub fn ogrn(text: &str) -> Check {
     const EXPECTED: &str = "ОГРН of 13 digits with its check digit";
     if remainder_digit(text, 13, 11) { Ok(()) } else { Err(EXPECTED) }
 }
 
-/// ОГРНИП: fifteen digits; the first fourteen as a number mod 13 mod 10 give the last.
+/// Validates an ОГРНИП: fifteen digits, the last of which is the number formed by the first fourteen mod 13
+/// mod 10.
 pub fn ogrnip(text: &str) -> Check {
     const EXPECTED: &str = "ОГРНИП of 15 digits with its check digit";
     if remainder_digit(text, 15, 13) { Ok(()) } else { Err(EXPECTED) }
 }
 
-/// КПП: four digits, two digits or Latin capitals, three digits.
+/// Validates a КПП: four digits, two digits or Latin capitals, and three digits.
 pub fn kpp(text: &str) -> Check {
     let good = text.len() == 9
         && text
@@ -72,24 +74,26 @@ pub fn kpp(text: &str) -> Check {
     if good { Ok(()) } else { Err("КПП: 4 digits, 2 digits or Latin capitals, 3 digits") }
 }
 
-/// ОКТМО: eight or eleven digits.
+/// Validates an ОКТМО: eight or eleven digits.
 pub fn oktmo(text: &str) -> Check {
     if only_digits(text, &[8, 11]) { Ok(()) } else { Err("ОКТМО of 8 or 11 digits") }
 }
 
-/// БИК: nine digits.
+/// Validates a БИК: nine digits.
 pub fn bik(text: &str) -> Check {
     if only_digits(text, &[9]) { Ok(()) } else { Err("БИК of 9 digits") }
 }
 
-/// КБК: twenty digits.
+/// Validates a КБК: twenty digits.
 pub fn kbk(text: &str) -> Check {
     if only_digits(text, &[20]) { Ok(()) } else { Err("КБК of 20 digits") }
 }
 
-/// УИН: twenty letters and digits, or twenty-five digits. The check digit of all-digit ones: weights 1 to 10
-/// repeating from the left, sum mod 11; if that is 10, again with weights from 3; if it is 10 again, 0.
-/// Letters carry values that are not published with the rule: only the form of such a number is checked.
+/// Validates a УИН: twenty letters and digits, or twenty-five digits.
+///
+/// The check digit of an all-digit УИН is the weighted sum mod 11, with weights 1 to 10 repeating from the
+/// left. If that is 10, it is recomputed with weights starting from 3; if it is 10 again, it is 0. The values
+/// of letters are not published with the rule, so only the format of a УИН with letters is checked.
 pub fn uin(text: &str) -> Check {
     const EXPECTED: &str = "УИН of 20 letters and digits, or of 25 digits with its check digit";
     let length = text.chars().count();
@@ -113,18 +117,18 @@ pub fn uin(text: &str) -> Check {
     if not_all_zero(&digits) && *check == expected { Ok(()) } else { Err(EXPECTED) }
 }
 
-/// Series of a citizen's passport: four digits, a space or hyphen allowed.
+/// Validates the series of a Russian passport: four digits, with optional spaces or hyphens.
 pub fn passport_series(text: &str) -> Check {
     let good = digits_of(text, &[' ', '-']).is_some_and(|digits| digits.len() == 4);
     if good { Ok(()) } else { Err("passport series of 4 digits") }
 }
 
-/// Number of a citizen's passport: six digits.
+/// Validates the number of a Russian passport: six digits.
 pub fn passport_number(text: &str) -> Check {
     if only_digits(text, &[6]) { Ok(()) } else { Err("passport number of 6 digits") }
 }
 
-/// A GUID of the address register (ФИАС).
+/// Validates a GUID of the state address register (ФИАС).
 pub fn fias(text: &str) -> Check {
     let hyphens = [8, 13, 18, 23];
     let good = text.len() == 36
@@ -135,8 +139,8 @@ pub fn fias(text: &str) -> Check {
     if good { Ok(()) } else { Err("a ФИАС GUID, e.g. 0c5b2444-70a0-4932-980c-b4dc0d3f02b5") }
 }
 
-/// A telephone number: ten to fifteen digits, with separators and a leading plus; behind it perhaps an extension as
-/// [`crate::typed::phone`] writes it.
+/// Validates a telephone number: ten to fifteen digits, with optional separators and leading plus. It may be
+/// followed by an extension in the format of [`crate::typed::phone`].
 pub fn phone(text: &str) -> Check {
     const EXPECTED: &str = "one telephone number of 10 to 15 digits, e.g. +7 900 000-00-00";
     let (number, behind) = text.split_once(EXTENSION).unwrap_or((text, "0"));
@@ -149,7 +153,7 @@ pub fn phone(text: &str) -> Check {
     }
 }
 
-/// An e-mail address, as far as that can be told without writing to it.
+/// Validates the syntax of an e-mail address.
 pub fn email(text: &str) -> Check {
     let good = text.len() <= 254
         && text.split_once('@').is_some_and(|(name, host)| {
@@ -164,8 +168,8 @@ pub fn email(text: &str) -> Check {
     if good { Ok(()) } else { Err("an e-mail address, e.g. anna@example.ru") }
 }
 
-/// ISO 3166-1, and what else stands in passports: Abkhazia and South Ossetia as Russia codes them, Kosovo, the USSR, and
-/// those without a state (ICAO 9303).
+/// The ISO 3166-1 codes, plus others found in passports: Russia's codes for Abkhazia and South Ossetia,
+/// Kosovo, the USSR, and stateless persons (ICAO 9303).
 const COUNTRIES: &str = "\
     ABW AFG AGO AIA ALA ALB AND ARE ARG ARM ASM ATA ATF ATG AUS AUT AZE BDI BEL BEN BES BFA BGD BGR BHR BHS BIH BLM BLR \
     BLZ BMU BOL BRA BRB BRN BTN BVT BWA CAF CAN CCK CHE CHL CHN CIV CMR COD COG COK COL COM CPV CRI CUB CUW CXR CYM CYP \
@@ -178,7 +182,7 @@ const COUNTRIES: &str = "\
     UMI URY USA UZB VAT VCT VEN VGB VIR VNM VUT WLF WSM YEM ZAF ZMB ZWE \
     ABH OST RKS XKX SUN UNK XXA XXB XXC XXX";
 
-/// ISO 3166-1 alpha-3: three Latin capitals that are a country.
+/// Validates an ISO 3166-1 alpha-3 country code.
 pub fn country(text: &str) -> Check {
     if COUNTRIES.split(' ').any(|country| country == text) {
         Ok(())
@@ -187,14 +191,14 @@ pub fn country(text: &str) -> Check {
     }
 }
 
-/// A code that may stand in keys: `[A-Za-z0-9._-]`, one to `max` of them.
+/// Returns true if the text is a code that is safe in keys: 1 to `max` characters of `[A-Za-z0-9._-]`.
 pub fn code(text: &str, max: usize) -> bool {
     !text.is_empty()
         && text.len() <= max
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
 }
 
-/// Refuses a field that is no [`code`].
+/// Refuses a field that is not a valid [`code`].
 pub fn expect_code(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     if code(text, max) {
         Ok(())
@@ -205,7 +209,7 @@ pub fn expect_code(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
 
 /// Refuses a field that is longer than `max` characters or holds control characters other than line breaks and tabs.
 pub fn expect_len(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
-    // Bytes are an upper bound of characters: the count is needed for long texts only.
+    // The byte length bounds the character count, so only long texts need counting.
     if text.len() > max && text.chars().count() > max {
         return Err(refuse(FIELD_TOO_LONG).with(field, format!("at most {max} characters")));
     }
@@ -215,8 +219,9 @@ pub fn expect_len(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Refuses a field that is longer than `max` characters or is more than one line: what goes into keys, headers and logs of
-/// others must not end their lines. The separators of Unicode count as line breaks do.
+/// Refuses a field that is longer than `max` characters or is not a single line. Such values go into keys,
+/// headers and other systems' logs, where a line break is unsafe. Unicode line and paragraph separators count
+/// as line breaks.
 pub fn expect_line(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     expect_len(field, text, max)?;
     if text.chars().any(|letter| letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}')) {
@@ -234,7 +239,7 @@ pub fn expect_one_letter(field: &str, text: &str) -> Result<(), Refusal> {
     }
 }
 
-/// The digits of a text that holds only digits and these separators.
+/// Returns the digits of a text, or `None` if it contains anything but digits and these separators.
 fn digits_of(text: &str, separators: &[char]) -> Option<Vec<u32>> {
     text.chars().filter(|letter| !separators.contains(letter)).map(|letter| letter.to_digit(10)).collect()
 }
@@ -247,13 +252,13 @@ fn not_all_zero(digits: &[u32]) -> bool {
     digits.iter().any(|digit| *digit != 0)
 }
 
-/// The digit behind the weighted ones is their sum mod 11 mod 10.
+/// Returns true if the digit after the weighted digits equals their weighted sum mod 11 mod 10.
 fn inn_digit(digits: &[u32], weights: &[u32]) -> bool {
     let sum: u32 = digits.iter().zip(weights).map(|(digit, weight)| digit * weight).sum();
     digits.get(weights.len()) == Some(&(sum % 11 % 10))
 }
 
-/// The last of `length` digits is the number before it mod `modulus` mod 10.
+/// Returns true if the text has `length` digits and the last equals the number before it mod `modulus` mod 10.
 fn remainder_digit(text: &str, length: usize, modulus: u64) -> bool {
     if !only_digits(text, &[length]) {
         return false;
