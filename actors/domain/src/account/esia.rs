@@ -1,4 +1,4 @@
-//! An account's link to a person of ESIA, and signing in through it (R-I8).
+//! Links an account to a person in ESIA, the state identity provider, and signs in through it (R-I8).
 
 use super::{Account, EsiaSignIn, Event, Holder, SignIn, Way};
 use crate::{
@@ -7,7 +7,8 @@ use crate::{
 };
 
 impl Account {
-    /// A lock after wrong passwords does not count here: whoever guesses would keep the holder out.
+    /// Decides a sign-in through ESIA. It ignores a password lockout, so that someone guessing passwords
+    /// cannot keep the holder out.
     pub(super) fn sign_in_by_esia(
         &self,
         sign_in: &EsiaSignIn,

@@ -1,15 +1,18 @@
-//! The account of a person or a device that works through pages, with its sessions (R-S1, R-S2). One entity each:
-//! `account/<holder>:<id>`, such as `account/operator:ivanova`.
+//! The account and sessions of a person or device that uses the web pages (R-S1, R-S2). Each account is an
+//! entity `account/<holder>:<id>`, such as `account/operator:ivanova`.
 //!
-//! A node checks passwords and codes, because that takes tens of milliseconds; the account decides what follows: whether the
-//! record was still in force, whether a code was used before, and how long somebody must wait who guesses.
+//! A node verifies passwords and codes against the account's credential record, because that takes tens of
+//! milliseconds. The account then decides whether the record was still current, whether a code was already
+//! used, and how long to lock out someone who is guessing.
 //!
 //! Invariants:
-//! - the record that passwords are checked against stands in no event, and there is one at most;
-//! - a code of the second factor, a recovery code and a device's one-time code count once;
-//! - a closed account has no session and no record; a person's new first password ends all sessions;
-//! - a device has one session at most;
-//! - a session that came through ESIA ends with its link, and the link with the password: whoever knew that may have made it.
+//!
+//! - An account has at most one credential record, and it never appears in an event.
+//! - Second-factor codes, recovery codes and a device's one-time code are each accepted once.
+//! - A closed account has no sessions and no record. A new initial password ends all of a person's sessions.
+//! - A device has at most one session.
+//! - A session opened through ESIA ends when the ESIA link is removed. The link is removed when the password
+//!   changes, because anyone who knew the old password may have created it.
 
 mod esia;
 mod retell;
@@ -32,17 +35,20 @@ use crate::{
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Sessions of a person: two workplaces, a telephone, and browsers that were closed without signing out.
+/// The maximum number of sessions per person. It allows for two workplaces, a phone, and browsers closed
+/// without signing out.
 pub const SESSIONS_MAX: usize = 8;
-/// Bytes of a record: digests, a sealed secret and ten recovery codes take some 700.
+/// The maximum size of a credential record. Its digests, sealed secret and ten recovery codes take about 700
+/// bytes.
 const RECORD_BYTES_MAX: usize = 4_096;
-/// Wrong passwords that cost no time: people mistype.
+/// The number of wrong passwords allowed before a lockout, since people mistype.
 const FREE_FAILURES: u32 = 3;
-/// What the next one costs; each one more costs twice as long.
+/// The duration of the first lockout. Each further failure doubles it.
 const FIRST_LOCK_MS: i64 = 5_000;
-/// The longest lock: a guesser gets 24 tries a day, and whom he locks out asks an administrator.
+/// The longest lockout. It limits an attacker to 24 guesses a day; a locked-out holder can ask an
+/// administrator.
 const LOCK_MAX_MS: i64 = 60 * 60 * 1_000;
-/// How long a device's one-time code is good.
+/// How long a device's one-time code is valid.
 const CODE_MS: i64 = DAY_MS;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +58,7 @@ pub struct Account {
     sessions: BTreeMap<String, Arc<Session>>,
 }
 
-/// The id of an account within its kind.
+/// Returns the entity id of an account.
 pub fn account_id(holder: Holder, id: &str) -> String {
     format!("{}:{id}", holder.name())
 }
@@ -62,7 +68,7 @@ impl Account {
         &self.root
     }
 
-    /// Whose it is.
+    /// Returns the kind and id of the account's holder.
     pub fn holder(&self) -> Option<(Holder, &str)> {
         let (holder, id) = self.id.split_once(':')?;
         Some((Holder::parse(holder)?, id))
@@ -76,7 +82,7 @@ impl Account {
         self.sessions.values().map(Arc::as_ref)
     }
 
-    /// A session that is open now.
+    /// Returns the session with this id if it is open at `now_ms`.
     pub fn session(&self, id: &str, now_ms: i64) -> Option<&Session> {
         self.sessions.get(id).map(Arc::as_ref).filter(|session| session.is_open(now_ms))
     }
@@ -102,12 +108,12 @@ impl Account {
     fn sign_in(&self, sign_in: &SignIn, context: &Context<'_>) -> Result<Vec<Event>, Refusal> {
         let now_ms = context.now_ms;
         if self.session(&sign_in.session, now_ms).is_some() {
-            // Another node had this sign-in already.
+            // This is a retry of a sign-in already made through another node.
             return Ok(Vec::new());
         }
         self.unlocked(now_ms)?;
         let wrong = || Err(refuse(SIGN_IN_WRONG));
-        // Somebody who left may still have an account that nobody has closed.
+        // A person who has left may still have an account that nobody closed.
         if matches!(self.holder(), Some((Holder::Operator, id)) if context.directory.person(id).is_none()) {
             return wrong();
         }
@@ -127,7 +133,7 @@ impl Account {
         Ok(vec![self.signed_in(sign_in, Way::Password, context)])
     }
 
-    /// Opens a session, and makes room for it.
+    /// Returns the event that opens a session and ends expired or surplus ones.
     fn signed_in(&self, sign_in: &SignIn, way: Way, context: &Context<'_>) -> Event {
         let (device, now_ms) = (self.is_device(), context.now_ms);
         let session = Session {
@@ -152,7 +158,7 @@ impl Account {
         }
     }
 
-    /// The ids of all sessions, without this one.
+    /// Returns the ids of all sessions except `session`.
     fn all_but(&self, session: &str) -> Vec<String> {
         self.sessions.keys().filter(|id| *id != session).cloned().collect()
     }
@@ -165,7 +171,8 @@ impl Account {
         Err(refuse(SIGN_IN_LOCKED).with("seconds", seconds.to_string()))
     }
 
-    /// The next midnight where the person works; people without an office go by the first of the directory.
+    /// Returns the next midnight at the person's office. For a person without an office, the directory's
+    /// first office is used.
     fn day_ends_ms(&self, context: &Context<'_>) -> i64 {
         let own = self.holder().and_then(|(_, id)| context.directory.person(id));
         let office = own
@@ -180,7 +187,7 @@ impl Account {
         self.session(id, context.now_ms).map(drop).ok_or_else(|| refuse(SESSION_OVER))
     }
 
-    /// Is the caller the one whose account it is?
+    /// Checks that the caller is the account's holder.
     fn own(&self, context: &Context<'_>) -> Result<(), Refusal> {
         let principal = &context.origin.principal;
         let own =
@@ -189,7 +196,7 @@ impl Account {
     }
 }
 
-/// The place of a recovery code among those used; `None`: there is no such code.
+/// Returns a recovery code's bit in the mask of used codes, or `None` if its index is out of range.
 fn recovery_bit(place: u8) -> Option<u32> {
     1_u32.checked_shl(place.into())
 }
@@ -217,7 +224,7 @@ impl Entity for Account {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         if !self.is_open() && !matches!(command, Command::Put { .. } | Command::Close) {
-            // Somebody who guesses does not learn which names there are.
+            // Do not reveal to an attacker which accounts exist.
             let signs_in = matches!(command, Command::SignIn(_) | Command::SignInByEsia(_));
             let unknown = if signs_in { SIGN_IN_WRONG } else { ACCOUNT_UNKNOWN };
             return Err(refuse(unknown));
@@ -235,7 +242,7 @@ impl Entity for Account {
                 reply = Reply::SignedIn;
                 self.sign_in(sign_in, context)?
             }
-            // Of a password that was replaced meanwhile, or while it is locked anyway: nothing more follows.
+            // A failure is ignored if the password has since been replaced or the account is already locked.
             Command::Fail { record } if self.root.record.as_ref().is_none_or(|own| own.number != *record) => {
                 Vec::new()
             }
@@ -256,7 +263,7 @@ impl Entity for Account {
                 if self.root.record.as_ref().is_none_or(|own| own.number != *old) {
                     return Err(refuse(SIGN_IN_WRONG));
                 }
-                // A first password was an administrator's, as is any link made under it.
+                // Replacing an initial password retains the ESIA link: both were set by an administrator.
                 let new_password = code_period.is_none() && !self.root.first;
                 let unlinked = if new_password { self.link(0)? } else { Vec::new() };
                 let changed = Event::Changed {
@@ -308,7 +315,7 @@ impl Entity for Account {
                     last_record: record.number,
                     first: true,
                     record_until_ms: *until_ms,
-                    // A period that was used stays used.
+                    // A used TOTP period must stay used.
                     code_period: root.code_period,
                     ..Root::default()
                 };
@@ -325,7 +332,7 @@ impl Entity for Account {
                 ended.iter().for_each(|id| drop(self.sessions.remove(id)));
             }
             Event::SignedIn { session, code_period, recovery, ended } => {
-                // Whoever guesses the password gains nothing by the holder's coming in another way.
+                // An ESIA sign-in by the holder must not reset the lockout of someone guessing the password.
                 if session.way == Way::Password {
                     (root.failures, root.locked_until_ms) = (0, 0);
                 }
@@ -352,7 +359,7 @@ impl Entity for Account {
                 root.last_record = record.number;
                 (root.first, root.second_factor) = (false, *second_factor);
                 root.code_period = root.code_period.max(code_period.unwrap_or(0));
-                // Either they are new, or the record has them anew with those that were used left out.
+                // The new record has either new recovery codes or only the unused old ones.
                 root.recovery_used = 0;
                 ended.iter().for_each(|id| drop(self.sessions.remove(id)));
             }

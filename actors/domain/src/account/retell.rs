@@ -1,5 +1,6 @@
-//! Sign-ins at an office that worked alone. Its machine has checked the password against the same record, so a session that it
-//! opened goes on in the cluster for as long as that record is the account's.
+//! Replays the sign-ins made at an office while it was offline. The office server verified the password
+//! against the same credential record, so a session that it opened remains valid in the cluster if that
+//! record is still current.
 
 use super::{Account, Command, Event, SignIn, Way};
 use crate::{
@@ -17,7 +18,7 @@ impl Account {
         context: &Context<'_>,
     ) -> Result<Retelling<Self>, Refusal> {
         let Deed::Account(done) = &told.entry.deed else { return Err(unsound("deed")) };
-        // Whoever has left the office meanwhile is a stranger to it, too.
+        // A person who has since left the office no longer counts as one of its accounts.
         let own = has_account(context.directory, told.office, &self.id) && self.is_open();
         let mut retelling = Retelling::<Self>::nothing(done.reply.as_ref());
         let events = &mut retelling.decision.events;
@@ -28,13 +29,14 @@ impl Account {
                     Some(why) => {
                         retelling.doubt = Some(Doubt::new(Why::PersonBarred, false).with("account", why))
                     }
-                    // A request that crossed the breaking line may have opened another session, of which nobody has the secret.
+                    // A request in flight when the link failed may have opened another session, whose secret
+                    // nobody has.
                     None if self.sessions.contains_key(&sign_in.session) => {}
                     None => events.push(self.signed_in(sign_in, Way::Password, context)),
                 }
             }
             Some(Command::Use { session }) => {
-                // It may look idle from here: the uses in between were the office's.
+                // The session may look idle here, because its intervening uses happened at the office.
                 let later = self.sessions.get(session).is_some_and(|known| known.used_ms < context.now_ms);
                 events.extend((own && later).then(|| Event::Used { session: session.clone() }));
             }
@@ -48,7 +50,8 @@ impl Account {
         Ok(retelling)
     }
 
-    /// Why the sign-in opens no session here. That its code was used in the cluster too is no reason: neither side could know.
+    /// Returns why an offline sign-in cannot open a session in the cluster, if it cannot. Reuse of its code
+    /// in the cluster is not a reason, because neither side could have known.
     fn bar(&self, own: bool, sign_in: &SignIn) -> Option<&'static str> {
         if !self.is_open() {
             Some("closed")

@@ -9,15 +9,15 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Certificates of web servers, by which people and devices sign in.
+/// The certificate kind of web servers, through which people and devices sign in.
 const WEB: crate::command::Callers = &["web"];
-/// Whoever has an account, for the own one.
+/// Callers that hold an account and act on their own one.
 const HOLDER: crate::command::Callers = &["operator", "workstation", "kiosk", "board"];
 
-/// Whose account it is. The names are those of the kinds of certificate that do the same work.
+/// The kind of an account's holder. The names match the certificate kinds that do the same work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Holder {
-    /// A person of the directory.
+    /// A person listed in the directory.
     Operator,
     Workstation,
     Kiosk,
@@ -45,90 +45,95 @@ impl Holder {
     }
 }
 
-/// A sign-in whose password, and second factor if there is one, a node has checked against the kept record.
+/// A sign-in whose password and second factor, if any, a node has verified against the stored credential
+/// record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignIn {
-    /// Number of the record that it was checked against.
+    /// The number of the credential record that was used for verification.
     pub record: u64,
-    /// Digest of the session's secret; see [`Session::id`].
+    /// The digest of the session's secret; see [`Session::id`].
     pub session: String,
-    /// The browser's address.
+    /// The browser's network address.
     pub address: String,
-    /// How long the session lasts without use; 0: it does not end by itself.
+    /// The session's idle timeout, or 0 for none.
     pub idle_ms: i64,
-    /// The period whose code was given (RFC 6238); each counts once.
+    /// The TOTP period of the code that was entered (RFC 6238). Each period is accepted once.
     pub code_period: Option<u64>,
-    /// Place of the recovery code that was given; each counts once.
+    /// The index of the recovery code that was entered. Each code is accepted once.
     pub recovery: Option<u8>,
 }
 
-/// A sign-in through ESIA, whose token a node has checked.
+/// A sign-in through ESIA, whose token a node has verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EsiaSignIn {
-    /// ESIA's id of the person.
+    /// The person's id in ESIA.
     pub oid: u64,
-    /// These three as in [`SignIn`].
+    /// The digest of the session's secret. This and the next two fields are as in [`SignIn`].
     pub session: String,
     pub address: String,
     pub idle_ms: i64,
-    /// The region takes ESIA's word for the second factor.
+    /// True if the region accepts this ESIA sign-in as a second factor.
     pub with_second_factor: bool,
 }
 
-/// How a session was opened.
+/// The authentication method by which a session was opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Way {
-    /// Or a device's one-time code.
+    /// A password, or a device's one-time code.
     #[default]
     Password,
     Esia,
-    /// Through ESIA, which counted as second factor.
+    /// ESIA, which also counted as the second factor.
     EsiaWithSecondFactor,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens the account, or gives it a new first password or one-time code.
+    /// Opens the account, or resets it with a new initial password or one-time code.
     Put {
         record: Content,
     },
-    /// Ends the account with all its sessions.
+    /// Closes the account and ends all its sessions.
     Close,
     SignIn(Box<SignIn>),
-    /// A node has found a password or code wrong.
+    /// A node reports a wrong password or code.
     Fail {
         record: u64,
     },
     SignOut {
         session: String,
     },
-    /// A session is in use.
+    /// Records activity in a session, which resets its idle timeout.
     Use {
         session: String,
     },
-    /// The holder has proved the old password and has a new one, or a new second factor. Other sessions end.
+    /// Replaces the password or second factor after the holder has proved the old password. All other
+    /// sessions end.
     Change {
-        /// Number of the record that the proof was checked against.
+        /// The number of the credential record that the old password was verified against.
         old: u64,
         record: Content,
         second_factor: bool,
         code_period: Option<u64>,
-        /// The one that stays; empty: none.
+        /// The session that stays open. Empty if none does.
         session: String,
     },
     SignInByEsia(Box<EsiaSignIn>),
-    /// The holder has proved the password of this record, and to be this person of ESIA.
+    /// Links the account to ESIA after the holder has proved both the password of `record` and the ESIA
+    /// identity `oid`.
     LinkEsia {
         record: u64,
         oid: u64,
     },
-    /// An administrator's word; 0: no link, which the holder may say, too.
+    /// Sets the ESIA link on an administrator's authority. An `oid` of 0 removes it, which the holder may
+    /// also do.
     SetEsiaLink {
         oid: u64,
     },
 }
 
-// Somebody who left is locked out now, and whoever must finish work signs in, whatever the disks and the power do.
+// These all count as completion: even when disks are full or power fails, leavers must be locked out and
+// staff must sign in to finish their work.
 rows! { Command {
     Self::Put { .. } => completes(&["/okno.v1.AccountService/PutAccount"], KEEPERS).since(level::NUMBERS),
     Self::Close => completes(&["/okno.v1.AccountService/CloseAccount"], KEEPERS).since(level::NUMBERS),
@@ -148,13 +153,13 @@ rows! { Command {
 /// An open session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
-    /// The first half of the SHA-256 of its secret, in hexadecimal digits.
+    /// The first half of the SHA-256 of the session's secret, in hexadecimal.
     pub id: String,
     pub opened_ms: i64,
     pub used_ms: i64,
-    /// How long it lasts without use; 0: it does not end by itself.
+    /// The idle timeout, or 0 for none.
     pub idle_ms: i64,
-    /// Ends then at the latest; 0: never.
+    /// The absolute expiry time, or 0 for none.
     pub until_ms: i64,
     pub address: String,
     #[serde(with = "Since::<7>")]
@@ -170,12 +175,12 @@ impl Session {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
-    /// Opened, or given a new first password or one-time code.
+    /// The account was opened, or reset with a new initial password or one-time code.
     Put {
         record: BodyRef,
-        /// A one-time code is good until then; 0: a password.
+        /// The expiry time of a one-time code, or 0 for a password.
         until_ms: i64,
-        /// The sessions that ended with it.
+        /// The sessions that this event ends.
         ended: Vec<String>,
     },
     Closed {
@@ -185,7 +190,8 @@ pub enum Event {
         session: Arc<Session>,
         code_period: Option<u64>,
         recovery: Option<u8>,
-        /// Sessions that ended with it: outdated ones, or the oldest of too many.
+        /// The sessions that this sign-in ends: expired ones, and the least recently used if there are too
+        /// many.
         ended: Vec<String>,
     },
     Failed {
@@ -204,10 +210,10 @@ pub enum Event {
         code_period: Option<u64>,
         ended: Vec<String>,
     },
-    /// Linked to this person of ESIA; 0: to nobody.
+    /// The account was linked to the ESIA person `oid`, or unlinked if it is 0.
     EsiaLinked {
         oid: u64,
-        /// The sessions that came through the link before.
+        /// The sessions opened through the previous link, which now end.
         ended: Vec<String>,
     },
 }
@@ -220,30 +226,31 @@ pub enum Reply {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// 0: there never was one.
+    /// When the account was opened, or 0 if it never was.
     pub opened_ms: i64,
     pub closed: bool,
-    /// What passwords and codes are checked against. It lies beside the state, because the journal keeps events for ever.
+    /// The credential record that passwords and codes are verified against. It is stored as a body, because
+    /// the journal retains events forever.
     pub record: Option<BodyRef>,
     pub last_record: u64,
-    /// The password or code was given by an administrator and not replaced yet.
+    /// True if the password or code was issued by an administrator and has not been replaced yet.
     pub first: bool,
-    /// A one-time code is good until then; 0: no end.
+    /// The expiry time of a one-time code, or 0 if the record does not expire.
     pub record_until_ms: i64,
     pub second_factor: bool,
-    /// The last period whose code was used.
+    /// The latest TOTP period whose code was used.
     pub code_period: u64,
-    /// A bit for each recovery code that was used.
+    /// A bit mask of the recovery codes that were used.
     pub recovery_used: u32,
-    /// Wrong passwords in a row.
+    /// The number of consecutive wrong passwords.
     pub failures: u32,
     pub locked_until_ms: i64,
-    /// ESIA's id of the person who may sign in here; 0: nobody.
+    /// The ESIA id of the person who may sign in to this account, or 0 if there is no link.
     #[serde(with = "Since::<7>")]
     pub esia: u64,
 }
 
-/// Parts are named `session:<id>`.
+/// A part of an account, named `session:<id>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Session(Arc<Session>),

@@ -1,7 +1,9 @@
-//! Asks at work: they are made, their requests are sent and answered, and their bodies are forgotten after a year.
+//! Decides a case's request groups: creates them, sends their requests to channels, records the answers, and
+//! deletes the bodies a year after the case ends.
 //!
-//! A blocking ask takes the case to `interagency` and back, like a request that a person makes; one that is not leaves
-//! its state alone. Answers are taken in every state, and never refused: what was received is kept (R-I2).
+//! A blocking group moves the case to `interagency` and back, like a manual request. A non-blocking group
+//! leaves the state unchanged. Answers are accepted in every state and never refused, because everything
+//! received must be retained (R-I2).
 
 use super::{
     AskBody, Asking, AskingState, Case, CaseLetter, Dealt, Event, Exchange, ExchangeState, INTERAGENCY_MAX,
@@ -25,15 +27,15 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// The timer by which bodies are forgotten.
+/// The timer that deletes bodies when their retention period ends.
 pub(super) const BODIES_TIMER: &str = "bodies-over";
-/// What one firing of it forgets: each exchange may name a score of bodies.
+/// The number of exchanges whose bodies one sweep deletes. Each may refer to about twenty bodies.
 const SWEEP_EXCHANGES: usize = 8;
 const SWEEP_LETTERS: usize = 16;
-/// Between two sweeps of which the first left something.
+/// The delay before the next sweep if one leaves bodies undeleted.
 const SWEEP_PAUSE_MS: i64 = 1_000;
 
-/// A change in the making: what it has changed lies over the case.
+/// Builds an update to a case's requests. Lookups see the pending changes first, then the case.
 struct Deal<'a> {
     case: &'a Case,
     now_ms: i64,
@@ -50,7 +52,7 @@ impl Case {
         self.dealings.as_ref().map_or(&[], |dealings| dealings.exchanges.as_slice())
     }
 
-    /// What a channel has to do with a request; `None`: a person made it, and answers it.
+    /// Returns the exchange of a request, or `None` for a manual request, which a person makes and answers.
     pub(super) fn exchange_of(&self, number: u32) -> Option<&Arc<Exchange>> {
         self.dealings.as_ref().and_then(|dealings| get(&dealings.exchanges, number))
     }
@@ -63,23 +65,24 @@ impl Case {
         EntityRef { kind: Kind::Case, id: self.id.to_string() }
     }
 
-    /// Does an open request hold the case up? Those that a channel answers without blocking do not.
+    /// Returns true if the request is open and blocks the case. Only a channel request can be non-blocking.
     pub(super) fn blocks(&self, request: &InteragencyRequest) -> bool {
         request.answered_ms.is_none()
             && self.exchange_of(request.number).is_none_or(|exchange| exchange.blocking)
     }
 
-    /// How many requests hold the case up.
+    /// Returns the number of open requests that block the case.
     pub(super) fn blocking(&self) -> usize {
         self.requests.iter().filter(|(_, request)| self.blocks(request)).count()
     }
 
-    /// May the case go to the authority? Not before every mandatory ask of its service has succeeded.
+    /// Checks that every mandatory request group of the service has succeeded, which is required before the
+    /// case goes to the authority.
     pub(super) fn expect_satisfied(&self, context: &Context<'_>) -> Result<(), Refusal> {
         self.expect_satisfied_but(None, context)
     }
 
-    /// The same, apart from the ask with this code.
+    /// Checks that every mandatory request group of the service has succeeded, except the one with this code.
     pub(super) fn expect_satisfied_but(
         &self,
         code: Option<&str>,
@@ -125,7 +128,8 @@ impl Case {
         self.make_ask(ask, bodies, &[], context)
     }
 
-    /// `spans`: how long the answer to each request is of use, where that differs from what the ask says.
+    /// Creates a request group and sends the requests that are due. `spans` optionally overrides the group's
+    /// expiry for each request.
     pub(super) fn make_ask(
         &self,
         ask: &Ask,
@@ -223,7 +227,8 @@ impl Case {
         Ok(())
     }
 
-    /// An officer waits no longer: the ask has failed, and its channels are told.
+    /// Abandons a request group on an officer's command. The group fails, and its open requests are withdrawn
+    /// from their channels.
     pub(super) fn decide_give_up(
         &self,
         number: u32,
@@ -244,7 +249,7 @@ impl Case {
         Ok(deal.finish(Reply::Asked { asking: number, state: to }))
     }
 
-    /// What channels say.
+    /// Decides a message from a channel.
     pub(super) fn take_channel(
         &self,
         source: &EntityRef,
@@ -285,7 +290,7 @@ impl Case {
                     };
                     Ok(self.answered_by(exchange, &answer, context))
                 }
-                // The channel has no such thing: as good as told.
+                // The channel does not have the request or bodies, so there is nothing left to do.
                 Message::RequestWithdrawn { .. } | Message::ForgetBodies { .. } => {
                     Ok(done(Vec::new(), Reply::None))
                 }
@@ -295,7 +300,7 @@ impl Case {
         }
     }
 
-    /// The one answer to a request. What the case no longer needs is kept all the same.
+    /// Records the final answer to a request. The answer is stored even if the case no longer needs it.
     fn answered_by(
         &self,
         exchange: &Arc<Exchange>,
@@ -359,8 +364,8 @@ impl Case {
         Ok(decision)
     }
 
-    /// What follows from a step that ends the case for the applicant: nobody waits for answers any more, and the year
-    /// begins to run.
+    /// Returns the effects of a step that ends the case for the applicant: withdrawals of the open requests,
+    /// and the timer for the one-year retention of bodies.
     pub(super) fn ending(&self, context: &Context<'_>) -> (Vec<Send>, Option<TimerChange>) {
         let sent = self.exchange_list().iter().map(|(_, exchange)| exchange);
         let sent = sent.filter(|exchange| matches!(exchange.state, ExchangeState::Sent { .. }));
@@ -369,7 +374,8 @@ impl Case {
         (sends, kept.then(|| self.forget_at(context.now_ms, context)))
     }
 
-    /// A body came after the end: it is kept as long as the others, or for a year of its own if those are gone.
+    /// Returns the retention timer for a body that arrives after the case has ended. The body is retained as
+    /// long as the others, or for its own year if they are already deleted.
     fn forget_later(&self, context: &Context<'_>, body: bool) -> Option<TimerChange> {
         if !body || !self.state().is_over() {
             return None;
@@ -391,7 +397,8 @@ impl Case {
         TimerChange::Set { name: BODIES_TIMER.to_owned(), due_ms }
     }
 
-    /// The year is over (R-I2): the case deletes what was sent, its holder what was received; the hashes stay.
+    /// Deletes bodies after the retention year (R-I2). The case deletes what it sent and asks the holders to
+    /// delete what was received. The hashes remain.
     pub(super) fn forget_bodies(&self, context: &Context<'_>) -> Decision<Self> {
         let mut exchanges = self.exchange_list().iter().filter(|(_, exchange)| !exchange.forgotten);
         let mut letters = self.letter_list().iter().filter(|(_, letter)| !letter.forgotten);
@@ -432,13 +439,13 @@ impl Case {
 }
 
 impl State {
-    /// No further answer is waited for.
+    /// Returns true if the case has ended and no longer waits for answers.
     const fn is_over(self) -> bool {
         matches!(self, Self::Issued | Self::Withdrawn | Self::Unclaimed | Self::Archived)
     }
 }
 
-/// As a person reads what came of a request.
+/// Formats the outcome of a request as human-readable text.
 fn told(answer: &ChannelAnswer) -> String {
     let text = match (&answer.outcome, answer.summary.as_str()) {
         (Outcome::Answered, "") => return answer.outcome.name().to_owned(),
@@ -477,7 +484,7 @@ impl<'a> Deal<'a> {
         changed.or_else(|| get(&self.case.requests, number))
     }
 
-    /// Its turn has come.
+    /// Sends a planned request to its channel.
     fn send(&mut self, exchange: Exchange, subject: &str) {
         self.sends.push(Send {
             target: EntityRef { kind: Kind::Channel, id: exchange.channel.clone() },
@@ -496,7 +503,7 @@ impl<'a> Deal<'a> {
         self.dealt.exchanges.push(Arc::new(Exchange { state, ..exchange }));
     }
 
-    /// False: it was answered before.
+    /// Marks a request as answered. Returns false if it already was.
     fn answer_request(&mut self, number: u32, answer: &str) -> bool {
         let Some(request) = self.request(number).filter(|request| request.answered_ms.is_none()) else {
             return false;
@@ -510,7 +517,7 @@ impl<'a> Deal<'a> {
         true
     }
 
-    /// What the answers so far mean for an ask: it is over, or its next request is sent.
+    /// Evaluates a request group after an answer: either finishes the group or sends its next request.
     fn judge(&mut self, number: u32) {
         let found = self.case.asking_list().iter().find(|(own, _)| *own == number);
         let Some(asking) = found.map(|(_, asking)| asking).filter(|asking| asking.state == AskingState::Open)
@@ -526,13 +533,13 @@ impl<'a> Deal<'a> {
                 ExchangeState::Closed { .. } => bad += 1,
             }
         }
-        // No further requests are sent for a case that is over.
+        // No further requests are sent for a case that has ended.
         let stops = self.case.state().is_over();
         let at_ms = self.now_ms;
         let over = match asking.wait {
             Wait::Any if good > 0 => Some(AskingState::Satisfied { at_ms }),
             Wait::All if bad == 0 && sent == 0 && planned.is_none() => Some(AskingState::Satisfied { at_ms }),
-            // Requests under way are waited for; planned ones are not sent any more.
+            // Wait for the requests in flight, but do not send the planned ones.
             Wait::All if bad > 0 && sent == 0 => Some(AskingState::Failed { at_ms }),
             Wait::Any if sent == 0 && planned.is_none() => Some(AskingState::Failed { at_ms }),
             Wait::All | Wait::Any if sent == 0 && stops => Some(AskingState::Failed { at_ms }),
@@ -550,7 +557,7 @@ impl<'a> Deal<'a> {
         }
     }
 
-    /// The open requests of an ask are needed no longer.
+    /// Withdraws the open requests of a group.
     fn cancel(&mut self, asking: &Asking) {
         let open: Vec<_> =
             asking.requests.iter().filter_map(|number| self.exchange(*number)).cloned().collect();
@@ -567,7 +574,7 @@ impl<'a> Deal<'a> {
         }
     }
 
-    /// The case goes on once no open request blocks it. A suspension stays, whatever arrives.
+    /// Returns the case to `accepted` once no open request blocks it. An answer never ends a suspension.
     fn resume(&mut self) {
         let open = self.case.requests.iter().filter(|(number, request)| {
             self.case.blocks(request) && self.request(*number).is_some_and(|now| now.answered_ms.is_none())

@@ -1,5 +1,6 @@
-//! What a case takes in: bounds for everybody, and the applicants' numbers — refused where an officer typed them,
-//! warned about where they come from outside, whose official samples break their own check digits.
+//! Validates the input of a case. Size limits apply to every caller. An invalid applicant identifier is
+//! refused if an officer typed it, but only produces a warning if it came from an external system, because
+//! official samples of such systems fail their own check digits.
 
 use super::types::APPLICANTS_MAX;
 use crate::{
@@ -14,35 +15,36 @@ use crate::{
 use jiff::{Span, civil::Date};
 use std::sync::Arc;
 
-/// Length of names, addresses and references, in characters.
+/// The maximum length of names, addresses and references, in characters.
 pub(super) const LINE_MAX: usize = 300;
-/// Length of notes, reasons and answers.
+/// The maximum length of notes, reasons and answers, in characters.
 pub(super) const TEXT_MAX: usize = 4_000;
-/// Length of codes.
+/// The maximum length of codes, in characters.
 pub(super) const CODE_MAX: usize = 64;
-/// Sheets of one document: a box of files; more is a slip of the pen.
+/// The maximum number of sheets in one document, about a box of files. A larger number is treated as a typo.
 pub(super) const SHEETS_MAX: u32 = 10_000;
-/// Faults told at once: enough to mend a form in one go.
+/// The maximum number of validation errors reported at once, enough to fix a form in one pass.
 const FAULTS_MAX: usize = 32;
-/// Nobody has lived longer, and no paper of theirs is older.
+/// The maximum plausible age of a person or of their documents, in years.
 const LIFE_YEARS: i32 = 130;
-/// Citizens have a passport from this age on.
+/// The age from which citizens have a passport.
 const PASSPORT_YEARS: i32 = 14;
-/// The kind of a paper that the catalogue does not name; its note says what it is.
+/// The kind of a document that the catalogue does not list. The document's note describes it.
 const OTHER: &str = "other";
-/// Kinds of documents that a warning names.
+/// The maximum number of known document kinds listed in a warning.
 const KINDS_TOLD: usize = 20;
 
-/// A field and what was expected there.
+/// A validation error: a field path and what was expected there.
 type Fault = (String, String);
 
-/// The date on the wall of an office.
+/// Returns the office's current local date.
 pub(super) fn today(office: &str, context: &Context<'_>) -> Date {
     let office = context.directory.office(office);
     local_date(context.now_ms, office.map_or(0, |office| office.utc_offset_minutes))
 }
 
-/// The kind of a document as the service names it, and a warning if the service names none like it.
+/// Resolves a typed document kind to the service's code for it. If none matches, returns the text unchanged
+/// with a warning.
 pub(super) fn document_kind(kind: &str, service: Option<&Service>) -> (String, Vec<String>) {
     let Some(service) = service else { return (kind.to_owned(), Vec::new()) };
     let codes: Vec<&str> = service.documents.iter().map(|known| known.code.as_str()).chain([OTHER]).collect();
@@ -60,8 +62,8 @@ pub(super) fn document_kind(kind: &str, service: Option<&Service>) -> (String, V
     (kind.to_owned(), vec![format!("DOCUMENT_KIND_UNKNOWN {kind}: {near}the service knows {known}")])
 }
 
-/// Faults in what the applicants gave: a refusal if an officer typed it, warnings if it came from outside. `today`: where the
-/// case is opened.
+/// Validates the applicants. Errors cause a refusal if an officer typed the data, and are returned as
+/// warnings if it came from an external system. `today` is the date at the office that opens the case.
 pub(super) fn applicants(
     applicants: &[Arc<Applicant>],
     service: &Service,
@@ -94,8 +96,8 @@ pub(super) fn applicants(
     faults.judge(origin)
 }
 
-/// Faults in corrected applicants refuse the correction. What was let in from outside and is left as it was does not stand in
-/// the way of a right name: it becomes a warning again.
+/// Validates corrected applicants, refusing on errors. An error in an unchanged field that was accepted from
+/// an external system remains a warning, so it does not block other corrections.
 pub(super) fn corrected(
     before: &[Arc<Applicant>],
     after: &[Arc<Applicant>],
@@ -105,7 +107,7 @@ pub(super) fn corrected(
     for (n, (before, after)) in before.iter().zip(after).enumerate() {
         let path = format!("applicants[{n}]");
         let (mut known, mut found) = (Faults::on(today), Faults::on(today));
-        // Refused is only what is too long, and that was never let in.
+        // This fails only for overlong values, which were never accepted in the first place.
         let _ = known.applicant(&path, before);
         found.applicant(&path, after)?;
         let changed: Vec<_> = before
@@ -123,12 +125,12 @@ pub(super) fn corrected(
     wrong.refuse().map(|()| left.told())
 }
 
-/// The same day some years later or earlier.
+/// Adds a positive or negative number of years to a date.
 fn years_after(day: Date, years: i32) -> Date {
     day.saturating_add(Span::new().years(years))
 }
 
-/// Text a caller must give.
+/// Refuses a required text that is blank or longer than `max` characters.
 pub(super) fn required(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     if text.trim().is_empty() {
         return Err(refuse(FIELD_INVALID).with(field, "not empty"));
@@ -168,7 +170,7 @@ impl Faults {
         self.all.push((format!("{path}.{field}"), expected.to_owned()));
     }
 
-    /// Checks a number that is there.
+    /// Validates an optional identifier.
     fn number(
         &mut self,
         path: &str,
@@ -185,7 +187,7 @@ impl Faults {
         Ok(())
     }
 
-    /// Checks a number that must be there.
+    /// Validates a required identifier.
     fn needed(
         &mut self,
         path: &str,
@@ -254,7 +256,7 @@ impl Faults {
                 self.grown_up(path, representative.identity.as_ref())?;
                 self.authority(path, &representative.authority)?;
                 self.contact(path, &representative.contact)?;
-                // One level: the caller has refused a representative of a representative.
+                // This recurses only once, because the caller has refused nested representatives.
                 self.applicant(&format!("{path}.principal"), &representative.principal)?;
             }
         }
@@ -276,13 +278,13 @@ impl Faults {
 
     fn name(&mut self, path: &str, field: &str, name: &PersonName) -> Result<(), Refusal> {
         let path = format!("{path}.{field}");
-        // Some have only one name; it is kept as the last name.
+        // Some people have only one name, which is stored as the last name.
         self.line(&path, "last_name", &name.last_name, true)?;
         self.line(&path, "first_name", &name.first_name, false)?;
         self.line(&path, "middle_name", &name.middle_name, false)
     }
 
-    /// A day that lies behind, within a lifetime, and not before `earliest`.
+    /// Validates that a date is not in the future, is within a lifetime, and is not before `earliest`.
     fn past(&mut self, path: &str, field: &str, day: Option<Date>, earliest: Option<(Date, &str)>) {
         let Some(day) = day else { return };
         if day > self.today {
@@ -298,7 +300,7 @@ impl Faults {
         self.past(path, "birth_date", day, None);
     }
 
-    /// Of somebody who acts for others: children do not.
+    /// Validates the identity document of a representative, who must not be a child.
     fn grown_up(&mut self, path: &str, identity: Option<&IdentityDocument>) -> Result<(), Refusal> {
         if identity.is_some_and(|identity| identity.kind == "birth_certificate") {
             self.add(path, "identity.kind", "the document of somebody of age, not a birth certificate");

@@ -1,5 +1,5 @@
-//! Corrections of what was written down wrongly about the applicants, up to the hand-over. What stood there before stays in
-//! the history.
+//! Corrects mistakes in the applicants' details, which is possible until the hand-out. The previous values
+//! remain in the case's history.
 
 use super::{
     Case, Corrected, Correction, Event, Reply, applicant_keys, check, decide::done, officer::is_done,
@@ -13,7 +13,8 @@ use crate::{
 use std::sync::Arc;
 
 impl Case {
-    /// The applicants stay as many and of the same kinds, since whose right to the service was checked when it was opened.
+    /// Decides a correction. The number and kinds of the applicants cannot change, because their eligibility
+    /// for the service was checked when the case was opened.
     pub(super) fn correct(
         &self,
         applicants: &[Arc<Applicant>],
@@ -59,7 +60,7 @@ impl Case {
             }
         }
         self.root.applicant_keys = applicant_keys(&self.applicants);
-        // Those of the opening are about applicants, too.
+        // The opening's warnings are also about the applicants, so these replace them.
         self.root.warnings.clone_from(&corrected.warnings);
     }
 }

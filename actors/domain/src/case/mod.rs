@@ -1,24 +1,28 @@
-//! A case (дело): one request for one service, from taking the documents to handing over the result
-//! (R-C1, R-C2, R-C3, R-C6, R-C10). One entity per case: `case/<uuid>`.
+//! A case (дело): one application for one service, from taking the documents to handing out the result (R-C1,
+//! R-C2, R-C3, R-C6, R-C10). Each case is an entity `case/<uuid>`.
 //!
-//! - [`life`]: states, steps and the transition table · [`types`]: commands, events, state
-//! - `decide`: opening and documents · `officer`: who works on it · `steps`: the steps
-//! - `days`: its terms, pauses and deadlines by the calendars of now · `terms`: the timers that watch them
-//! - `check`: input · `correct`: corrections of the applicants · `listing`: by whose names and by whom it is found
-//! - [`exchanges`]: what passes between the case and channels · `ask`: how
-//! - [`ways`]: requests by letter and telephone · `feed`: what its result tells registers
-//! - [`inbox`]: applications that came electronically · [`set`]: what goes to the authority · [`handover`]: how it goes
-//! - [`prints`]: what was printed for it
-//! - [`notices`]: word to the applicant
-//! - [`scans`]: the files of its documents · [`signatures`]: who signed what
-//! - `retell`: what its office did to it alone · `footing`: what that rested on · `sound`: what no office can have decided
+//! - [`life`]: states, steps and the transition table. [`types`]: commands, events and state.
+//! - `decide`: opening and documents. `officer`: assignment to an officer. `steps`: deciding steps.
+//! - `days`: terms, suspensions and deadlines under the current calendars. `terms`: their timers.
+//! - `check`: input validation. `correct`: corrections of applicants. `listing`: name, telephone and officer
+//!   indexes.
+//! - [`exchanges`]: records of traffic with channels. `ask`: outbound request groups.
+//! - [`ways`]: requests by post and telephone. `feed`: register entries made from the result.
+//! - [`inbox`]: electronic applications. [`set`]: the documents for the authority. [`handover`]: their
+//!   delivery.
+//! - [`prints`]: printed forms. [`notices`]: notices to the applicant.
+//! - [`scans`]: the files of documents. [`signatures`]: electronic signatures.
+//! - `retell`: replay of offline actions. `footing`: their preconditions. `sound`: their validation.
 //!
 //! Invariants:
-//! - a step is taken only where [`life::leads_to`] has it, but for an acceptance or an issue that an office tells; every step is recorded with who, where and when;
-//! - numbers of documents, requests and steps only grow; `requests_open` counts the requests without an answer;
-//! - `due` is there from acceptance on; the deadline stands in the index only while the term runs;
-//! - rows by names, telephones and officer belong to parts, and are there from the event `Listed` on;
-//! - a document changes no index row, so that adding one writes root and document only.
+//!
+//! - A step is taken only if [`life::leads_to`] allows it. The exception is an acceptance or hand-out made
+//!   offline, because the visitor already holds the receipt.
+//! - Every step is recorded with who took it, where and when.
+//! - Document, request and step numbers only grow. `requests_open` counts the unanswered requests.
+//! - `due` is set from acceptance on. The deadline is indexed only while the term runs.
+//! - Index rows by name, telephone and officer belong to parts, and exist from the `Listed` event on.
+//! - Adding a document changes no index row, so it writes only the root and the document.
 
 mod ask;
 mod check;
@@ -70,7 +74,8 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Parts are few and numbered from 1 with hardly a gap: sorted vectors are smaller than maps.
+/// Parts sorted by number. They are few and almost consecutively numbered from 1, so a vector is smaller than
+/// a map.
 type Numbered<T> = Vec<(u32, Arc<T>)>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,14 +87,14 @@ pub struct Case {
     requests: Numbered<InteragencyRequest>,
     steps: Numbered<StepRecord>,
     officer: Option<Arc<Assignment>>,
-    /// `None`: nothing of it yet.
+    /// The inbox review and handover state, if there is any yet.
     handover: Option<Arc<handover::Handover>>,
-    /// See `listing`.
+    /// True once the case has its name, telephone and officer index rows; see `listing`.
     listed: bool,
-    /// Asks, exchanges and letters; `None`: none yet.
+    /// The request groups, exchanges and inbound messages, if there are any yet.
     dealings: Option<Box<exchanges::Dealings>>,
     prints: Numbered<prints::Print>,
-    /// `None`: the applicant has not said where they want word.
+    /// The notice state. `None` until the applicant has chosen where to be notified.
     told: Option<Box<notices::Told>>,
     scans: Numbered<scans::Scan>,
     signed: Numbered<signatures::Signed>,
@@ -100,7 +105,7 @@ impl Case {
         &self.id
     }
 
-    /// Everything but the parts.
+    /// Returns the root: the case's state without its parts.
     pub fn head(&self) -> &Root {
         &self.root
     }
@@ -113,37 +118,37 @@ impl Case {
         self.applicants.iter().map(Arc::as_ref)
     }
 
-    /// By number.
+    /// Returns the documents, ordered by number.
     pub fn documents(&self) -> impl ExactSizeIterator<Item = &Document> {
         self.documents.iter().map(|(_, document)| document.as_ref())
     }
 
-    /// Interagency requests by number.
+    /// Returns the interagency requests, ordered by number.
     pub fn requests(&self) -> impl ExactSizeIterator<Item = &InteragencyRequest> {
         self.requests.iter().map(|(_, request)| request.as_ref())
     }
 
-    /// Asks of channels by number.
+    /// Returns the request groups sent to channels, ordered by number.
     pub fn askings(&self) -> impl Iterator<Item = &Asking> {
         self.dealings.iter().flat_map(|dealings| &dealings.askings).map(|(_, asking)| asking.as_ref())
     }
 
-    /// What passed about interagency requests that channels answer, by the request's number.
+    /// Returns the exchanges of the interagency requests that channels answer, ordered by request number.
     pub fn exchanges(&self) -> impl Iterator<Item = &Exchange> {
         self.dealings.iter().flat_map(|dealings| &dealings.exchanges).map(|(_, exchange)| exchange.as_ref())
     }
 
-    /// Letters from outside by number.
+    /// Returns the inbound messages, ordered by number.
     pub fn letters(&self) -> impl Iterator<Item = &CaseLetter> {
         self.dealings.iter().flat_map(|dealings| &dealings.letters).map(|(_, letter)| letter.as_ref())
     }
 
-    /// The steps as they were taken.
+    /// Returns the steps in the order in which they were taken.
     pub fn steps(&self) -> impl ExactSizeIterator<Item = &StepRecord> {
         self.steps.iter().map(|(_, step)| step.as_ref())
     }
 
-    /// Who works on it, where that is known.
+    /// Returns the assigned officer, if known.
     pub fn officer(&self) -> Option<&Assignment> {
         self.officer.as_deref()
     }
@@ -205,13 +210,13 @@ impl Case {
 }
 
 impl Root {
-    /// Its number, once it is accepted: before, nobody has a receipt with it.
+    /// Returns the case number once the case is accepted. Before that, no receipt shows it.
     pub fn shown_number(&self) -> Option<CaseNumber> {
         self.number.filter(|_| self.due.is_some())
     }
 
-    /// The last day of the term, with the mark of a provisional calendar. `None` before acceptance, and while a
-    /// suspension leaves it open.
+    /// Returns the last day of the term, flagged if the calendar is provisional. Returns `None` before
+    /// acceptance and during a suspension.
     pub fn deadline(&self) -> Option<&Deadline> {
         let rests = matches!(self.life, Life::Suspended(_));
         self.due.as_ref().filter(|_| !rests).map(|due| &due.deadlines.ready)
@@ -238,7 +243,8 @@ impl Marks {
     }
 }
 
-/// The strongest identifier of each applicant, then the others, as far as they go.
+/// Returns up to `APPLICANT_KEYS_MAX` index keys: first each applicant's most reliable identifier, then the
+/// others.
 fn applicant_keys(applicants: &[Arc<Applicant>]) -> Vec<ApplicantKey> {
     let identifiers: Vec<_> = applicants.iter().map(|applicant| applicant.identifiers()).collect();
     let longest = identifiers.iter().map(Vec::len).max().unwrap_or(0);
@@ -257,7 +263,7 @@ fn put<T>(numbered: &mut Numbered<T>, number: u32, value: Arc<T>) {
     match numbered.binary_search_by_key(&number, |(number, _)| *number) {
         Ok(at) => numbered[at].1 = value,
         Err(at) => {
-            // Grown one by one: most cases stay small, and thousands of them are resident.
+            // Grow by one element at a time: most cases stay small, and thousands of them are in memory.
             if numbered.len() == numbered.capacity() && numbered.len() < 8 {
                 numbered.reserve_exact(1);
             }
@@ -349,11 +355,11 @@ impl Entity for Case {
             return Ok(decision);
         }
         let taken = match source.kind {
-            // An entry of a register only says that it is made.
+            // A register entry only acknowledges that it was created.
             Kind::Entry => Ok(decide::done(Vec::new(), Reply::None)),
             Kind::Channel => Ok(self.with_set_taken(self.take_channel(source, message, context)?, context)),
             Kind::Transfer => self.take_order(source, message, context),
-            // A file only says that it has heard.
+            // A file only acknowledges a hold or release.
             Kind::File => Ok(decide::done(Vec::new(), Reply::None)),
             _ => self.take_message(source, message, context.now_ms),
         };
@@ -403,7 +409,7 @@ impl Entity for Case {
             Event::Signed(signed) | Event::SignatureChecked(signed) => self.put_signed(signed),
             Event::ScanRemoved { document } => self.scans.retain(|(own, _)| own != document),
         }
-        // What an office tells keeps its own, earlier time.
+        // An action synced from an office has its original, earlier time.
         self.root.changed_ms = self.root.changed_ms.max(meta.time_ms);
     }
 
@@ -492,7 +498,7 @@ impl Entity for Case {
 
     fn load(id: &str, root: Root, mut parts: Vec<(PartName, Part)>) -> Self {
         let mut case = Self { root: Box::new(root), ..Self::empty(id) };
-        // Part names order like their numbers; whoever gives them in another order gets the same case.
+        // Part names sort by number, so the result does not depend on the order of the input.
         parts.sort_by(|(one, _), (other, _)| one.cmp(other));
         for (_, part) in parts {
             match part {
@@ -533,7 +539,7 @@ impl Entity for Case {
         found
     }
 
-    /// What an ask sends is kept by the case, under the numbers of its requests, until it is forgotten (R-I2).
+    /// The case stores each outbound body under its request's number until the retention period ends (R-I2).
     fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
         let mut kept = Vec::new();
         for event in events {
@@ -582,7 +588,8 @@ impl Entity for Case {
                 &self.root.office
             }
         };
-        // Officers do everything; systems that speak for an applicant or an authority, only what is named here.
+        // Officers may do everything. Systems acting for an applicant or an authority may do only what is
+        // listed here.
         match (context.origin.principal.kind.as_str(), command) {
             ("node", Command::BringUpToDate | Command::Recount | Command::NoteCheck(_)) => Ok(()),
             ("operator", _) => access::officer_of(context, office),
