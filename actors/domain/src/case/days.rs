@@ -1,7 +1,9 @@
-//! The days of a case: what it was accepted for, its pauses, and the dates that follow by the production calendars of now.
+//! Calculates a case's dates from the terms it was accepted under, its suspensions and the current production
+//! calendars.
 //!
-//! A deadline is always worked out from the day of acceptance. So the same rules move it when a suspension ends and when
-//! another calendar is loaded, which a node tells every case that it changes ([`Case::recount`]).
+//! A deadline is always recalculated from the day of acceptance. The same rules therefore apply when a
+//! suspension ends and when a new calendar is loaded. In the latter case, a node asks every affected case to
+//! recalculate ([`Case::recount`]).
 
 use super::{
     Case, DueDates, Event, Life, Reply, Root, State, Step, StepRecord, Stepped, Suspension,
@@ -24,7 +26,7 @@ use crate::{
 use jiff::civil::Date;
 use std::sync::Arc;
 
-/// What a case's days depend on besides itself.
+/// The catalogue, office and service that a case's dates depend on.
 #[derive(Clone, Copy)]
 pub(super) struct Place<'a> {
     pub catalogue: &'a Catalogue,
@@ -33,12 +35,12 @@ pub(super) struct Place<'a> {
 }
 
 impl Place<'_> {
-    /// The office's date at a moment.
+    /// Returns the office's local date at a timestamp.
     pub fn date(&self, at_ms: i64) -> Date {
         local_date(at_ms, self.office.utc_offset_minutes)
     }
 
-    /// The last day of a term that begins with an event on `start`.
+    /// Returns the last day of a term triggered by an event on `start`.
     pub fn last_day(&self, term: &Term, start: Date) -> Result<Date, CatalogueError> {
         Ok(self.catalogue.deadline(term, start, &self.office.region)?.date)
     }
@@ -59,7 +61,8 @@ impl Case {
         Ok(Place { catalogue, office, service })
     }
 
-    /// The suspensions that ended, each with its reason; with the present one, if it ends on `today`.
+    /// Returns the finished suspensions with their reasons. If `today` is given, the current suspension is
+    /// included as ending then.
     fn pauses(&self, today: Option<Date>, place: &Place<'_>) -> Vec<(&str, Pause)> {
         let (mut pauses, mut open) = (Vec::new(), None);
         for (_, record) in &self.steps {
@@ -75,7 +78,8 @@ impl Case {
         pauses
     }
 
-    /// The deadlines by the calendars of now. `today`: the present suspension ends.
+    /// Calculates the deadlines under the current calendars. If `today` is given, the current suspension ends
+    /// then.
     pub(super) fn deadlines(
         &self,
         due: &DueDates,
@@ -95,8 +99,9 @@ impl Case {
         if let Some(terms) = accepted_for {
             return count(terms, today);
         }
-        // Accepted before terms were recorded. Those of the catalogue count if they lead to what people were told, or if it
-        // is plain that the calendar has changed since; otherwise the service has other terms by now.
+        // The case was accepted before terms were recorded. Use the catalogue's terms if they reproduce the
+        // stored deadlines, or if the calendar has evidently changed. Otherwise the service's terms have
+        // changed since.
         let (terms, told) = (service.terms(), &due.deadlines);
         let now = count(&terms, None)?;
         let same = (now.execution.date, now.ready.date) == (told.execution.date, told.ready.date);
@@ -112,7 +117,8 @@ impl Case {
         }
     }
 
-    /// A suspension from `today` on, and its term: the one asked for, or what the act allows.
+    /// Returns a suspension starting `today`, and its term: the requested one, or else the longest that the
+    /// legal act allows.
     pub(super) fn suspension(
         &self,
         reason: &str,
@@ -137,7 +143,8 @@ impl Case {
         Ok((Suspension { from: self.state(), reason: reason.to_owned(), since: today, until }, term))
     }
 
-    /// The act bounds all suspensions for a reason together: ending one and beginning it again gives no more days.
+    /// Checks a suspension's term against the legal act's limit. The limit covers all suspensions for one
+    /// reason together, so ending one and starting another gains no days.
     fn within_act(
         &self,
         reason: &SuspensionReason,
@@ -178,7 +185,8 @@ impl Case {
         Err(refusal)
     }
 
-    /// The case as it would be by the calendars of now: life, deadlines and marks.
+    /// Returns a root holding only the life cycle state, deadlines and markers, recalculated under the
+    /// current calendars.
     fn counted(&self, place: &Place<'_>) -> Result<Root, CatalogueError> {
         let region = place.office.region.as_str();
         let rolled = |day: Date| Ok(place.catalogue.next_working_day(day, region)?.date);
@@ -196,9 +204,10 @@ impl Case {
             }
             Life::ReadyForIssue { since_ms, keep_until, .. } => {
                 *keep_until = match (*keep_until, &place.service.storage) {
-                    // Its term may be another one by now: a result is kept longer rather than shorter.
+                    // The storage term may have changed since. Only roll the date forward, so a result is
+                    // stored longer rather than shorter.
                     (Some(last), _) => Some(rolled(last)?),
-                    // The year's calendar was missing.
+                    // The year's calendar was missing when the result became ready.
                     (None, Some(storage)) => Some(place.last_day(&storage.term, place.date(*since_ms))?),
                     (None, None) => None,
                 };
@@ -214,14 +223,15 @@ impl Case {
         Ok(Root { life, due, marks: self.root.marks.clone(), ..Root::default() })
     }
 
-    /// Would [`Command::Recount`](super::Command::Recount) change its days or its timers? `timer`: when one of these names is due.
+    /// Returns true if [`Command::Recount`](super::Command::Recount) would change the case's dates or timers.
+    /// `timer` returns the due time of a named timer.
     pub fn is_miscounted(
         &self,
         catalogue: &Catalogue,
         directory: &Directory,
         timer: impl Fn(&str) -> Option<i64>,
     ) -> bool {
-        // Without its office, its service or a year's calendar nothing can be counted.
+        // Nothing can be calculated without the office, the service and the year's calendar.
         let Ok(place) = self.place(catalogue, directory) else { return false };
         let Ok(now) = self.counted(&place) else { return false };
         !self.is_as(&now)
@@ -263,7 +273,7 @@ impl Case {
                 cleared,
             }))
         };
-        // Those that are set were worked out by another calendar.
+        // The existing timers were calculated with another calendar, so set them all again.
         let timers: Vec<_> = terms::wanted(&now, &place)
             .into_iter()
             .map(|(mark, due_ms)| TimerChange::Set { name: mark.timer().to_owned(), due_ms })
@@ -276,7 +286,8 @@ impl Case {
 }
 
 impl Root {
-    /// The day that people look to: the result is due, or is kept so long.
+    /// Returns the date that matters to the applicant: when the result is due or, once it is ready, its last
+    /// day of storage.
     fn awaited(&self) -> Option<Date> {
         match &self.life {
             Life::ReadyForIssue { keep_until, .. } => *keep_until,
@@ -285,7 +296,7 @@ impl Root {
     }
 }
 
-/// `30 календарных дней`, after "не дольше".
+/// Formats a term in the Russian genitive that follows "не дольше", e.g. `30 календарных дней`.
 fn of_days(term: &Term) -> String {
     let one = term.days % 10 == 1 && term.days % 100 != 11;
     let words = match (term.kind, one) {

@@ -1,4 +1,5 @@
-//! Opening a case, its documents, and what its ticket's queue answers. The steps are in `steps`.
+//! Decides the opening of a case, changes to its documents, and messages from its office's queue. Steps are
+//! decided in `steps`.
 
 use super::{
     Assignment, Case, DOCUMENTS_MAX, Document, DocumentForm, Event, LinkAnswer, Opened, Opening, Reply,
@@ -18,10 +19,10 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Longest ticket number worth looking for, in characters.
+/// The maximum length of a ticket number, in characters.
 const TICKET_NUMBER_MAX: usize = 8;
 
-/// The case must have been opened.
+/// Refuses if the case has not been opened.
 pub(super) fn known(case: &Case) -> Result<(), Refusal> {
     if case.root.opened.is_some() { Ok(()) } else { Err(refuse(CASE_UNKNOWN).with("case", case.id.as_ref())) }
 }
@@ -146,7 +147,8 @@ impl Case {
         Ok(decision)
     }
 
-    /// The queue has linked the ticket, or refused to; or it says who works on the case.
+    /// Decides a message from the office's queue: the result of linking the ticket, an assigned officer or a
+    /// case number.
     pub(super) fn take_message(
         &self,
         source: &EntityRef,
@@ -168,15 +170,15 @@ impl Case {
             Message::TicketLinked { ticket } => linked(ticket, LinkAnswer::Linked),
             Message::OfficerGiven { officer } => Ok(self.officer_given(officer, now_ms)),
             Message::OfficerNoted => Ok(done(Vec::new(), Reply::None)),
-            // Asked twice, it keeps the first.
+            // If the case asked for a number twice, it retains the first.
             Message::NumberGiven { number } => {
                 let new = self.root.number.is_none().then_some(Event::NumberGiven(*number));
                 Ok(done(new.into_iter().collect(), Reply::None))
             }
             Message::Refused { reason, of } => match of.as_ref() {
                 Message::CaseOpened { ticket } => linked(ticket, LinkAnswer::Refused(reason.clone())),
-                // The case stays as it is: any officer of the office may take it over.
-                // Without a number it asks again with its next step.
+                // Leave the case unchanged. Any officer of the office may take it over, and a case without a
+                // number asks again on its next step.
                 Message::OfficerWanted
                 | Message::OfficerTook { .. }
                 | Message::CaseDone
@@ -188,21 +190,21 @@ impl Case {
     }
 }
 
-/// Who, where and when.
+/// Returns the stamp of the current decision: who made it, where and when.
 pub(crate) fn stamp(office: &str, context: &Context<'_>) -> Stamp {
     let origin = context.origin;
     let window = context.directory.window_of(&origin.workstation).filter(|window| window.office == office);
     Stamp {
         at_ms: context.now_ms,
         by: origin.principal.clone(),
-        // Named by the caller: cut, so that no step grows by it.
+        // The caller supplies this value, so truncate it to bound the size of a step.
         workstation: origin.workstation.chars().take(check::CODE_MAX).collect(),
         window: window.map_or_else(String::new, |window| window.number.clone()),
     }
 }
 
-/// Notes of a document that make a build with the feature `test-faults` panic on purpose, so that tests of whole
-/// clusters can see that a panic stays in its entity. Without the feature nothing looks.
+/// Document notes that cause a deliberate panic in builds with the feature `test-faults`. Cluster tests use
+/// them to verify that a panic is confined to its entity. Other builds ignore them.
 #[cfg(feature = "test-faults")]
 pub mod faults {
     pub const PANIC_IN_DECIDE: &str = "test-faults: panic in decide";

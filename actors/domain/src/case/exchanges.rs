@@ -1,8 +1,9 @@
-//! What a case has to do with channels (R-I1, R-I2, R-C11): asks, the requests they are made of, letters from outside.
+//! A case's records of its traffic with channels (R-I1, R-I2, R-C11): request groups, their requests, and
+//! inbound messages.
 //!
-//! An ask is one thing the process of the service provides for (`crate::catalogue::Ask`): one or several requests to
-//! channels. Each is an interagency request like those a person makes — it counts, is recorded and blocks in the same way —
-//! with an [`Exchange`] of the same number beside it, which holds what passed.
+//! A request group is one or more outbound requests to channels, defined by the service's process
+//! (`crate::catalogue::Ask`). Each is an interagency request that is counted, recorded and blocks the case
+//! just like a manual one. An [`Exchange`] with the same number records what was sent and received.
 
 use super::{InteragencyRequest, Life, Numbered, Part, StepRecord, get, part_name, put};
 use crate::{
@@ -15,29 +16,31 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Letters one case takes; one more is parked at its channel for a person.
+/// The maximum number of inbound messages per case. Further ones are parked at their channel for a person to
+/// handle.
 pub const LETTERS_MAX: u32 = 200;
 
-/// What is sent with one request of an ask.
+/// The content of one request in a request group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AskBody {
     pub subject: String,
-    /// Requests with the same key keep their order where the channel orders by key; empty: none.
+    /// The ordering key, or empty. If the channel orders by key, requests with the same key are delivered in
+    /// order.
     pub key: String,
     pub body: Content,
 }
 
-/// An ask and what became of it.
+/// A group of outbound requests made for a case, and its status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Asking {
-    /// Within the case, from 1.
+    /// The group's number within the case, from 1.
     pub number: u32,
-    /// Of the process.
+    /// The group's code in the service's process.
     pub code: String,
     pub wait: Wait,
     pub order: AskOrder,
     pub blocking: bool,
-    /// Numbers of its requests, in their order.
+    /// The numbers of the group's requests, in order.
     pub requests: Vec<u32>,
     pub asked_ms: i64,
     pub state: AskingState,
@@ -46,7 +49,7 @@ pub struct Asking {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AskingState {
     Open,
-    /// Answered as far as it must be.
+    /// The group has received the successful answers that it requires.
     Satisfied {
         at_ms: i64,
     },
@@ -65,39 +68,39 @@ impl AskingState {
     }
 }
 
-/// What passed about the interagency request with the same number.
+/// The channel traffic of the interagency request with the same number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exchange {
     pub number: u32,
-    /// Our message id, as the outside knows it.
+    /// Our message id, as seen by the external system.
     pub id: String,
-    /// Number of its ask.
+    /// The number of the request group that it belongs to.
     pub asking: u32,
     pub channel: String,
     pub kind: String,
     pub key: String,
-    /// What was sent; kept by the case under the same number.
+    /// The body that was sent. The case stores it under the exchange's number.
     pub body: BodyRef,
     pub blocking: bool,
-    /// How long an answer is of use once it is sent; `None`: as the channel says.
+    /// How long after sending an answer is still useful. If `None`, the channel's setting applies.
     pub span_ms: Option<i64>,
     pub state: ExchangeState,
-    /// How it got on, as last told.
+    /// The latest progress report.
     pub progress: String,
-    /// What was answered; kept by the channel.
+    /// The body of the answer, which the channel stores.
     pub answer: Option<BodyRef>,
-    /// What passed between channels on its account.
+    /// Other bodies that channels exchanged on behalf of this request.
     pub others: Vec<BodyRef>,
-    /// The year is over (R-I2): the bodies are gone, their hashes stay.
+    /// True once the retention year is over (R-I2). The bodies are deleted, but their hashes remain.
     pub forgotten: bool,
-    /// Files that its bodies name; held until they are forgotten.
+    /// The files that the bodies refer to. They are held until the bodies are deleted.
     #[serde(with = "Since::<7>")]
     pub files: Vec<FileId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ExchangeState {
-    /// Its turn has not come.
+    /// The request waits for the earlier requests of its group.
     Planned,
     Sent {
         at_ms: i64,
@@ -118,26 +121,26 @@ impl ExchangeState {
     }
 }
 
-/// A letter from outside that came to the case.
+/// An inbound message that a channel delivered to the case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CaseLetter {
-    /// Within the case, from 1.
+    /// The message's number within the case, from 1.
     pub number: u32,
     pub channel: String,
     pub letter: Letter,
     pub taken_ms: i64,
-    /// As [`Exchange::forgotten`].
+    /// True once the body has been deleted after the retention year, as in [`Exchange::forgotten`].
     pub forgotten: bool,
 }
 
-/// What an ask or an answer changes, all at once.
+/// The atomic change that a new request group or an answer makes to a case.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Dealt {
     pub asking: Option<Arc<Asking>>,
     pub exchanges: Vec<Arc<Exchange>>,
     pub requests: Vec<Arc<InteragencyRequest>>,
     pub records: Vec<Arc<StepRecord>>,
-    /// The life after it; `None`: as before.
+    /// The new life cycle state, or `None` if it is unchanged.
     pub life: Option<Life>,
 }
 
@@ -151,7 +154,7 @@ impl Dealt {
     }
 }
 
-/// What a case has of all this; most have nothing.
+/// A case's request groups, exchanges and inbound messages. Most cases have none.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Dealings {
     pub askings: Numbered<Asking>,

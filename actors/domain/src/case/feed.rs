@@ -1,4 +1,5 @@
-//! A result goes into the registers that its service feeds (R-C12). The case sends each only what its columns ask for.
+//! Enters a case's result into the registers that its service feeds (R-C12). Each register gets only the data
+//! that its columns require.
 
 use super::{Case, Step, check};
 use crate::{
@@ -9,7 +10,7 @@ use crate::{
 };
 
 impl Case {
-    /// What this step tells registers.
+    /// Returns the messages that create register entries. Only the step that receives a result produces any.
     pub(super) fn feed(&self, step: &Step, context: &Context<'_>) -> Vec<Send> {
         let Step::ReceiveResult { reference, note } = step else { return Vec::new() };
         let value = |column: &Column| {

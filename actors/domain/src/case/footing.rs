@@ -1,13 +1,16 @@
-//! What a decision about a case rests on, and how a numbered thing that it names is found again where numbers have shifted.
+//! Preconditions of offline decisions about a case. A precondition holds a digest of the state that the
+//! decision was based on. It also identifies the numbered item that the command refers to, so that replay can
+//! find it even if the cluster numbered it differently.
 //!
-//! A footing holds no times, so a request that was carried out on both sides leaves the same one. It holds nothing that the
-//! cluster changes by itself without a step: marks, notices, letters, the officer, the number, the ticket's link, the progress of
-//! exchanges. Whoever takes events in brings those into line (`retell`).
+//! The digest excludes timestamps, so a request executed on both sides leaves the same digest. It also
+//! excludes what the cluster changes by itself without a step: markers, notices, inbound messages, the
+//! officer, the case number, the ticket link and the progress of exchanges. Replay reconciles those
+//! (`retell`).
 
 use super::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject};
 use crate::outpost::{Footing, retelling::digest};
 
-/// What commands name by number.
+/// The kinds of item that commands refer to by number.
 #[derive(Clone, Copy)]
 enum Thing {
     Document,
@@ -17,14 +20,15 @@ enum Thing {
     Step,
 }
 
-/// One of them, as it is known on both sides.
+/// A numbered item, with the creation time and content digest that identify it in both the office and the
+/// cluster.
 struct Known {
     number: u32,
     made_ms: i64,
     content: [u8; 8],
 }
 
-/// The number in a command, and what it counts.
+/// Returns the kind and number of the item that a command refers to, if any.
 fn named(command: &mut Command) -> Option<(Thing, &mut u32)> {
     match command {
         Command::RemoveDocument { document } => Some((Thing::Document, document)),
@@ -59,14 +63,16 @@ impl Case {
         footing
     }
 
-    /// The command with the number that what it names has here. `None`: the case has no such thing.
+    /// Rewrites an offline command to use the cluster's number for the item it refers to. Returns `None` if
+    /// the case has no such item.
     pub(super) fn renumbered(&self, command: &Command, footing: &Footing) -> Option<Command> {
         let mut command = command.clone();
         if let Some((thing, number)) = named(&mut command) {
             let mut alike = self.known(thing);
             alike.retain(|one| one.content == footing.named);
             let mut then = alike.iter().filter(|one| one.made_ms == footing.named_ms);
-            // What crossed the breaking line has another time here, and two may be of one millisecond.
+            // A request in flight when the link failed has a different time here, and two items may share a
+            // millisecond. Fall back to the position among identical items.
             *number = match (then.next(), then.next()) {
                 (Some(only), None) => only.number,
                 _ => alike.get(footing.twins_before as usize)?.number,

@@ -1,9 +1,11 @@
-//! A case's way to the authority (R-C4): on a transfer register, or through a channel. What goes is its set (`set`).
+//! Delivers a case's document set (`set`) to the authority (R-C4), either on a transfer register or through a
+//! channel.
 //!
 //! Invariants:
-//! - it is held by one register at most, and not while its set is under way in a channel;
-//! - whatever step moves it while a register holds it, the register is told;
-//! - steps that a register orders are recorded in the name of the officer who told the register.
+//!
+//! - At most one register holds a case, and none does while its set is in flight in a channel.
+//! - If a step moves the case while a register holds it, the register is notified.
+//! - Steps ordered by a register are recorded in the name of the officer who gave the register the command.
 
 use super::{
     AskBody, AskingState, Case, Event, Reply, State, Step,
@@ -27,42 +29,42 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The kind of a request to a channel that carries a set.
+/// The kind of a channel request that carries a document set.
 pub const SET_KIND: &str = "document-set";
 
-/// What a case keeps of inbox, registers and sets: the part `handover:0001`.
+/// A case's inbox, transfer register and set delivery state, stored as the part `handover:0001`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Handover {
-    /// The last register that it came on.
+    /// The case's placement on its latest transfer register.
     pub placement: Option<Placement>,
-    /// The last time that its set went through a channel.
+    /// The latest sending of the case's set through a channel.
     pub sending: Option<Sending>,
-    /// What an officer last said to it in the inbox.
+    /// The latest inbox review by an officer.
     pub review: Option<Review>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placement {
-    /// Id of the register, and its number as printed.
+    /// The id of the transfer register. `number` is its printed number.
     pub transfer: String,
     pub number: String,
     pub purpose: Purpose,
     pub stands: Stands,
-    /// Why it goes though its set is incomplete; empty: the set was complete.
+    /// The reason for sending an incomplete set. Empty if the set was complete.
     pub reason: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sending {
-    /// Number of the ask that carries it.
+    /// The number of the request group that carries the set.
     pub asking: u32,
-    /// As in [`Placement`].
+    /// The reason for sending an incomplete set. Empty if the set was complete.
     pub reason: String,
-    /// The files that went, signatures too. They stay known when the body is forgotten.
+    /// The files that were sent, including signatures. This list remains after the body is deleted.
     pub files: Vec<FileId>,
 }
 
-/// One of the three changed.
+/// A change to one of the three fields of [`Handover`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HandoverEvent {
     Placed(Placement),
@@ -70,19 +72,19 @@ pub enum HandoverEvent {
     Reviewed(Review),
 }
 
-/// A set as a node wrote it down for the channels of an ask.
+/// A document set that a node has serialized for the channels of a request group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Dispatch {
-    /// Code of the ask.
+    /// The code of the request group.
     pub code: String,
-    /// As in [`Placement`].
+    /// The reason for sending the set if it is incomplete.
     pub reason: String,
-    /// What the bodies list: the case checks that this still is its set.
+    /// The documents that the bodies list. The case checks that they still match its set.
     pub documents: Vec<SetDocument>,
     pub bodies: Vec<AskBody>,
 }
 
-/// The asks of a service by which its sets go.
+/// Returns the service's request groups that carry document sets.
 pub fn set_asks<'a>(catalogue: &'a Catalogue, service: &'a str) -> impl Iterator<Item = &'a Ask> {
     catalogue.asks_of(service).filter(|ask| ask.requests.iter().all(|request| request.kind == SET_KIND))
 }
@@ -98,7 +100,8 @@ fn report(transfer: &str, report: Report) -> Send {
     }
 }
 
-/// The reason that is kept: none for a complete set.
+/// Returns the reason to store for an incomplete set, refusing if none is given. A complete set stores no
+/// reason.
 fn excuse(gaps: &[Gap], reason: &str) -> Result<String, Refusal> {
     expect_line("reason", reason, transfer::LINE_MAX)?;
     match (gaps.is_empty(), reason.trim()) {
@@ -111,12 +114,13 @@ fn excuse(gaps: &[Gap], reason: &str) -> Result<String, Refusal> {
 }
 
 impl Case {
-    /// The last register that it came on.
+    /// Returns the case's placement on its latest transfer register.
     pub fn placement(&self) -> Option<&Placement> {
         self.handover.as_ref()?.placement.as_ref()
     }
 
-    /// Why its set is on its register though incomplete; empty also when it was completed before the hand-over.
+    /// Returns why the set is on its register despite being incomplete. Empty if it was complete, or was
+    /// completed before the handover.
     pub fn excuse(&self, catalogue: &Catalogue) -> &str {
         let complete = |service| self.set(service, Way::Paper).gaps.is_empty();
         let mended = |placement: &&Placement| {
@@ -125,14 +129,15 @@ impl Case {
         self.placement().filter(|placement| !mended(placement)).map_or("", |placement| &placement.reason)
     }
 
-    /// The last time that its set went through a channel, and how that stands.
+    /// Returns the latest sending of the set through a channel, and its status.
     pub fn sending(&self) -> Option<(&Sending, AskingState)> {
         let sending = self.handover.as_ref()?.sending.as_ref()?;
         let asking = self.askings().find(|asking| asking.number == sending.asking)?;
         Some((sending, asking.state))
     }
 
-    /// Could it go on a register of this purpose, or its set through a channel, as far as its state goes?
+    /// Checks that the case's state allows putting it on a register with this purpose, or sending its set
+    /// through a channel.
     pub fn expect_free_for(&self, purpose: Purpose) -> Result<(), Refusal> {
         if let Some(placement) = self.placement().filter(|placement| placement.stands.holds()) {
             return Err(refuse(CASE_ON_TRANSFER).with("transfer", placement.number.clone()));
@@ -166,7 +171,7 @@ impl Case {
         }
     }
 
-    /// The case as a decision leaves it.
+    /// Returns a copy of the case with the decision's events folded in.
     fn after(&self, decision: &Decision<Self>, context: &Context<'_>) -> Self {
         let mut case = self.clone();
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
@@ -174,7 +179,7 @@ impl Case {
         case
     }
 
-    /// Adds a step to a decision, with all that follows from it when an officer takes it.
+    /// Appends a step to a decision, with the same effects as if an officer had taken it.
     pub(super) fn then_step(
         &self,
         decision: &mut Decision<Self>,
@@ -189,7 +194,8 @@ impl Case {
         Ok(())
     }
 
-    /// Somebody has moved the case past its register: it leaves one that is still open, and is back for one that is not.
+    /// Notifies the holding register if a decision moves the case on without it. The case is taken off a
+    /// register that is still open, or is reported as returned to one that was handed over.
     pub(super) fn with_report(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         let Some(placement) = self.placement().filter(|placement| placement.stands.holds()) else {
             return decision;
@@ -206,7 +212,8 @@ impl Case {
         decision
     }
 
-    /// What a register orders. It is answered also when it is not followed, with the whole refusal.
+    /// Decides an order from a transfer register. A declined order is still answered with a report, which
+    /// includes the full refusal.
     pub(super) fn take_order(
         &self,
         source: &EntityRef,
@@ -250,7 +257,7 @@ impl Case {
             Ok(placement) => (placement, None),
             Err(refusal) => {
                 decision = done(Vec::new(), Reply::None);
-                // The register has left without it: it must not hold the case for ever.
+                // The register was handed over without this case, so it must not hold the case forever.
                 let left = own.filter(|_| order.what == Ordered::HandOver && stood == Stands::Listed);
                 (left.map(|own| Placement { stands: Stands::Off, ..own.clone() }), Some(refusal))
             }
@@ -261,7 +268,7 @@ impl Case {
         Ok(decision)
     }
 
-    /// May it come on the register? Tells the reason that is kept.
+    /// Checks that the case may be put on the register. Returns the reason to store for an incomplete set.
     fn list(
         &self,
         transfer: &str,
@@ -324,7 +331,7 @@ impl Case {
         Ok(stands)
     }
 
-    /// An ask with bodies of the caller's own, which a set never is.
+    /// Decides a request group with caller-supplied bodies. Document sets cannot be sent this way.
     pub(super) fn plain_ask(
         &self,
         code: &str,
@@ -367,8 +374,8 @@ impl Case {
         Ok(decision)
     }
 
-    /// The authority's system has taken the set: the case is at the authority. If a suspension or another request is in
-    /// the way, an officer takes that step later.
+    /// Moves the case to the authority once the authority's system has accepted the set. If a suspension or
+    /// another request prevents that step, an officer takes it later.
     pub(super) fn with_set_taken(
         &self,
         mut decision: Decision<Self>,

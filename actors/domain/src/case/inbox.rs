@@ -1,5 +1,6 @@
-//! The office's inbox (R-C17): drafts that a portal or a connector opened wait there for an officer, who accepts them as any
-//! draft, asks for papers, or refuses them. A visitor at a window is refused the same way, so that the reason is on record.
+//! The office's inbox (R-C17). Draft cases opened by a portal or connector wait there until an officer
+//! accepts them like any draft, requests documents, or refuses them. A visitor at a window is refused in the
+//! same way, so that the reason is recorded.
 
 use super::{
     Case, Reply, Stamp, State, Step, check,
@@ -14,15 +15,17 @@ use crate::{
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
-/// Days that an applicant may be given for papers: a later day is a slip in the year.
+/// The maximum number of days an applicant may be given to supply documents. A later date is treated as a
+/// mistyped year.
 const PAPERS_DAYS_MAX: i32 = 366;
 
-/// What an officer says to an application that is not accepted.
+/// An officer's response to an application that is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
-    /// It waits on. `until`: the last day, by the office's calendar.
+    /// More documents are requested, and the application keeps waiting. `until` is the last day, in the
+    /// office's local time.
     PapersAsked { what: String, until: Date },
-    /// It is closed.
+    /// The application is refused and the case is closed.
     Refused { reason: String },
 }
 
@@ -33,7 +36,7 @@ pub struct Review {
 }
 
 impl Case {
-    /// A portal or a connector opened it.
+    /// Returns true if a portal or connector opened the case.
     pub fn came_from_outside(&self) -> bool {
         self.root.opened.as_ref().is_some_and(|opened| opened.by.kind != "operator")
     }
@@ -42,16 +45,16 @@ impl Case {
         self.came_from_outside() && self.state() == State::Draft
     }
 
-    /// What an officer last said to it in the inbox.
+    /// Returns the latest inbox review by an officer.
     pub fn review(&self) -> Option<&Review> {
         self.handover.as_ref()?.review.as_ref()
     }
 
-    /// Has a document or a scan come since papers were asked for?
+    /// Returns true if a document or scan has arrived since documents were requested.
     pub fn papers_came(&self) -> bool {
         self.review().is_some_and(|review| {
             let scans = self.scans.iter().filter(|(_, scan)| !scan.files.is_empty());
-            // An officer who turns a page brings nothing.
+            // An officer's edit, such as rotating a page, is not a submission.
             let brought = scans.map(|(_, scan)| &scan.changed).filter(|stamp| stamp.by.kind != "operator");
             let mut times =
                 self.documents().map(|document| document.added_ms).chain(brought.map(|stamp| stamp.at_ms));

@@ -1,7 +1,9 @@
-//! An officer asks for kinds of data (`crate::kinds`): an ask that is put together at the desk, and goes on like any other.
+//! Desk requests: an officer picks data kinds (`crate::kinds`) to form an ad hoc request group, which then
+//! proceeds like any other.
 //!
-//! It is possible for as long as the case takes documents: a fee is looked up before the case is accepted, a result goes to
-//! another centre after it has come. Only a case that is accepted and not yet with the authority waits for answers.
+//! They are possible as long as the case takes documents. For example, a fee is looked up before acceptance,
+//! and a result is sent to another centre after it arrives. They block only a case that is accepted and not
+//! yet with the authority.
 
 use super::{AskBody, Case, ExchangeState, State, decide::known};
 use crate::{
@@ -14,21 +16,21 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// The code of all such asks; no process can have it.
+/// The code of all request groups made at the desk. No process can use it.
 pub const DESK_ASK: &str = "@desk";
 
-/// Requests that leave with one click.
+/// The data requests that an officer sends together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KindsAsk {
-    /// Codes of kinds of data.
+    /// The codes of the requested data kinds.
     pub kinds: Vec<String>,
-    /// One for each kind, as `DataKind::body` makes it.
+    /// One body per data kind, as built by `DataKind::body`.
     pub bodies: Vec<AskBody>,
     pub order: AskOrder,
 }
 
 impl Case {
-    /// The kind with this code, if an officer can ask it in this case.
+    /// Returns the data kind with this code, if an officer may request it for this case.
     pub fn askable<'a>(
         &self,
         code: &str,
@@ -61,7 +63,7 @@ impl Case {
         }
         let kinds = asked.kinds.iter().map(|code| self.askable(code, context.catalogue));
         let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
-        // Two tabs, or two officers, must not register one account twice.
+        // Refuse duplicates, so that two tabs or two officers cannot, say, register one account twice.
         for (code, body) in asked.kinds.iter().zip(&asked.bodies) {
             let hash = sha256(&body.body.0);
             let mut open = self.exchanges().filter(|one| !matches!(one.state, ExchangeState::Closed { .. }));

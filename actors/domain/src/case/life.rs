@@ -1,4 +1,5 @@
-//! The life cycle of a case: its states, its steps, and the one table that says which step is possible where.
+//! The life cycle of a case: its states, its steps, and the transition table that says which steps each state
+//! allows.
 
 use crate::{
     catalogue::{ServiceTerms, Term},
@@ -7,17 +8,17 @@ use crate::{
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
-/// Where a case is, with what matters only there.
+/// A case's life cycle state, with the data specific to that state.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Life {
-    /// No such case yet: the state before the first event.
+    /// The case does not exist yet. This is the state before the first event.
     #[default]
     Unopened,
     /// Documents are being taken.
     Draft,
-    /// Taken in: the term runs.
+    /// The application is accepted and the term is running.
     Accepted,
-    /// Interagency requests are out.
+    /// The case is waiting for answers to interagency requests.
     Interagency,
     AtAuthority {
         since_ms: i64,
@@ -26,7 +27,7 @@ pub enum Life {
     ResultReceived {
         reference: String,
     },
-    /// The authority refused the service; the notice of it is the result.
+    /// The authority refused the service. The notice of refusal is handed out as the result.
     Refused {
         reason: String,
         reference: String,
@@ -34,7 +35,7 @@ pub enum Life {
     ReadyForIssue {
         since_ms: i64,
         outcome: Outcome,
-        /// Last day the result is kept; `None`: the catalogue names no storage term.
+        /// The last day the result is stored for collection. `None` if the catalogue gives no storage term.
         keep_until: Option<Date>,
     },
     Issued {
@@ -45,37 +46,37 @@ pub enum Life {
     Withdrawn {
         reason: String,
     },
-    /// Nobody came for the result within its storage term.
+    /// Nobody collected the result within its storage term.
     Unclaimed {
         since_ms: i64,
         outcome: Outcome,
     },
     Archived {
-        /// The state it was archived from.
+        /// The state that the case was archived from.
         after: State,
     },
 }
 
-/// A pause of the term (R-C2).
+/// A suspension of the case's term (R-C2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Suspension {
-    /// The state that goes on when it ends.
+    /// The state that the case returns to when it resumes.
     pub from: State,
-    /// Code of the service's suspension reason.
+    /// The code of the service's suspension reason.
     pub reason: String,
     pub since: Date,
-    /// Last day; `None`: the act gives no number.
+    /// The last day of the suspension, or `None` if the legal act sets no limit.
     pub until: Option<Date>,
 }
 
-/// What there is to hand out.
+/// The kind of document that is handed out: a result or a refusal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
     Result,
     Refusal,
 }
 
-/// A state without its data: what tables, indexes and callers speak of.
+/// A life cycle state without its data, as used by tables, indexes and callers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum State {
@@ -95,7 +96,7 @@ pub enum State {
 }
 
 impl State {
-    /// Every state of a case that exists, in the order of the numbers.
+    /// All states of an existing case, ordered by number.
     pub const ALL: [Self; 12] = [
         Self::Draft,
         Self::Accepted,
@@ -111,7 +112,7 @@ impl State {
         Self::Archived,
     ];
 
-    /// The stable number; index keys carry it.
+    /// Returns the state's stable number, which index keys contain.
     pub const fn number(self) -> u8 {
         self as u8
     }
@@ -134,7 +135,7 @@ impl State {
         }
     }
 
-    /// As an applicant reads it (R-C7).
+    /// Returns the state's Russian label for applicants (R-C7).
     pub const fn text_ru(self) -> &'static str {
         match self {
             Self::Unopened => "нет",
@@ -157,7 +158,7 @@ impl State {
         Self::ALL.into_iter().find(|state| state.name() == name)
     }
 
-    /// Does the term run here? Only then a deadline stands in the index and timers are set.
+    /// Returns true if the term runs in this state. Only then is the deadline indexed and watched by timers.
     pub const fn term_runs(self) -> bool {
         match self {
             Self::Accepted | Self::Interagency | Self::AtAuthority | Self::ResultReceived | Self::Refused => {
@@ -174,7 +175,7 @@ impl State {
         }
     }
 
-    /// May documents still be added?
+    /// Returns true if documents may be added in this state.
     pub const fn takes_documents(self) -> bool {
         match self {
             Self::Draft
@@ -210,28 +211,29 @@ impl Life {
     }
 }
 
-/// A step somebody takes with a case. Texts that may be missing are empty.
+/// A step in a case's life cycle. A missing optional text is an empty string.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
-    /// Takes the documents in: the term starts and the deadline is computed.
+    /// Accepts the application, which starts the term and computes the deadline.
     Accept,
     RequestInteragency {
         authority: String,
         subject: String,
     },
     InteragencyAnswered {
-        /// Number of the request within the case.
+        /// The number of the request within the case.
         request: u32,
         answer: String,
     },
     SendToAuthority {
-        /// Number of the transfer register (R-C4).
+        /// The number of the transfer register (R-C4).
         register_number: String,
     },
     Suspend {
-        /// Code of one of the service's suspension reasons.
+        /// The code of one of the service's suspension reasons.
         reason: String,
-        /// Asked for: a shorter one than the act's, or any where the act has none. In a record: the one that counts.
+        /// In a command, the requested term, which must be within the legal act's limit if there is one. In a
+        /// step record, the term that applies.
         term: Option<Term>,
     },
     Resume {
@@ -250,7 +252,7 @@ pub enum Step {
     },
     Issue {
         received_by: String,
-        /// A paper copy of an electronic result (R-C8).
+        /// True if a paper copy of an electronic result is handed out (R-C8).
         paper_copy: bool,
     },
     Withdraw {
@@ -258,22 +260,24 @@ pub enum Step {
     },
     MarkUnclaimed,
     Archive,
-    /// How [`Step::Accept`] is recorded from feature level 4 on: the deadline can be worked out again.
+    /// The recorded form of [`Step::Accept`] from feature level 5 on. It includes the terms, so the deadline
+    /// can be recalculated.
     AcceptFor(ServiceTerms),
-    /// Nobody takes it: another production calendar has moved the day that the case waits for.
+    /// An automatic step, recorded when a new production calendar moves the date that the case is waiting
+    /// for.
     Recount {
-        /// Version of the catalogue.
+        /// The catalogue version used for the recalculation.
         catalogue: u64,
         before: Option<Date>,
         after: Option<Date>,
     },
-    /// The office does not take an application that came electronically (R-C17). It ends as one that was withdrawn.
+    /// The office refuses to accept an application (R-C17). The case ends in the withdrawn state.
     RefuseApplication {
         reason: String,
     },
 }
 
-/// A step without its data.
+/// The kind of a step, without its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum StepKind {
     Accept,
@@ -293,7 +297,7 @@ pub enum StepKind {
 }
 
 impl StepKind {
-    /// Those that somebody takes.
+    /// All step kinds that a caller can take, which excludes `Recount`.
     pub const ALL: [Self; 13] = [
         Self::Accept,
         Self::RequestInteragency,
@@ -350,7 +354,7 @@ impl Step {
         }
     }
 
-    /// The feature level from which on it may be recorded.
+    /// Returns the lowest feature level at which the step may be recorded.
     pub const fn level(&self) -> u32 {
         match self {
             Self::AcceptFor(_) | Self::Recount { .. } => level::CALENDARS,
@@ -367,10 +371,12 @@ impl Step {
     }
 }
 
-/// Where a step leads from a state: the states it can end in, the usual one first; empty: impossible.
+/// The transition table. Returns the states that a step can lead to from `from`, the usual one first, or an
+/// empty slice if the step is not allowed.
 ///
-/// Two entries depend on the case: the last interagency answer leads back to `accepted`, an earlier one stays;
-/// a resumed case goes on where it was (`accepted` if its last answer came meanwhile).
+/// Two transitions depend on the case. The last interagency answer leads back to `accepted`, while an earlier
+/// one leaves the state unchanged. A resumed case returns to its previous state, or to `accepted` if its last
+/// answer arrived during the suspension.
 pub const fn leads_to(from: State, step: StepKind) -> &'static [State] {
     use State as S;
     use StepKind as K;
@@ -405,7 +411,7 @@ pub const fn leads_to(from: State, step: StepKind) -> &'static [State] {
         S::Suspended => match step {
             K::InteragencyAnswered => &[S::Suspended],
             K::Resume => &[S::AtAuthority, S::Accepted, S::Interagency],
-            // An authority that sees no cure refuses without resuming first.
+            // An authority may refuse a suspended case without resuming it first.
             K::ReceiveRefusal => &[S::Refused],
             K::Withdraw => &[S::Withdrawn],
             _ => &[],
@@ -420,7 +426,7 @@ pub const fn leads_to(from: State, step: StepKind) -> &'static [State] {
             _ => &[],
         },
         S::Unclaimed => match step {
-            // The applicant came after all.
+            // The applicant collected the result after all.
             K::Issue => &[S::Issued],
             K::Archive => &[S::Archived],
             _ => &[],
@@ -433,12 +439,12 @@ pub const fn leads_to(from: State, step: StepKind) -> &'static [State] {
     }
 }
 
-/// The steps possible in a state, in the order of [`StepKind::ALL`].
+/// Returns the steps allowed in a state, in the order of [`StepKind::ALL`].
 pub fn allowed(from: State) -> impl Iterator<Item = StepKind> {
     StepKind::ALL.into_iter().filter(move |step| !leads_to(from, *step).is_empty())
 }
 
-/// The table as Markdown, for the documentation.
+/// Renders the transition table as Markdown, for the documentation.
 pub fn table_markdown() -> String {
     let mut text = String::from("| From | Step | To |\n|---|---|---|\n");
     for from in State::ALL {

@@ -1,8 +1,9 @@
-//! What a case is found by besides its number and state: the names and telephones of its applicants, and who works on it.
+//! Indexes a case by its applicants' names and telephone numbers, and by its officer.
 //!
-//! These rows belong to the parts of applicants and of the officer, and they came with a feature level. A case has them from
-//! [`Event::Listed`] on, which names all those parts: rows are compared before and after an event, so a case from before would
-//! otherwise seem to have rows that were never written.
+//! These rows belong to the applicant and officer parts, and were introduced with a feature level. A case has
+//! them only from [`Event::Listed`] on, which touches all those parts. The event is needed because rows are
+//! diffed before and after each event: without it, an older case would appear to have rows that were never
+//! written.
 
 use super::{Assignment, Case, Event, State, officer::is_done, part_name};
 use crate::{
@@ -13,12 +14,14 @@ use crate::{
 use std::{collections::BTreeSet, sync::Arc};
 
 impl Case {
-    /// False: it was opened before there were such lists, and gets its rows in the background.
+    /// Returns false if the case was opened before these indexes existed and has yet to be indexed in the
+    /// background.
     pub fn is_listed(&self) -> bool {
         self.listed
     }
 
-    /// Gives a case what came with a later feature level than the one it was opened at, as far as the cluster has it.
+    /// Extends a decision to give an older case the index rows and case number that the cluster's feature
+    /// level now allows.
     pub(super) fn up_to_date(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         if !self.listed && level::allows(context.level, level::NUMBERS) {
             let opener = self.root.opened.as_ref().filter(|opened| opened.by.kind == "operator");
@@ -29,14 +32,14 @@ impl Case {
         self.with_number(decision, context)
     }
 
-    /// Where it stands in a list by names or telephones, in the order of the list.
+    /// Returns the case's keys in the name or telephone index, in index order.
     pub fn places_in(&self, table: Table) -> BTreeSet<Vec<u8>> {
         let parts = (1..).zip(&self.applicants).map(|(number, _)| part_name("applicant", number));
         let rows = parts.flat_map(|part| self.part_rows(&part));
         rows.filter(|row| row.table == table).map(|row| row.key).collect()
     }
 
-    /// The rows of an applicant's part, or of the officer's.
+    /// Returns the index rows of an applicant part or the officer part.
     pub(super) fn part_rows(&self, part: &str) -> Vec<Row> {
         let (true, Some(opened), Some((kind, number))) =
             (self.listed, &self.root.opened, part.split_once(':'))
@@ -65,7 +68,7 @@ impl Case {
 }
 
 impl Assignment {
-    /// An operator works on what they opened.
+    /// Returns the implicit assignment of a case to the operator who opened it.
     pub(super) fn own(officer: &str, opened_ms: i64) -> Self {
         Self { officer: officer.to_owned(), since_ms: opened_ms, by_load: false }
     }
@@ -75,13 +78,13 @@ pub(super) fn listed(applicants: usize, officer: Option<Arc<Assignment>>) -> Eve
     Event::Listed { applicants: u32::try_from(applicants).unwrap_or(u32::MAX), officer }
 }
 
-/// The parts whose rows come with [`Event::Listed`].
+/// Returns the parts that get their rows with [`Event::Listed`].
 pub(super) fn parts(applicants: u32) -> Vec<PartName> {
     let applicants = (1..=applicants).map(|number| part_name("applicant", number));
     applicants.chain([part_name("officer", 1)]).collect()
 }
 
-/// The officer's part has no rows any more once nobody works on the case.
+/// Returns the officer part if `state` is a finished one, in which that part has no index row.
 pub(super) fn part_of_end(state: State) -> Option<PartName> {
     is_done(state).then(|| part_name("officer", 1))
 }

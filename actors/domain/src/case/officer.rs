@@ -1,7 +1,8 @@
-//! Who works on a case: given by load (R-C13), taken over by another officer of the office (R-R1), and let go.
+//! Assigns a case to an officer: by workload (R-C13) or by takeover within the office (R-R1). The assignment
+//! is released when the case is finished.
 //!
-//! Any officer of the office may act on its cases at any time: an assignment says whose desk a case lies on, it shuts
-//! nobody out. Cases that an operator opens are the operator's own and cost the queue nothing.
+//! An assignment records responsibility and is not a lock: any officer of the office may act on its cases at
+//! any time. A case opened by an operator is assigned to that operator without involving the queue.
 
 use super::{Assignment, Case, Event, Reply, State, decide::done};
 use crate::{
@@ -13,7 +14,7 @@ use crate::{
 use std::sync::Arc;
 
 impl Case {
-    /// A case that came without an officer asks its office for one.
+    /// Asks the office's queue for an officer, unless an operator opened the case.
     pub(super) fn want_officer(&self, office: &str, decision: &mut Decision<Self>, context: &Context<'_>) {
         if context.origin.principal.kind != "operator" {
             let target = EntityRef { kind: Kind::Queue, id: office.to_owned() };
@@ -21,7 +22,8 @@ impl Case {
         }
     }
 
-    /// A case without a number asks its office for one, with every step until the office has one.
+    /// Asks the office's queue for a case number if the case has none. This repeats on every step until it
+    /// gets one.
     pub(super) fn with_number(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         if self.root.number.is_none() && level::allows(context.level, level::NUMBERS) {
             decision.sends.push(self.to_queue(Message::NumberWanted));
@@ -29,12 +31,13 @@ impl Case {
         decision
     }
 
-    /// The office's queue has chosen. An officer who took the case over meanwhile keeps it.
+    /// Records the officer chosen by the office's queue, unless another has taken the case over in the
+    /// meantime.
     pub(super) fn officer_given(&self, officer: &str, now_ms: i64) -> Decision<Self> {
         let mut decision = done(Vec::new(), Reply::None);
         match &self.officer {
             Some(assignment) if assignment.officer == officer => {}
-            // The queue heard of both, in this order: it knows the later one.
+            // The queue received the request and then the takeover, so it already knows the current officer.
             Some(_) => {}
             None => decision.events.push(Event::OfficerSet(Arc::new(Assignment {
                 officer: officer.to_owned(),
@@ -68,13 +71,14 @@ impl Case {
         Ok(decision)
     }
 
-    /// When a step ends the work on the case, its queue is told, so that the officer's load goes down.
+    /// Notifies the queue when a decision finishes the case, so that the officer's workload decreases.
     pub(super) fn with_release(&self, mut decision: Decision<Self>) -> Decision<Self> {
         let ends = decision.events.iter().any(|event| match event {
             Event::Stepped(stepped) => is_done(stepped.life.state()),
             _ => false,
         });
-        // An officer may still be on the way: the queue hears first that one is wanted, then that the work is done.
+        // An assignment may still be in flight. The queue then receives the request for an officer first, and
+        // this message after it.
         let known = self.officer.as_deref().is_some_and(|own| !self.is_openers(own)) || self.wanted_officer();
         if ends && known && !is_done(self.state()) {
             decision.sends.push(self.to_queue(Message::CaseDone));
@@ -82,12 +86,12 @@ impl Case {
         decision
     }
 
-    /// It was not opened by an operator, so its office was asked for an officer.
+    /// Returns true if the case asked its office for an officer, because no operator opened it.
     fn wanted_officer(&self) -> bool {
         self.root.opened.as_ref().is_some_and(|opened| opened.by.kind != "operator")
     }
 
-    /// The queue never heard of it: whoever opened the case has it, and nobody took it over.
+    /// Returns true if the assignment is the opener's implicit one, which the queue does not know about.
     fn is_openers(&self, assignment: &Assignment) -> bool {
         let opened = self.root.opened.as_ref().filter(|opened| opened.by.kind == "operator");
         opened.is_some_and(|opened| *assignment == Assignment::own(&opened.by.id, opened.at_ms))
@@ -98,7 +102,7 @@ impl Case {
     }
 }
 
-/// Nobody works on it any more.
+/// Returns true if a case in this state needs no further work by an officer.
 pub(super) const fn is_done(state: State) -> bool {
     match state {
         State::Issued | State::Withdrawn | State::Archived => true,

@@ -1,8 +1,9 @@
-//! What was printed for a case: each sheet as a file, so that it can be printed again byte for byte, and the scans of the signed
-//! paper beside it.
+//! The forms printed for a case. Each is stored as a file, so that it can be reprinted byte for byte,
+//! together with scans of the signed paper.
 //!
-//! Invariants: a print is never changed or removed, but for scans that are added to it; it holds each of its files once. Printing
-//! is possible in every state: the receipt of issue comes after the end.
+//! Invariants: a print is never changed or removed, except that scans may be added. It holds each of its
+//! files once. Printing is allowed in every state, because the hand-out receipt is printed after the case
+//! ends.
 
 use super::{
     Case, Event, Reply, Stamp,
@@ -20,44 +21,47 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Prints of one case.
+/// The maximum number of prints per case.
 pub const PRINTS_MAX: usize = 200;
-/// Scans beside one print.
+/// The maximum number of signed scans per print.
 pub const SIGNED_MAX: usize = 20;
 
-/// A form as a node filled it.
+/// A form that a node has rendered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sheet {
-    /// Its code.
+    /// The form's code.
     pub form: String,
-    /// Of its template; 0: the shipped one.
+    /// The version of the template used, or 0 for the shipped one.
     pub version: u32,
-    /// The template was the service's own.
+    /// True if a service-specific template was used.
     pub of_service: bool,
-    /// SHA-256 of the applicants as the form was given them: after a correction, an older sheet does not stand for a new one.
+    /// The SHA-256 of the applicant data used for rendering. After a correction, it prevents an older sheet
+    /// from being reused.
     pub applicants: [u8; 32],
     pub file: FileRef,
-    /// Files whose pages it shows without holding their bytes: a paper copy's. They stay as long as it does.
+    /// Files whose pages the form displays without embedding them, as a paper copy does. They are retained as
+    /// long as the print.
     pub shows: Vec<FileId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Print {
-    /// Within the case, from 1.
+    /// The print's number within the case, from 1.
     pub number: u32,
     pub sheet: Sheet,
     pub stamp: Stamp,
-    /// Scans of the signed paper.
+    /// The scans of the signed paper.
     pub signed: Vec<FileRef>,
 }
 
 impl Case {
-    /// The oldest first.
+    /// Returns the case's prints, oldest first.
     pub fn prints(&self) -> impl DoubleEndedIterator<Item = &Print> {
         self.prints.iter().map(|(_, print)| print.as_ref())
     }
 
-    /// The same bytes are recorded once; with `once`, so is the same form of the same applicants.
+    /// Records a print, or returns the existing one with the same bytes. With `once`, an existing print of
+    /// the same form for the same applicants is also reused.
     pub(super) fn record_print(
         &self,
         sheet: &Sheet,

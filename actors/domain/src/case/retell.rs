@@ -1,16 +1,18 @@
-//! What a case makes of an entry of its office's journal (ADR 0021).
+//! Replays an entry of an office's offline journal on a case (ADR 0021).
 //!
-//! | The case here | The entry |
+//! | The case in the cluster | The entry |
 //! |---|---|
-//! | has carried the same request out | changes nothing |
-//! | is what the office decided on (`footing`) | counts as it was decided, whatever catalogue and directory say now |
-//! | has moved on | is decided again at its own time; if that is refused, a task keeps it |
+//! | has executed the same request | changes nothing |
+//! | matches the entry's precondition (`footing`) | is applied as decided, regardless of the current catalogue and directory |
+//! | has changed since | is decided again at its original time; if that is refused, a task retains it |
 //!
 //! Invariants:
-//! - an acceptance and an issue are facts with a paper: they count with the office's dates, also against the table of steps,
-//!   unless the case has its own already;
-//! - the case's queue hears nothing again that it heard in the office;
-//! - marks, timers and notices follow from the case as it is here, and nothing fires before the rest of the journal can have come.
+//!
+//! - An acceptance or hand-out is applied with the office's dates even if the state machine would now reject
+//!   it, because the visitor already holds the receipt. It is skipped only if the case already has one.
+//! - The case's queue is not sent messages that it already received in the office.
+//! - Markers, timers and notices are derived from the cluster's state of the case. No timer fires before the
+//!   rest of the journal has had time to arrive.
 
 use super::{
     Case, Command, Event, Life, LinkAnswer, Mark, Reply, Root, State, Step, StepKind, StepRecord, Stepped,
@@ -34,15 +36,16 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// A journal is told many times faster than it was written. So what is due waits for this part of an entry's age: by then the
-/// case's later entries are here, and nobody is told "accepted" of what they have already collected.
+/// Overdue timers are delayed by the entry's age divided by this. A journal syncs much faster than it was
+/// written, so the case's later entries arrive first, and nobody is notified "accepted" about a result they
+/// have already collected.
 const REST_PART: i64 = 10;
 const REST_MIN_MS: i64 = 2_000;
 const REST_MAX_MS: i64 = 30 * MINUTE_MS;
 
 type Deeds = Done<Command, Event, Reply>;
 
-/// The step of an entry that a visitor holds a paper of.
+/// Returns the entry's step if it is an acceptance or hand-out, for which the visitor holds a receipt.
 fn fact(done: &Deeds) -> Option<&Stepped> {
     stepped(done).filter(|stepped| matches!(stepped.record.step.kind(), StepKind::Accept | StepKind::Issue))
 }
@@ -68,7 +71,7 @@ impl Case {
         let mut retelling = match &done.command {
             None => self.take_answers(done)?,
             Some(command) => {
-                // An officer may have lost the right since; anybody else never had it.
+                // An officer may have lost the permission since. Any other unauthorised caller never had it.
                 let barred = match self.authorise(command, context) {
                     Err(refusal) if context.origin.principal.kind != "operator" => return Err(refusal),
                     allowed => allowed.err(),
@@ -95,12 +98,13 @@ impl Case {
     ) -> Result<Retelling<Self>, Refusal> {
         let nothing = || Retelling::nothing(done.reply.as_ref());
         Ok(match command {
-            // The sheet in the visitor's hand is the office's. The same bytes are recorded once.
+            // The visitor holds the sheet that the office printed, so record it. Identical bytes are still
+            // recorded once.
             Command::RecordPrint { sheet, .. } => {
                 self.anew(&Command::RecordPrint { sheet: sheet.clone(), once: false }, done, told, context)
             }
             _ if told.repeated => nothing().doubted(fact(done).and_then(|fact| self.other_deadline(fact))),
-            // Its id derives from the request.
+            // The case id is derived from the request, so this is the same request.
             Command::Open(_) if self.exists() => nothing(),
             Command::ChooseNotices(_)
                 if self
@@ -109,7 +113,8 @@ impl Case {
             {
                 nothing()
             }
-            // They rest on what no footing has, and no paper shows them.
+            // These commands depend on state that preconditions exclude, and appear on no receipt. Decide
+            // them again, ignoring a refusal.
             Command::ChooseNotices(_)
             | Command::TakeOver
             | Command::BringUpToDate
@@ -127,7 +132,7 @@ impl Case {
         })
     }
 
-    /// The events as they were decided.
+    /// Applies the entry's events as the office decided them.
     fn adopt(
         &self,
         command: &Command,
@@ -150,13 +155,13 @@ impl Case {
         if stepped(done)
             .is_some_and(|one| matches!(one.record.to, State::Issued | State::Withdrawn | State::Unclaimed))
         {
-            // Letters may have come, whose year begins now.
+            // Inbound messages may have arrived in the cluster. Their retention year starts now.
             decision.timers.extend(self.ending(context).1);
         }
         Ok(Retelling { command: Some(command.clone()), ..Retelling::of(decision) })
     }
 
-    /// The command, decided again.
+    /// Decides the entry's command again on the cluster's state.
     fn anew(
         &self,
         command: &Command,
@@ -174,13 +179,14 @@ impl Case {
             };
             return nothing().doubted(Some(self.moved(false, Some(refuse(gone)))));
         };
-        // Pages go behind whatever is there.
+        // Added pages are appended to whatever the scan has now.
         if let Command::Scan(change) = &mut command
             && matches!(change.act, Act::Add(_))
         {
             change.revision = None;
         }
-        // A pause does not end before it began; and the one that the office has ended was another.
+        // A suspension cannot end before it began. If this one began later, the office resumed a different
+        // one.
         let paused = self.steps().filter(|step| step.step.kind() == StepKind::Suspend).last();
         let paused_ms =
             paused.filter(|_| self.state() == State::Suspended).map_or(0, |step| step.stamp.at_ms);
@@ -203,13 +209,14 @@ impl Case {
         }
     }
 
-    /// Somebody has taken the very same step here, and it was the last of its kind.
+    /// Returns true if the case's latest step of this kind is identical to `record` and not earlier in the
+    /// history.
     fn has_taken(&self, record: &StepRecord) -> bool {
         let last = self.steps().filter(|own| own.step.kind() == record.step.kind()).last();
         last.is_some_and(|own| own.step == record.step && own.number >= record.number)
     }
 
-    /// The entry corrects an applicant who was corrected here, too, and otherwise.
+    /// Returns true if the entry corrects an applicant who was corrected differently in the cluster.
     fn corrected_here(&self, done: &Deeds) -> bool {
         done.events.iter().any(|event| {
             let Event::ApplicantsCorrected(corrected) = event else { return false };
@@ -220,7 +227,7 @@ impl Case {
         })
     }
 
-    /// An acceptance or an issue, in a case that has moved on.
+    /// Applies an offline acceptance or hand-out to a case that has changed since.
     fn take_fact(
         &self,
         fact: &Stepped,
@@ -255,7 +262,7 @@ impl Case {
         self.expect_sound(&decision.events, told.office, true, context)?;
         if to == State::Issued {
             let (sends, timer) = self.ending(context);
-            // A case that was over has called its requests off.
+            // A case that had already ended has withdrawn its requests.
             decision.sends = if is_done(from) { Vec::new() } else { sends };
             decision.timers.extend(timer);
         } else if is_done(from) {
@@ -265,7 +272,7 @@ impl Case {
         Ok(Retelling::of(decision).doubted(leads_to(from, kind).is_empty().then(|| self.moved(true, None))))
     }
 
-    /// What the queue has answered the case in the office.
+    /// Replays an answer that the case received from its queue while offline.
     fn take_answers(&self, done: &Deeds) -> Result<Retelling<Self>, Refusal> {
         let [event] = &done.events[..] else { return Err(unsound("events")) };
         let taken = match event {
@@ -280,8 +287,9 @@ impl Case {
         Ok(Retelling::of(done_with(taken.then(|| event.clone()))))
     }
 
-    /// The office's number is on its receipt. One that the cluster gave behind the office's copy gives way, unless it was printed
-    /// too: that the case was accepted here says nothing, since that answer may never have arrived.
+    /// Applies the case number assigned offline, which is on the office's receipt. It replaces a number that
+    /// the cluster assigned after the office's replica was last updated, unless that one was printed too.
+    /// Acceptance in the cluster alone proves nothing, since its reply may never have arrived.
     fn take_number(&self, number: CaseNumber) -> Retelling<Self> {
         let given = Retelling::of(done_with(Some(Event::NumberGiven(number))));
         let Some(own) = self.root.number else { return given };
@@ -292,7 +300,7 @@ impl Case {
         } else if self.prints().any(|print| print.stamp.at_ms >= accepted_ms) {
             Retelling::nothing(None).doubted(twice(false))
         } else {
-            // From the acceptance on, the portal and notices may have named it.
+            // After acceptance, the portal and notices may have shown the old number.
 
             given.doubted(twice(true).filter(|_| self.root.due.is_some()))
         }
@@ -314,7 +322,8 @@ impl Case {
         doubt
     }
 
-    /// The case was accepted here too, for another day than the office's receipt names.
+    /// Returns a warning if the cluster also accepted the case, with a different deadline from the one on the
+    /// office's receipt.
     fn other_deadline(&self, fact: &Stepped) -> Option<Doubt> {
         let told = fact.due.as_ref().filter(|_| fact.record.step.kind() == StepKind::Accept)?;
         let own = self.root.due.as_ref()?.deadlines.ready.date;
@@ -322,7 +331,8 @@ impl Case {
             .then(|| Doubt::new(Why::TermChanged, false).with("deadline", own.to_string()))
     }
 
-    /// What the catalogue of now says against an opening or an acceptance.
+    /// Returns a warning if the current catalogue contradicts an offline opening or acceptance: the service
+    /// has ended or the deadline differs.
     fn other_world(&self, done: &Deeds, context: &Context<'_>) -> Option<Doubt> {
         let accepted =
             fact(done).filter(|fact| fact.record.to == State::Accepted).and_then(|fact| fact.due.as_ref());
@@ -340,24 +350,25 @@ impl Case {
             .then(|| Doubt::new(Why::TermChanged, true).with("deadline", now.ready.date.to_string()))
     }
 
-    /// Brings marks, timers and messages of a decision into line with what only the cluster knows.
+    /// Reconciles a replayed decision's markers, timers and messages with state that only the cluster has.
     fn in_line(
         &self,
         mut decision: Decision<Self>,
         told: &Told<'_>,
         context: &Context<'_>,
     ) -> Decision<Self> {
-        // That the work is done may be said twice, and the office's queue may not have known of the work.
+        // `CaseDone` is still sent: it is safe to repeat, and the office's queue may not have known of the
+        // assignment.
         decision.sends.retain(|send| send.target.kind != Kind::Queue || send.message == Message::CaseDone);
         if decision.events.is_empty() {
             return decision;
         }
-        // The office had no numbers left. Feeds wait for an accepted case's number.
+        // The office may have run out of case numbers, and feeds wait for an accepted case's number.
         if decision.events.iter().any(|event| matches!(event, Event::Stepped(_))) {
             decision = self.with_number(decision, context);
         }
         let age_ms = told.now_ms.saturating_sub(context.now_ms);
-        // A request has waited for the line: its time for an answer begins now.
+        // The request could not be sent while the link was down, so its expiry period starts now.
         for send in &mut decision.sends {
             if let Message::ChannelRequest(request) = &mut send.message {
                 request.expires_ms = request.expires_ms.map(|at_ms| at_ms.saturating_add(age_ms));
@@ -370,7 +381,7 @@ impl Case {
                 (&mut *event, case.place(context.catalogue, context.directory))
             {
                 let (life, due) = (stepped.life.clone(), stepped.due.clone());
-                // A term that was stopped in time has not run out, whatever was marked here since.
+                // A term that was stopped in time is not overdue, whatever the cluster has marked since.
                 let goes_on = life.state().term_runs() || life.state() == case.state();
                 let mut after = Root { life, due, marks: case.root.marks.clone(), ..Root::default() };
                 let at_ms = if goes_on { told.now_ms } else { context.now_ms };
@@ -390,7 +401,7 @@ impl Case {
             Ok(place) => {
                 terms::changes(&terms::wanted(&self.root, &place), &terms::wanted(&case.root, &place))
             }
-            // Its service is gone: the office knew the days.
+            // The service no longer exists, so use the timers that the office calculated.
             Err(_) => told.entry.timers().into_iter().filter(of_mark).collect(),
         });
         let mut decision = self.with_notices(decision, context);
