@@ -1,7 +1,8 @@
-//! An office's copy of its share: frames wait until they are level with the cluster, and then become entities.
+//! The office's replica of its share of the cluster state. Received frames are stored as pending, and applied
+//! to the entities once they have caught up with the cluster.
 //!
-//! While the office is alone they go on waiting. When it has told all, what it changed is undone and they are applied: the
-//! cluster's outcome takes the place of its own.
+//! While the office is offline, frames stay pending. When all its journal entries are synced, its local
+//! changes are undone and the frames are applied, so the cluster's results replace the local ones.
 
 use super::{
     Office,
@@ -30,17 +31,18 @@ use okno_storage::{
     state::{AppliedMark, RememberedRequest, StoredEntity},
 };
 
-/// Keys that one write undoes: bounds memory after ten days alone.
+/// The number of keys undone in one write. It bounds memory even after ten days offline.
 const UNDONE_AT_ONCE: usize = 4_096;
-/// How long a closed case stays: its last papers may still be printed.
+/// How long a closed case stays in the replica, so that its last documents can still be printed.
 const CLOSED_KEPT_MS: i64 = 2 * DAY_MS;
-/// How long entries stay that the cluster has: one that is restored from a backup is told them again.
+/// How long synced journal entries are retained, so that they can be sent again to a cluster restored from a
+/// backup.
 const TOLD_KEPT_MS: i64 = 7 * DAY_MS;
-/// Closed cases of each state, and entries, that are looked at in one tidying.
+/// The maximum number of closed cases per state, and of journal entries, examined in one cleanup.
 const TIDIED_MAX: usize = 2_048;
 
 impl Office {
-    /// Keeps a frame. Whoever calls this applies what waits once it is level.
+    /// Stores a frame as pending. The caller applies the pending frames once they have caught up.
     pub(super) fn keep(&mut self, frame: &Frame) -> Result<(), StorageError> {
         let mut batch = Batch::default();
         if frame.fresh {
@@ -59,11 +61,12 @@ impl Office {
         Ok(())
     }
 
-    /// Makes the entities the cluster's. Each write leaves what a start can go on from.
+    /// Undoes local changes and applies the pending frames, so that the entities match the cluster's. A
+    /// restart can resume after any of its writes.
     pub(super) fn swap(&mut self) -> Result<(), StorageError> {
         let index = self.saved.place.as_ref().map(|place| place.index);
         if self.saved.phase == Phase::Linked && self.saved.pending == 0 {
-            // Nothing of the office's has changed. The disk learns of the index with the next change.
+            // Nothing changed for this office. The new index is persisted with the next change.
             self.saved.copied = index;
             return Ok(());
         }
@@ -85,7 +88,7 @@ impl Office {
             self.save(batch, Sync::No)?;
         }
         let mut batch = Batch::default();
-        // Indexes go on from the cluster's, so that what is decided here is newer than what was copied.
+        // Local indexes continue from the cluster's, so local decisions are newer than replicated data.
         let mark = self.state.reader().view().mark()?;
         let mark = AppliedMark {
             index: mark.index.max(index.unwrap_or(0)) + 1,
@@ -96,7 +99,7 @@ impl Office {
         self.save(batch, Sync::No)?;
         self.world_at = mark.index;
         if directory || catalogue {
-            // Both are read with the line up, too.
+            // The catalogue and directory are also read while the link is up.
             self.env.worlds.require(self.world_at);
         }
         let batch = if directory && index.is_some() { self.strangers()? } else { Batch::default() };
@@ -130,7 +133,8 @@ impl Office {
     fn written(&self, frame: &Frame) -> Result<Batch, StorageError> {
         let mut batch = Batch::default();
         for (at, piece) in frame.pieces.iter().enumerate() {
-            // The rows that go are read from the store: of two whole pieces of an entity the later one alone is written.
+            // The rows to delete are read from the store, not the batch, so only the last full piece of an
+            // entity may be written.
             if !frame.pieces[at + 1..].iter().any(|later| later.whole && later.entity == piece.entity) {
                 self.put(piece, &mut batch)?;
             }
@@ -187,7 +191,7 @@ impl Office {
         Ok(())
     }
 
-    /// Removes the accounts of those who no longer work here.
+    /// Builds a batch that removes the accounts and signatories of people who no longer work at this office.
     fn strangers(&self) -> Result<Batch, StorageError> {
         let (world, mut batch) = (self.env.worlds.current()?, Batch::default());
         for kind in OF_PEOPLE {
@@ -200,7 +204,8 @@ impl Office {
         Ok(batch)
     }
 
-    /// Forgets a file that was stored here, once the cluster has it. Call it while calls go to the cluster.
+    /// Removes a locally stored file's entity once the cluster has the file. Call it only while calls are
+    /// routed to the cluster.
     pub fn forget_file(&mut self, id: &str) -> Result<(), StorageError> {
         let mut batch = Batch::default();
         if let Ok(entity) = EntityKey::parse(&format!("{}/{id}", Kind::File.name())) {
@@ -209,7 +214,7 @@ impl Office {
         self.engine.write(batch, Sync::No)
     }
 
-    /// Removes what is no longer needed: closed cases, old requests, entries that the cluster has had for long.
+    /// Removes expired data: closed cases, old request records and journal entries that were synced long ago.
     pub(super) fn tidy(&mut self, now_ms: i64) -> Result<(), StorageError> {
         let (view, mut batch) = (self.state.reader().view(), Batch::default());
         for state in CLOSED {
@@ -236,7 +241,7 @@ impl Office {
     }
 }
 
-/// Empties the copy. Files stay: the cluster may not have them yet.
+/// Builds a batch that clears the replica. Files are retained, because the cluster may not have them yet.
 fn emptied() -> Batch {
     let (mut batch, (files, behind)) = (Batch::default(), keys::kind_range(Kind::File.name()));
     batch.delete_range(Cf::Entity, Vec::new(), files);
@@ -251,7 +256,7 @@ fn row_key(row: &Row, entity: &EntityKey) -> Vec<u8> {
     keys::row(row.table.number(), &row.key, entity)
 }
 
-/// The rows by which an entity is found.
+/// Computes an entity's index rows.
 fn rows_of(stored: &StoredEntity) -> Result<Vec<Row>, StorageError> {
     let names = stored.parts.iter().filter(|(name, _)| name.as_ref() != TIMERS_PART);
     let names: Vec<_> =

@@ -1,7 +1,10 @@
-//! Deciding alone: the cluster's own cells and apply, one command after the other, with an entry of the journal for each commit.
+//! Offline decisions. The office runs the same cells and apply code as the cluster, one command at a time,
+//! and writes a journal entry for each commit that must be synced.
 //!
-//! Invariants: a commit and its entry are one write; a caller is answered after its commit and all that followed from it here are
-//! on the disk; nothing is decided for another office.
+//! Invariants:
+//! - A commit and its journal entry are written atomically.
+//! - A caller gets its response only after the commit and all its local follow-up commits are on disk.
+//! - Nothing is decided for another office.
 
 use super::{
     DECIDED, Now, Office, Route,
@@ -42,14 +45,15 @@ use okno_storage::{
 };
 use std::sync::Arc;
 
-/// A request id made up to this long after the cluster was last heard may have reached it: clocks differ.
+/// A request whose id was created up to this long after the last contact may still have reached the cluster,
+/// because clocks differ.
 const CROSSED_WITHIN_MS: i64 = 10 * MINUTE_MS;
-/// How old the time that readers see may be.
+/// The maximum age of the time that readers see.
 const TIME_EVERY_MS: i64 = 30_000;
-/// Messages read at a time.
+/// The number of outbox messages read at a time.
 const PAGE: usize = 256;
 
-/// What a cell has proposed, with the entry for it.
+/// A commit proposed by a cell, with its encoding and its journal entry.
 struct Proposal {
     commit: Commit,
     data: Bytes,
@@ -57,8 +61,8 @@ struct Proposal {
 }
 
 impl Office {
-    /// Decides a command. What needs others is refused as `LINE_NEEDED`; unless the route is [`Route::Here`], nothing is applied.
-    /// An error is the disk's, and final.
+    /// Decides a command offline. A command that needs the cluster is refused with `LINE_NEEDED`. Nothing is
+    /// applied unless the route is [`Route::Here`]. `Err` is a fatal disk error.
     pub fn call(&mut self, call: Call, now: Now) -> Result<CallResult, StorageError> {
         let kind = call.target.kind;
         let answer = self.answer(call, now)?;
@@ -96,7 +100,7 @@ impl Office {
         use account::Command::{Fail, SignIn, SignOut, Use};
         match command {
             AnyCommand::Case(case::Command::Open(opening)) => opening.office == *self.office,
-            // The copy has no cases of others, and no accounts of theirs.
+            // The replica contains no cases or accounts of other offices.
             AnyCommand::Case(_) | AnyCommand::File(_) => true,
             AnyCommand::Account(command) => {
                 matches!(command, SignIn(_) | SignOut { .. } | Use { .. } | Fail { .. })
@@ -109,14 +113,15 @@ impl Office {
         }
     }
 
-    /// The line has lapsed: from now on the office decides.
+    /// Switches to offline mode after the link has timed out, so that the office decides commands itself.
     pub(super) fn go_alone(&mut self, now: Now) -> Result<(), StorageError> {
         (self.saved.phase, self.saved.alone_ms) = (Phase::Alone, self.saved.heard_ms);
         self.resume()?;
         if self.route(now) != Route::Here {
             return self.save(Batch::default(), Sync::Yes);
         }
-        // The copy may be of a moment at which the cluster held the queue's timers: this sets them all anew.
+        // The replica may date from a moment when the cluster had suspended the queue's timers. This message
+        // sets them all again.
         let (from, to) = (self.own(Kind::Outpost)?, self.own(Kind::Queue)?);
         let now_ms = self.stamp(now);
         let commit = self.bare(from, CommitId::NONE, now_ms);
@@ -126,7 +131,8 @@ impl Office {
         self.publish()
     }
 
-    /// Reads what was written beside apply, and finds the messages that a crash has left.
+    /// Reloads the state that was written outside apply, and queues the local messages that a crash left
+    /// undelivered.
     pub(super) fn resume(&mut self) -> Result<(), StorageError> {
         self.state.reload()?;
         self.env.worlds.require(self.world_at);
@@ -142,7 +148,8 @@ impl Office {
         Ok(())
     }
 
-    /// Fires the queue's timers. Those of cases are told, and fire in the cluster: what they do needs others.
+    /// Fires the queue's due timers. Case timers are synced and fire in the cluster, because their actions
+    /// need other entities.
     pub(super) fn fire(&mut self, now: Now) -> Result<(), StorageError> {
         let now_ms = self.stamp(now);
         self.deliver(now_ms)?;
@@ -160,7 +167,7 @@ impl Office {
         self.publish()
     }
 
-    /// Delivers what cases and the queue tell each other. A chain ends within the cell's bound of hops.
+    /// Delivers pending messages between cases and the queue. The cell's hop limit bounds every chain.
     fn deliver(&mut self, now_ms: i64) -> Result<(), StorageError> {
         while let Some(message) = self.messages.pop_front() {
             if codec::decode(What::Message, &message.record) == Ok(DomainMessage::NumberWanted) {
@@ -172,7 +179,8 @@ impl Office {
         Ok(())
     }
 
-    /// The cluster goes on giving the queue's numbers to the portal's cases; the office has blocks of its own.
+    /// Responds to a request for a case number from the office's own blocks. The queue's numbers cannot be
+    /// used, because the cluster continues to issue them for portal cases.
     fn give_number(&mut self, wanted: &Message, now_ms: i64) -> Result<(), StorageError> {
         let Some(base) = self.with_queue(|_, queue| Ok(queue.head()))? else { return Ok(()) };
         let next = self.free_numbers().next().map(|(series, places)| (series, places.start));
@@ -194,7 +202,8 @@ impl Office {
         self.apply(&commit, Beside::default()).map(drop)
     }
 
-    /// Series and places of the case numbers at hand, in the order in which they are given.
+    /// Returns the unused case numbers as a series and a range of positions, in the order in which they are
+    /// issued.
     pub(super) fn free_numbers(&self) -> impl Iterator<Item = (u64, std::ops::Range<u64>)> {
         let next = self.saved.number;
         let left = self.saved.blocks.iter().filter(move |block| (block.series, block.to) > next);
@@ -230,7 +239,8 @@ impl Office {
         self.load::<E>(this)?.map(|mut cell| self.run(&mut cell, input)).transpose()
     }
 
-    /// The queue stays in memory, because it is large. `None`: it cannot be loaded.
+    /// Runs a closure on the queue's cell, which is cached because it is large. Returns `None` if the queue
+    /// cannot be loaded.
     fn with_queue<T>(
         &mut self,
         with: impl FnOnce(&mut Self, &mut Cell<Queue>) -> Result<T, StorageError>,
@@ -253,7 +263,7 @@ impl Office {
         };
         let footing = cell.state().footing(command);
         let output = cell.handle(input, &self.env);
-        // Unless its proposal is applied, the cell is ahead of the disk.
+        // The cell is ahead of the disk until its proposal is applied.
         self.spoiled = !matches!(output, CellOutput::Refused { spoiled: false, .. });
         let (data, reply) = match output {
             CellOutput::Proposed { data, reply, .. } => (data, reply),
@@ -276,7 +286,8 @@ impl Office {
         Ok(Answer::Done { reply, index })
     }
 
-    /// `None`: there is nothing to tell. A file is told by its bytes.
+    /// Builds the journal entry for a commit, or `None` if there is nothing to sync. Files are synced by
+    /// uploading their bytes.
     fn entry_of<E: Registered>(&self, commit: &Commit, work: &Work) -> Result<Option<Entry>, StorageError> {
         let from_outpost =
             matches!(work, Work::Message(message) if message.key.source.kind() == Kind::Outpost.name());
@@ -330,7 +341,8 @@ impl Office {
         }))
     }
 
-    /// `None`: its entry could not be told.
+    /// Applies a commit together with its journal entry and returns its index. Returns `None` if the entry
+    /// cannot be encoded or is too large to sync.
     fn write_down(
         &mut self,
         Proposal { commit, data, entry }: Proposal,
@@ -395,7 +407,7 @@ impl Office {
         Ok(index)
     }
 
-    /// Syncs what was applied, and then tells those who watch.
+    /// Syncs the applied commits to disk and then notifies watchers.
     fn publish(&mut self) -> Result<(), StorageError> {
         if !self.unpublished.is_empty() && !planted::is(Mutant::SkipOfficeFsync) {
             self.save(Batch::default(), Sync::Yes)?;
@@ -407,7 +419,8 @@ impl Office {
     }
 }
 
-/// Is it delivered in the office? All others wait in an entry.
+/// Returns true if the message is delivered within the office. Any other travels to the cluster in a journal
+/// entry.
 fn is_near(key: &MessageKey) -> bool {
     matches!((key.source.kind(), key.target.kind()), ("case" | "outpost", "queue") | ("queue", "case"))
 }

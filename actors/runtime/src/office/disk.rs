@@ -1,12 +1,13 @@
-//! What an office's machine keeps beside the entities, in the family `log`, which it has no other use for.
+//! The data that an office server stores besides entities. It uses the `log` column family, since an office
+//! has no raft log.
 //!
 //! | key | value |
 //! |---|---|
 //! | `s` | [`Saved`] |
-//! | `j sequence` | things so far (8 bytes), an entry of the journal |
-//! | `p number` | a frame that is not applied yet |
-//! | `u family key` | what the key held before the office changed it alone: `0`, or `1` and the value |
-//! | `n space key` | a note of the program's |
+//! | `j sequence` | the running count of user actions (8 bytes), then a journal entry |
+//! | `p number` | a pending frame |
+//! | `u family key` | the key's value before it was changed offline: `0` if absent, or `1` and the value |
+//! | `n space key` | an application record ([`Notes`]) |
 
 use super::wire::{self, Place};
 use crate::codec::CodecError;
@@ -27,49 +28,51 @@ pub(super) const JOURNAL: u8 = b'j';
 pub(super) const PENDING: u8 = b'p';
 pub(super) const UNDO: u8 = b'u';
 const NOTE: u8 = b'n';
-/// First byte of [`Saved`] and of a pending frame. A new form gets a new number, and the old ones stay readable.
+/// The format byte that starts [`Saved`] and each pending frame. A new format gets a new number, and old ones
+/// stay readable.
 const FORM: u8 = 1;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) enum Phase {
-    /// The entities are the cluster's, as of `copied`.
+    /// The entities match the cluster's as of index `copied`.
     #[default]
     Linked,
-    /// They have what the office has decided on top.
+    /// The office is offline, and the entities include its local decisions.
     Alone,
-    /// They are on the way to `Linked`, which a start completes.
+    /// The entities are being brought back to `Linked`. A restart completes the transition.
     Swapping,
 }
 
-/// What a start goes on from.
+/// The office server's persistent state, from which a restart resumes.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct Saved {
     pub phase: Phase,
-    /// How far frames were fetched, and the number of the next one to wait.
+    /// The position up to which frames have been fetched. `pending` is the number of the next pending frame.
     pub place: Option<Place>,
     pub pending: u64,
-    /// Index as of which the entities are the cluster's; `None`: they are not all there.
+    /// The cluster index that the entities reflect, or `None` if the replica is incomplete.
     pub copied: Option<u64>,
     /// The cluster's generation and feature level, as of the last frame fetched.
     pub origin: u64,
     pub level: u32,
-    /// The cluster's time when it was heard last, and when the office was left alone.
+    /// The cluster's time at the last contact. `alone_ms` is its value when the office went offline.
     pub heard_ms: i64,
     pub alone_ms: i64,
-    /// What the cluster's clock was ahead of this machine's.
+    /// The cluster's clock minus this server's clock, at the last contact.
     pub offset_ms: i64,
-    /// Time of the last entry.
+    /// The timestamp of the last journal entry.
     pub stamp_ms: i64,
-    /// Sequences: of the last entry, of the last that the cluster has, and of the last that was removed.
+    /// The sequence number of the last journal entry written. The next two fields hold those of the last
+    /// entry synced and the last removed.
     pub written: u64,
     pub told: u64,
     pub removed: u64,
-    /// Entries so far that people count as something done.
+    /// The running count of journal entries that are user actions on a case or the queue.
     pub things: u64,
     pub blocks: Vec<Block>,
-    /// Series and place below which no case number is given.
+    /// The series and position of the next case number. No lower number is ever issued.
     pub number: (u64, u64),
-    /// The cluster's last word was that this is not the office's machine.
+    /// True if the cluster last reported that this is not the office's active server.
     pub fenced: bool,
 }
 
@@ -95,7 +98,7 @@ pub(super) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, 
     }
 }
 
-/// Keys and values in `[from, to)`, at most `limit`.
+/// Returns up to `limit` keys and values in `[from, to)` of the `log` column family.
 pub(super) fn rows(
     read: &dyn Read,
     from: &[u8],
@@ -111,12 +114,14 @@ pub(super) fn rows(
     Ok(found)
 }
 
-/// What the program keeps for itself under the same key as everything else. Cheap to clone; it needs no lock.
+/// A key-value store for the office program's own records, encrypted with the same key as all other data. It
+/// is cheap to clone and needs no lock.
 #[derive(Clone)]
 pub struct Notes(pub(super) Arc<dyn Engine>);
 
 impl Notes {
-    /// Sets a note of a space, or with `None` removes it. Each user has a space of its own, below 255.
+    /// Sets a record, or removes it if `value` is `None`. Each component uses its own `space`, which must be
+    /// below 255.
     pub fn put(&self, space: u8, key: &[u8], value: Option<&[u8]>, sync: Sync) -> Result<(), StorageError> {
         let (mut batch, key) = (Batch::default(), [&[NOTE, space], key].concat());
         match value {
@@ -130,7 +135,7 @@ impl Notes {
         self.0.get(Cf::Log, &[&[NOTE, space], key].concat())
     }
 
-    /// Notes of a space from a key on, in the order of their keys, at most `limit`.
+    /// Lists up to `limit` records of a space in key order, starting at `from`.
     pub fn list(&self, space: u8, from: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Bytes)>, StorageError> {
         let found =
             rows(&*self.0, &[&[NOTE, space], from].concat(), &[NOTE, space.saturating_add(1)], limit)?;
@@ -138,15 +143,15 @@ impl Notes {
     }
 }
 
-/// What goes into the next batch of apply.
+/// Extra writes to add atomically to apply's next batch.
 #[derive(Default)]
 pub(super) struct Beside {
     pub batch: Batch,
-    /// What the batch changes of entities is undone when the line is back.
+    /// True if the batch's entity changes need undo records, so that they can be reverted after reconnection.
     pub undone: bool,
 }
 
-/// The engine as apply sees it: a commit, its entry and what undoes it are one write.
+/// An engine wrapper for apply that writes a commit, its journal entry and its undo records in one batch.
 pub(super) struct Recorder {
     pub inner: Arc<dyn Engine>,
     pub beside: Mutex<Beside>,
@@ -170,7 +175,7 @@ impl Engine for Recorder {
         let before = self.inner.view();
         for op in batch.ops.iter().filter(|_| undone) {
             let (BatchOp::Put(cf, key, _) | BatchOp::Delete(cf, key)) = op else { continue };
-            // The other families and the journal's index are emptied.
+            // The other column families and the journal index need no undo records, because undo clears them.
             if *cf == Cf::Entity || (*cf == Cf::Row && !key.starts_with(&keys::TABLE_RESERVED.to_be_bytes()))
             {
                 let undo = [&[UNDO, *cf as u8], key.as_slice()].concat();

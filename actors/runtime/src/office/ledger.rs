@@ -1,7 +1,10 @@
-//! The leases of offices' machines, as the leader counts them. Pure: what was heard and the time go in, who is silent comes out.
+//! The leader's leases for office servers. The code is pure: it takes contact reports and the time, and
+//! returns the offices that have fallen silent.
 //!
-//! Invariants: a machine gets a full lease when the ledger first expects it, so from every new leader and after every reunion;
-//! a ledger not looked at for [`LOOK_WITHIN_MS`] may have missed reports, and grants all leases anew.
+//! Invariants:
+//! - A server gets a full lease when the ledger first expects it, that is, from every new leader and after
+//!   every reconnection.
+//! - A ledger that was not polled for [`LOOK_WITHIN_MS`] may have missed reports, so it renews all leases.
 
 use super::LEASE_MS;
 use crate::attendance::LOOK_WITHIN_MS;
@@ -9,7 +12,7 @@ use okno_domain::outpost::{Command, Keeping, Outpost};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// A node's word that it has heard a machine in charge.
+/// A node's report that it had contact with an office's active server `ago_ms` ago.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heard {
     pub office: String,
@@ -24,7 +27,8 @@ struct Lease {
     heard_ms: u64,
 }
 
-/// Times are monotonic, in milliseconds. It holds the offices of the last look, and no others.
+/// The leader's table of office server leases. It holds only the offices seen in the last poll. Times are
+/// monotonic milliseconds.
 #[derive(Debug, Default)]
 pub struct Ledger {
     term: u64,
@@ -33,7 +37,8 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// A machine that is not expected gets its full lease when it is.
+    /// Renews an office's lease from a contact report. A server without a lease is ignored; it gets a full
+    /// one once it is expected.
     pub fn hear(&mut self, heard: &Heard, now_ms: u64) {
         let lease = self.leases.get_mut(&heard.office).filter(|lease| lease.generation == heard.generation);
         if let Some(lease) = lease {
@@ -41,8 +46,9 @@ impl Ledger {
         }
     }
 
-    /// The leader of `term` looks at all outposts, about twice a second. Returns the commands for those whose machine is
-    /// silent, by office, again and again until they have applied. `wall_ms` is since the Unix epoch.
+    /// Checks the leases of all offices. The leader of `term` calls it about twice a second. Returns a
+    /// `Lapse` command with the office code for each silent server, and repeats it until it is applied.
+    /// `wall_ms` is Unix time.
     pub fn look<'a>(
         &mut self,
         term: u64,
@@ -57,7 +63,7 @@ impl Ledger {
         (self.term, self.looked_ms) = (term, now_ms);
         let mut lapses = Vec::new();
         for outpost in outposts.into_iter().filter(|outpost| outpost.head().keeping == Keeping::Cluster) {
-            // One that has only joined has no copy, and could not keep the hall.
+            // A server that has only joined has no replica yet, so it could not run the hall.
             let Some(machine) = outpost.in_charge().filter(|machine| machine.knows != 0) else { continue };
             let (generation, reunions) = (machine.generation, outpost.head().reunions);
             let lease = before
@@ -102,7 +108,7 @@ mod tests {
         Outpost::load("tikhaya", root, vec![(String::new(), Part::Machine(machine.into()))])
     }
 
-    /// When the first lapse comes, with a look every 500 ms.
+    /// Polls every 500 ms and returns the time of the first `Lapse` command.
     fn lapses_at(ledger: &mut Ledger, term: u64, outpost: &Outpost, from_ms: u64) -> Option<u64> {
         (from_ms..from_ms + 20_000).step_by(500).find(|now| !ledger.look(term, [outpost], *now, 0).is_empty())
     }

@@ -1,6 +1,8 @@
-//! The line as an office counts it: what to ask next, when it is alone, and when calls go to the cluster again.
+//! The office's side of the link to the cluster. It decides which request to send next, when the office goes
+//! offline, and when calls return to the cluster.
 //!
-//! Safety rests on no clock here. An office that goes alone too early only has more to tell.
+//! Safety does not depend on clocks here: an office that goes offline too early only has more entries to
+//! sync.
 
 use super::{
     Now, Office,
@@ -20,75 +22,82 @@ use okno_storage::{
 };
 use std::sync::Arc;
 
-/// How long a node holds back an answer without news.
+/// How long a node delays its response to a pull when there are no changes (long polling).
 pub const PULL_WAIT_MS: u64 = 400;
-/// Silence after which an office is alone: longer than an election, and a second short of the 3 s that a clerk may wait.
+/// The silence after which an office goes offline. It is longer than an election, and one second less than
+/// the 3 s that a clerk may have to wait.
 pub const SILENT_MS: u64 = 2_000;
-/// Silence after which the leader counts an office as alone. Later than the office, which says so itself when it tells.
+/// The silence after which the leader considers an office offline. It is longer than the office's own
+/// timeout; an office that went offline earlier reports that when it syncs.
 pub const LEASE_MS: u64 = 5_000;
-/// How long calls wait for a reunion before the office goes on alone, and how long it then stays so.
+/// How long calls are held during a reconnection. If it has not completed by then, the office stays offline
+/// for the same time before it tries again.
 const HOLD_MS: u64 = 5_000;
-/// Entries that may be untold when calls begin to wait: one telling.
+/// The maximum number of unsynced entries at which the office starts to hold calls for a reconnection. They
+/// fit in one sync batch.
 const LAST_ENTRIES: u64 = 64;
-/// Bytes at which a telling ends.
+/// The size limit of a sync batch, in bytes.
 const TELLING_BYTES: usize = 64 * 1024;
-/// Clocks that differ by less are taken to agree: an answer's way is in the difference.
+/// Clocks that differ by less than this count as equal, because the difference includes the response's
+/// transit time.
 const SAME_TIME_MS: i64 = 2_000;
 
-/// Where a call goes.
+/// The destination of a call made at an office server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Route {
     Cluster,
-    /// To the office's own services.
+    /// The office is offline, and its local services handle the call.
     Here,
-    /// Nowhere yet: ask again in a moment. It lasts some round trips, and five seconds at most.
+    /// A reconnection is in progress, so retry shortly. It takes a few round trips and at most five seconds.
     Wait,
-    /// Nowhere: this is not the office's machine.
+    /// The call is rejected, because this is not the office's active server.
     Fenced,
-    /// Nowhere: the cluster has not been heard for ten days.
+    /// The call is rejected, because there has been no contact with the cluster for ten days.
     TooLong,
 }
 
-/// How an office gets on, for its pages and its figures.
+/// The status of an office server, for its web pages and metrics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
     pub route: Route,
-    /// Since when it is alone, milliseconds since the Unix epoch.
+    /// The time at which the office went offline, in Unix milliseconds, or `None` if it is online.
     pub alone_since_ms: Option<i64>,
-    /// The cluster was heard within [`SILENT_MS`].
+    /// True if the cluster has responded within [`SILENT_MS`].
     pub line_up: bool,
-    /// The copy is whole: it could work alone.
+    /// True if the replica is complete, so that the office can work offline.
     pub ready: bool,
-    /// The cluster writes forms that this program cannot read. Until it is replaced, the office only passes calls through.
+    /// True if the cluster writes formats that this program cannot read. Until it is upgraded, the office
+    /// server only proxies calls.
     pub outdated: bool,
-    /// Entries that the cluster does not have, and those of them that are somebody's step with a case or in the hall.
+    /// The number of journal entries not yet synced. `things` counts those that are user actions on a case or
+    /// the queue.
     pub untold: u64,
     pub things: u64,
-    /// Case numbers at hand.
+    /// The number of unused case numbers in the office's blocks.
     pub numbers: u64,
-    /// As the cluster said last.
+    /// The number of open tasks, as last reported by the cluster.
     pub tasks_open: u32,
 }
 
-/// What the program forgets when it ends.
+/// The in-memory state of the link. It is lost on restart.
 #[derive(Debug, Default)]
 pub(super) struct Line {
-    /// On the steady clock: the last good answer or byte of one, or else the start.
+    /// The monotonic time of the last valid response or received bytes; initially the start time.
     alive_ms: u64,
     standing: Option<Standing>,
     attached: bool,
-    /// The last frame was level, and no long telling has followed it.
+    /// True if the last frame had caught up with the cluster and no long sync has followed it.
     level: bool,
-    /// The last telling brought nothing.
+    /// True if the last sync request made no progress.
     stalled: bool,
     telling: bool,
-    /// Calls wait until then.
+    /// Calls are held until this time while a reconnection completes.
     held_until_ms: Option<u64>,
-    /// No reunion is tried before then.
+    /// No reconnection is attempted before this time.
     rests_until_ms: u64,
-    /// The last stamp, and the steady clock then.
+    /// The last timestamp issued, and the monotonic time at which it was issued.
     stamped: Option<(i64, u64)>,
-    /// The cluster's time when the disk was last told it, and when it was last tidied.
+    /// The cluster's time when the state was last saved. `tidied_ms` is its time at the last cleanup.
     noted_ms: i64,
     tidied_ms: i64,
 }
@@ -100,7 +109,7 @@ impl Line {
 }
 
 impl Office {
-    /// Where calls go now. Call [`Office::tick`] first.
+    /// Returns the current destination for calls. Call [`Office::tick`] first.
     pub fn route(&self, now: Now) -> Route {
         match self.saved.phase {
             _ if self.saved.fenced => Route::Fenced,
@@ -111,19 +120,20 @@ impl Office {
         }
     }
 
-    /// May an answer leave that the cluster gave at this index? Nobody is shown what the office would not know if the line broke
-    /// now. If the route is [`Route::Here`] before that, the call is to be made again, here.
+    /// Returns true if a response that the cluster gave at `index` may be passed on to the client. A client
+    /// must never see a result that the replica would lack if the link failed now. If the route becomes
+    /// [`Route::Here`] first, repeat the call locally.
     pub fn has_copied(&self, index: u64) -> bool {
         let index = if planted::is(Mutant::AnswerBeforeCopy) { 0 } else { index };
         self.saved.phase == Phase::Linked && self.saved.copied.is_none_or(|copied| copied >= index)
     }
 
-    /// The copy is whole: it could work alone.
+    /// Returns true if the replica is complete, so that the office can work offline.
     pub const fn is_ready(&self) -> bool {
         self.saved.copied.is_some()
     }
 
-    /// An error is the disk's, and final; so it is for all that follows.
+    /// Returns the office's status. In this and the following methods, `Err` is a fatal disk error.
     pub fn status(&self, now: Now) -> Result<Status, StorageError> {
         let saved = &self.saved;
         let before =
@@ -141,7 +151,7 @@ impl Office {
         })
     }
 
-    /// Lets time pass: ends a lease, fires timers. Call it every 100 ms or so.
+    /// Advances time: goes offline if the link has timed out, and fires timers. Call it about every 100 ms.
     pub fn tick(&mut self, now: Now) -> Result<(), StorageError> {
         let silent = self.is_silent(now);
         if self.line.held_until_ms.take_if(|until_ms| silent || now.steady_ms >= *until_ms).is_some() {
@@ -154,13 +164,15 @@ impl Office {
         if self.route(now) == Route::Here { self.fire(now) } else { Ok(()) }
     }
 
-    /// Bytes of an answer are arriving. A long one on a narrow line is no silence.
+    /// Records that response bytes are arriving, so that a long response on a slow link does not count as
+    /// silence.
     pub fn hears(&mut self, now: Now) {
         self.line.alive_ms = now.steady_ms;
     }
 
-    /// The next ask, encoded. Its answer goes to [`Office::heard`]; after none, ask again. Pause for a second first while the
-    /// route is [`Route::Fenced`] and nothing is untold.
+    /// Returns the next encoded request to the cluster. Pass its response to [`Office::heard`], or call this
+    /// again if none arrives. Wait a second first if the route is [`Route::Fenced`] and all entries are
+    /// synced.
     pub fn ask(&mut self, now: Now) -> Result<bytes::Bytes, StorageError> {
         let ask = self.choose(now)?;
         self.line.telling = matches!(ask, Ask::Tell(_));
@@ -201,7 +213,7 @@ impl Office {
         Ok(Ask::Pull { pass, place, wait: !held && (self.line.level || !apart) })
     }
 
-    /// Takes in the answer to the last ask.
+    /// Processes the response to the last request.
     pub fn heard(
         &mut self,
         Said { mut standing, mut frame, .. }: Said,
@@ -209,13 +221,14 @@ impl Office {
     ) -> Result<(), StorageError> {
         let newer = |known: &Standing| (known.origin, known.index) > (standing.origin, standing.index);
         if self.line.standing.as_ref().is_some_and(newer) {
-            // Of a node that lags.
+            // The response comes from a lagging node.
             return Ok(());
         }
         if standing.verdict == Verdict::InCharge
             && standing.told.is_some_and(|told| told > self.saved.written)
         {
-            // An old image that goes on under the same start: what it wrote next would count as told.
+            // This server was restored from an old image and kept its start id. Its next entries would be
+            // mistaken for synced ones.
             (standing.verdict, frame) = (Verdict::Fenced, None);
         }
         let before = self.saved.clone();
@@ -243,7 +256,7 @@ impl Office {
             && self.saved.phase == Phase::Linked
             && self.saved.copied.is_some()
         {
-            // The cluster was restored, and lacks what it had been told.
+            // The cluster was restored from a backup and lacks entries that had been synced.
             self.go_alone(now)?;
         }
         match frame {
@@ -259,7 +272,7 @@ impl Office {
         saved.offset_ms = if offset_ms.abs() < SAME_TIME_MS { 0 } else { offset_ms };
         saved.heard_ms = standing.now_ms;
         if saved.stamp_ms.max(counted_ms) > standing.now_ms + MINUTE_MS {
-            // The machine's clock had run ahead.
+            // This server's clock had run ahead.
             (saved.stamp_ms, self.line.stamped) = (standing.now_ms, None);
         }
         saved.told = standing.told.map_or(saved.told, |told| told.clamp(saved.removed, saved.written));
@@ -277,7 +290,8 @@ impl Office {
         if !outdated {
             self.keep(frame)?;
         } else if self.saved.phase == Phase::Linked {
-            // Its place goes on, so that the share is not fetched again and again. A newer program begins anew.
+            // Advance the position anyway, so that the share is not fetched repeatedly. An upgraded program
+            // starts from scratch.
             self.forget_copy()?;
             self.saved.place = Some(frame.place.clone());
         }
@@ -316,23 +330,24 @@ impl Office {
         now.steady_ms.saturating_sub(self.line.alive_ms) >= SILENT_MS
     }
 
-    /// The cluster's time as far as the machine can tell, milliseconds since the Unix epoch. It goes on when the machine's
+    /// Estimates the cluster's time, in Unix milliseconds. The estimate keeps advancing even if the server's
     /// clock is set back.
     pub fn time(&self, now: Now) -> i64 {
         let clock_ms = now.wall_ms + self.offset(now);
         let floor_ms = self.saved.stamp_ms.max(self.saved.heard_ms);
-        // Only then: two clocks of one machine drift apart a little.
+        // Use the monotonic estimate only if it is clearly ahead, because a host's two clocks drift slightly.
         let steady_ms = self.counted(now).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
         steady_ms.unwrap_or(clock_ms).max(floor_ms)
     }
 
-    /// The last stamp with what the steady clock has counted since.
+    /// Returns the last timestamp plus the monotonic time elapsed since.
     fn counted(&self, now: Now) -> Option<i64> {
         let (stamp_ms, steady_ms) = self.line.stamped?;
         Some(stamp_ms.saturating_add_unsigned(now.steady_ms.saturating_sub(steady_ms)))
     }
 
-    /// What is added to the machine's clock: nothing, once somebody has set a wrong one right.
+    /// Returns the correction to add to the server's clock. It becomes 0 once somebody has corrected a wrong
+    /// clock.
     fn offset(&self, now: Now) -> i64 {
         let near = |counted_ms: i64| counted_ms.abs_diff(now.wall_ms) < MINUTE_MS.unsigned_abs();
         let set_right = self.saved.offset_ms.abs() > 2 * MINUTE_MS && self.counted(now).is_some_and(near);
@@ -346,7 +361,7 @@ impl Office {
         stamp_ms
     }
 
-    /// An entry of the journal, and its size in bytes.
+    /// Reads a journal entry and returns its size in bytes with it.
     pub(super) fn entry(&self, sequence: u64) -> Result<Option<(usize, Entry)>, StorageError> {
         let Some(row) = self.engine.get(Cf::Log, &disk::key(JOURNAL, sequence))? else { return Ok(None) };
         let entry =
@@ -354,7 +369,7 @@ impl Office {
         Ok(Some((row.len(), entry)))
     }
 
-    /// The next entries that the cluster does not have: one telling.
+    /// Returns the next batch of unsynced journal entries.
     pub fn untold(&self) -> Result<Vec<Arc<Entry>>, StorageError> {
         let (mut entries, mut bytes) = (Vec::new(), 0);
         for sequence in (self.saved.told + 1..=self.saved.written).take(ENTRIES_MAX) {
@@ -372,7 +387,7 @@ impl Office {
         Ok(entries)
     }
 
-    /// Things that were done before an entry.
+    /// Returns the running count of user actions before the entry `sequence`.
     fn things_before(&self, sequence: u64) -> Result<u64, StorageError> {
         let row = self.engine.get(Cf::Log, &disk::key(JOURNAL, sequence.max(self.saved.removed + 2) - 1))?;
         let counted =

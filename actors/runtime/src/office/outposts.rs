@@ -1,4 +1,5 @@
-//! Reads of outposts at a node. Tasks are large and may be thousands, so they are read apart, by pages.
+//! A node's reads of office sync state. Tasks are large and may number in the thousands, so they are read
+//! separately, in pages.
 
 use crate::{
     codec::{self, What},
@@ -13,7 +14,7 @@ use okno_domain::{
 use okno_storage::error::StorageError;
 use std::sync::Arc;
 
-/// Outposts that are listed: far more than a region has offices.
+/// The maximum number of offices listed, far more than a region has.
 const OUTPOSTS_MAX: usize = 10_000;
 
 fn this(office: &str) -> EntityRef {
@@ -21,7 +22,7 @@ fn this(office: &str) -> EntityRef {
 }
 
 impl Snapshot {
-    /// An office's outpost without its tasks; an empty one if it never had a machine.
+    /// Loads an office's sync state without its tasks. It is empty if the office has never had a server.
     pub fn outpost(&self, office: &str) -> Result<Outpost, StorageError> {
         let (from, to) = Outpost::MACHINES;
         let loaded =
@@ -29,7 +30,7 @@ impl Snapshot {
         Ok(loaded.map_or_else(|| Outpost::empty(office), |(outpost, _)| outpost))
     }
 
-    /// The same of all offices that have or had a machine.
+    /// Loads the sync state, without tasks, of every office that has or had a server.
     pub fn outposts(&self) -> Result<Vec<Outpost>, StorageError> {
         let keys = self.view.entities(Kind::Outpost.name(), None, OUTPOSTS_MAX)?;
         let mut outposts = keys.iter().map(|key| self.outpost(key.id())).collect::<Result<Vec<_>, _>>()?;
@@ -38,7 +39,7 @@ impl Snapshot {
         Ok(outposts)
     }
 
-    /// At most `limit` open tasks of an office behind the number `after`, oldest first.
+    /// Returns up to `limit` open tasks of an office with numbers above `after`, oldest first.
     pub fn office_tasks(
         &self,
         office: &str,

@@ -1,8 +1,9 @@
-//! The cluster's side of the line: what an office is told of itself, and its share of the state. It reads one view and keeps
-//! nothing of a machine, so any node answers any ask.
+//! The cluster's side of the office link. It builds an office's sync status and the frames of its share, the
+//! part of the state that the office replicates. It reads one view and holds no per-server state, so any node
+//! can serve any request.
 //!
-//! Frames carry state, not events. So a change that is sent twice does no harm, and the first fetch needs no snapshot: what
-//! changes during it comes again from the journal.
+//! Frames carry state, not events, so sending a change twice is harmless. For the same reason the initial
+//! fetch needs no snapshot: whatever changes during it is sent again from the journal.
 
 use super::wire::{Answered, Ask, Filling, Frame, Piece, Place, Said, Standing};
 use crate::{
@@ -34,25 +35,26 @@ use okno_storage::{
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Bytes at which a frame ends; packed, they take under a second at 256 kbit/s.
+/// The size limit of a frame, in bytes. Compressed, it takes under a second at 256 kbit/s.
 const FRAME_BYTES: usize = 96 * 1024;
-/// What a changed part is taken to weigh before it is read.
+/// The estimated size of a changed part, used before the part is read.
 const PART_BYTES: usize = 256;
-/// Parts of a large entity in one piece of the first fetch.
+/// The number of parts of a large entity in one piece of the initial fetch.
 const PARTS_AT_ONCE: usize = 128;
-/// Journal rows or entities looked at for one frame: some tens of milliseconds.
+/// The maximum number of journal rows or entities scanned for one frame (some tens of milliseconds).
 const LOOKS_MAX: usize = 32_768;
 const PAGE: usize = 512;
-/// Pages of the journal whose requests come with a first fetch, as far as one frame holds them: a minute of a busy region.
+/// The number of recent journal pages whose requests are sent with an initial fetch, as far as one frame
+/// allows. It covers about a minute in a busy region.
 const LAST_PAGES: usize = 16;
-/// A copy that is more entries behind is fetched anew: that is quicker.
+/// A replica that lags by more entries than this is fetched from scratch, which is faster.
 const BEHIND_MAX: u64 = 4_000_000;
-/// Cases whose office is remembered.
+/// The capacity of the case-to-office cache.
 const OWNERS_MAX: usize = 100_000;
 
-/// Large entities: only their changed parts travel. They have no rows.
+/// The kinds of large entities, for which only changed parts are sent. They have no index rows.
 pub(super) const BY_PARTS: [Kind; 3] = [Kind::Catalogue, Kind::Directory, Kind::Queue];
-/// The kinds of the first fetch, in its order. Open cases follow.
+/// The entity kinds of the initial fetch, in order. Open cases follow them.
 const KINDS: [Kind; 8] = [
     Kind::Catalogue,
     Kind::Directory,
@@ -63,17 +65,20 @@ const KINDS: [Kind; 8] = [
     Kind::Guide,
     Kind::Draft,
 ];
-/// What is kept of the office's own people and devices alone. Requests to authorities name the officer's СНИЛС.
+/// The kinds that are replicated only for the office's own staff and devices. Signatories are needed because
+/// requests to authorities name the officer's СНИЛС.
 pub(super) const OF_PEOPLE: [Kind; 2] = [Kind::Account, Kind::Signatory];
-/// Cases that an office has no more to do with.
+/// The case states in which an office has no further work to do.
 pub const CLOSED: [State; 4] = [State::Issued, State::Withdrawn, State::Unclaimed, State::Archived];
 
-/// Whose cases are whose. Every office follows the whole journal, so a node keeps one for all.
+/// A cache of the office that each case belongs to. Every office follows the whole journal, so a node shares
+/// one cache among all of them.
 #[derive(Default)]
 pub struct Owners(Mutex<AHashMap<EntityKey, Box<str>>>);
 
 impl Owners {
-    /// Whether a change of this entity may be news to an office. It reads nothing: a case that is not known yet may.
+    /// Returns true if a change to this entity may concern the office. It does not read storage, so it
+    /// returns true for an uncached case.
     pub fn may_concern(&self, office: &str, entity: &EntityKey) -> bool {
         match Kind::parse(entity.kind()) {
             Some(Kind::Queue | Kind::Outpost) => entity.id() == office,
@@ -84,13 +89,13 @@ impl Owners {
     }
 }
 
-/// A node at one moment, as it answers an office.
+/// The point-in-time view from which a node builds its response to an office.
 pub struct Source<'a> {
     pub snapshot: &'a Snapshot,
-    /// At least as new as the snapshot.
+    /// The directory, at least as new as the snapshot.
     pub directory: &'a Directory,
     pub owners: &'a Owners,
-    /// Code of the office, from its certificate.
+    /// The office's code, taken from its certificate.
     pub office: &'a str,
     /// The cluster's generation.
     pub origin: u64,
@@ -99,13 +104,13 @@ pub struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// The office's outpost without its tasks.
+    /// Loads the office's sync state without its tasks.
     pub fn outpost(&self) -> Result<Outpost, StorageError> {
         self.snapshot.outpost(self.office)
     }
 
-    /// The answer to an ask whose command has applied here. One whose verdict is not [`Verdict::InCharge`] is a refusal: it
-    /// may leave only from a snapshot taken after a ReadIndex.
+    /// Builds the response to a request whose command has been applied on this node. A result other than
+    /// [`Verdict::InCharge`] is a refusal, so it may be sent only from a snapshot taken after a ReadIndex.
     pub fn answer(&self, ask: &Ask) -> Result<Said, StorageError> {
         let outpost = self.outpost()?;
         let mut pass = ask.pass().clone();
@@ -122,7 +127,7 @@ impl Source<'_> {
             origin: self.origin,
             index: self.snapshot.applied_index,
             level: self.view().level()?,
-            // This node's clock may be the one that is behind.
+            // This node's clock may lag replicated time.
             now_ms: self.now_ms.max(self.snapshot.time_ms),
             told: machine.filter(|machine| machine.follows(&pass)).map(|machine| machine.told),
             keeping: root.keeping,
@@ -156,7 +161,7 @@ impl Source<'_> {
         if making.frame.fresh {
             self.last_requests(&mut making)?;
         }
-        // A node that lags has nothing to tell.
+        // A node that lags behind the replica has nothing to send.
         if making.frame.place.index <= applied {
             while let Some(filling) = making.frame.place.filling.clone().filter(|_| making.has_room()) {
                 making.frame.place.filling = self.fill(filling, &mut making)?;
@@ -168,7 +173,8 @@ impl Source<'_> {
         Ok(making.frame)
     }
 
-    /// One step of the first fetch; `None`: that was the last.
+    /// Performs one step of the initial fetch. Returns the next position, or `None` when the fetch is
+    /// complete.
     fn fill(&self, at: Filling, making: &mut Making) -> Result<Option<Filling>, StorageError> {
         making.looks += 16;
         let next_stage = Filling { stage: at.stage + 1, ..Filling::default() };
@@ -187,7 +193,7 @@ impl Source<'_> {
         if let Some(entity) = at.after.as_ref().filter(|_| !at.key.is_empty()) {
             return self.some_parts(entity.clone(), at, making).map(Some);
         }
-        // An office's drafts and its queue are sought; all of the other kinds are looked at.
+        // Seek directly to the office's queue and drafts. For the other kinds, scan all entities.
         let own = |name: String| EntityKey::parse(&name).ok();
         let next = match (kind, &at.after) {
             (Kind::Queue, None) => own(format!("queue/{}", self.office)),
@@ -250,7 +256,8 @@ impl Source<'_> {
             }
         }
         for (entity, names) in touched {
-            // Not for a block of case numbers, which changes the root alone. The part of timers is always named.
+            // Skip this when only the root changed, as for a block of case numbers. `names` always contains
+            // the timers part.
             if kind_of(&entity) == Kind::Directory && names.len() > 1 {
                 OF_PEOPLE.into_iter().try_for_each(|kind| self.people(kind, making))?;
             }
@@ -290,7 +297,7 @@ impl Source<'_> {
                 }
             }
         } else if self.view().root(entity)?.is_some_and(|(head, _)| head == row.index) {
-            // Otherwise a later row brings it.
+            // If this is not the entity's last commit, a later row sends it.
             making.add(self.whole(kind, entity)?);
         }
         self.take_request(row, kind, making)
@@ -308,7 +315,8 @@ impl Source<'_> {
         Ok(())
     }
 
-    /// A first fetch brings what the last requests have changed, and their callers may still repeat them.
+    /// Adds the most recent requests to an initial fetch. The fetched state includes their effects, and their
+    /// callers may still retry them.
     fn last_requests(&self, making: &mut Making) -> Result<(), StorageError> {
         let mut before = making.frame.place.index;
         for _ in 0..LAST_PAGES {
@@ -327,7 +335,8 @@ impl Source<'_> {
         Ok(())
     }
 
-    /// All that the office has of a kind of [`OF_PEOPLE`]: a change of the directory may have made others its own.
+    /// Adds all the office's entities of one kind from [`OF_PEOPLE`], because a directory change may have
+    /// moved people to this office.
     fn people(&self, kind: Kind, making: &mut Making) -> Result<(), StorageError> {
         let mut after = None;
         loop {
@@ -389,8 +398,8 @@ impl Source<'_> {
     }
 }
 
-/// Number of the body that an office needs with an entity: a draft's text, what an account's password is checked against,
-/// the template in force.
+/// Returns the number of the payload that an office needs with an entity: a draft's text, an account's
+/// password verifier, or a form's current template.
 pub(super) fn body_of(kind: Kind, entity: &EntityKey, root: &Record) -> Result<Option<u64>, StorageError> {
     let (what, number) = (What::Root(kind), |body: Option<BodyRef>| body.map(|body| body.number));
     let body = match kind {
@@ -402,7 +411,7 @@ pub(super) fn body_of(kind: Kind, entity: &EntityKey, root: &Record) -> Result<O
     body.map_err(|error| unreadable(entity, &error))
 }
 
-/// Of an entity of a kind of [`OF_PEOPLE`].
+/// Returns true if an account or signatory (see [`OF_PEOPLE`]) belongs to the office.
 pub(super) fn is_own_person(directory: &Directory, office: &str, entity: &EntityKey) -> bool {
     match kind_of(entity) {
         Kind::Signatory => {
@@ -412,12 +421,12 @@ pub(super) fn is_own_person(directory: &Directory, office: &str, entity: &Entity
     }
 }
 
-/// Of an entity of the share.
+/// Returns the kind of an entity in an office's share.
 pub(super) fn kind_of(entity: &EntityKey) -> Kind {
     Kind::parse(entity.kind()).unwrap_or(Kind::Outpost)
 }
 
-/// A frame in the making.
+/// A frame under construction, with its size and scan budgets.
 struct Making {
     frame: Frame,
     bytes: usize,

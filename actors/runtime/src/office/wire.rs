@@ -1,4 +1,5 @@
-//! What an office's machine asks a node, and what it is told. Both ways are compressed: the line may have 256 kbit/s.
+//! The sync protocol between an office server and a node. Both directions are compressed, because the link
+//! may be as slow as 256 kbit/s.
 
 use crate::codec::{self, CodecError};
 use bincode::Options;
@@ -12,29 +13,33 @@ use okno_storage::commit::{COMMIT_BYTES_MAX, EntityKey, Record, RequestKey};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::io::{Read, Write};
 
-/// Largest ask when unpacked, in bytes.
+/// The maximum uncompressed size of a request, in bytes.
 const ASK_BYTES_MAX: u64 = 2 * COMMIT_BYTES_MAX as u64 + 16;
-/// Largest answer, packed or not, in bytes: a change of the whole catalogue fits many times.
+/// The maximum size of a response, compressed or not, in bytes. It is many times larger than a change of the
+/// whole catalogue.
 pub const SAID_BYTES_MAX: u64 = 16 * 1024 * 1024;
-/// First byte of an answer. A program reads the forms of all releases before it.
+/// The format byte that starts a response. A program reads the formats of all earlier releases.
 const SAID_FORM: u8 = 1;
 
-/// One question. The machine has one under way at a time.
+/// A request from an office server to the cluster. The server has one in flight at a time.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Ask {
-    /// Takes an invitation; the pass's generation is not looked at. `code` is the SHA-256 of the code.
+    /// Redeems an invitation. `code` is the SHA-256 of the invitation code. The generation in `pass` is
+    /// ignored.
     Claim {
         code: [u8; 32],
         pass: Pass,
         secret: Content,
     },
-    /// `written` is `None` from a machine that has not opened its disk: it is told the secret.
+    /// Starts a session. A server that has not unlocked its disk yet sends `written: None` and receives the
+    /// disk secret.
     Attach {
         pass: Pass,
         written: Option<u64>,
     },
     Tell(Box<Telling>),
-    /// What has changed. With `wait`, the node holds an answer without news back for [`super::PULL_WAIT_MS`].
+    /// Fetches the changes since `place`. With `wait`, the node delays an empty response for up to
+    /// [`super::PULL_WAIT_MS`].
     Pull {
         pass: Pass,
         place: Option<Place>,
@@ -42,7 +47,7 @@ pub enum Ask {
     },
 }
 
-/// An ask with what its program says of itself.
+/// A request as sent on the link, with the feature level that its sender supports.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Asked {
     /// The highest feature level that the program knows.
@@ -58,7 +63,8 @@ impl Ask {
         }
     }
 
-    /// As it travels, in the forms of a feature level. `None`: too large.
+    /// Encodes and compresses the request in the format of the given feature level. Returns `None` if it is
+    /// too large.
     pub fn encode(self, level: u32) -> Option<Bytes> {
         let asked = Asked { knows: okno_storage::level::known(), ask: self };
         pack(Vec::new(), &codec::encode_wire_at(level, &asked).ok()?)
@@ -66,12 +72,13 @@ impl Ask {
 }
 
 impl Asked {
-    /// An error: these bytes are no ask that this program knows.
+    /// Decodes a request. Fails if the bytes are not a request in a format that this program knows.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
         codec::decode_wire(&unpack(bytes, ASK_BYTES_MAX)?)
     }
 
-    /// What the office's outpost is to decide before the answer is read. Giving it twice does no harm.
+    /// Returns the command, if any, that the office's sync state must apply before the response is built. The
+    /// command is idempotent.
     pub fn command(&self) -> Option<Command> {
         Some(match self.ask.clone() {
             Ask::Claim { code, pass, secret } => Command::Claim { code, pass, secret },
@@ -82,42 +89,42 @@ impl Asked {
     }
 }
 
-/// How far a copy has come.
+/// The position of an office's replica in the cluster's journal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place {
-    /// The cluster's generation: after a restore, indexes mean other things.
+    /// The cluster's generation. Indexes from different generations are not comparable.
     pub origin: u64,
-    /// The journal is followed behind this index.
+    /// The index after which the journal is followed.
     pub index: u64,
-    /// What was there before it is still being fetched.
+    /// The progress of the initial fetch of the state up to `index`, or `None` once it is complete.
     pub filling: Option<Filling>,
 }
 
-/// How far the first fetch has come.
+/// The position within the initial fetch.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Filling {
     pub(super) stage: usize,
-    /// The last entity looked at.
+    /// The last entity scanned.
     pub(super) after: Option<EntityKey>,
-    /// For cases, the key of its row; for a large entity, the name of its next part.
+    /// For cases, the key of the last index row. For a large entity, the name of its next part.
     pub(super) key: Vec<u8>,
 }
 
-/// An entity, or what has changed of it.
+/// An entity in a frame, either in full or as its changed parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Piece {
     pub entity: EntityKey,
-    /// What the copy had of it goes.
+    /// True if this piece replaces everything that the replica holds of the entity.
     pub whole: bool,
-    /// With the index of its last commit; `None`: it is not there.
+    /// The index of the entity's last commit and its root record, or `None` if the entity does not exist.
     pub root: Option<(u64, Record)>,
-    /// `None`: the part is gone.
+    /// The parts by name. `None` deletes the part.
     pub parts: Vec<(Bytes, Option<Record>)>,
     pub bodies: Vec<(u64, Record)>,
 }
 
-/// A request that the cluster has carried out. It travels with its change, or a caller who repeats it in the office would have
-/// it done twice.
+/// The stored reply to a request that the cluster has executed. It is sent with the change, so that a retry
+/// at the office is not executed again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Answered {
     pub key: RequestKey,
@@ -125,65 +132,66 @@ pub(super) struct Answered {
     pub reply: Record,
 }
 
-/// A stretch of the office's share of the state.
+/// A batch of updates to an office's replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
-    /// The copy begins anew.
+    /// True if the replica must be cleared before this frame is applied.
     pub(super) fresh: bool,
     pub(super) pieces: Vec<Piece>,
     pub(super) answered: Vec<Answered>,
     pub place: Place,
-    /// With the frames before it, this is the share as of `place.index`. Only then are they applied.
+    /// True if this frame and the earlier ones bring the replica up to date as of `place.index`. Pending
+    /// frames are applied only then.
     pub level: bool,
 }
 
 impl Frame {
-    /// It is the first of a fetch of the whole share.
+    /// Returns true if this frame starts a full fetch of the office's share.
     pub const fn is_fresh(&self) -> bool {
         self.fresh
     }
 
-    /// A machine that waits is told at once.
+    /// Returns true if the frame should be sent at once to a server that is long-polling.
     pub fn is_news(&self) -> bool {
         !self.level || self.fresh || !self.pieces.is_empty() || !self.answered.is_empty()
     }
 }
 
-/// What the cluster knows of the machine that asks.
+/// The cluster's view of the office server that sent a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     pub verdict: Verdict,
-    /// The machine's own; after a claim, the one that it has got.
+    /// The server's generation. After a claim, it is the newly assigned one.
     pub generation: u64,
-    /// The cluster's generation, and the index at which all this was true.
+    /// The cluster's generation. `index` is the applied index at which this status was read.
     pub origin: u64,
     pub index: u64,
     pub level: u32,
     /// The node's clock, milliseconds since the Unix epoch.
     pub now_ms: i64,
-    /// Sequence of the last entry taken; `None`: the machine is to go by its own.
+    /// The sequence number of the last journal entry accepted. `None` tells the server to use its own value.
     pub told: Option<u64>,
     pub keeping: Keeping,
     pub blocks: Vec<Block>,
     pub tasks_open: u32,
 }
 
-/// A node's answer.
+/// A node's response to an office server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Said {
     pub standing: Standing,
     pub frame: Option<Frame>,
-    /// What the disk's key is made from.
+    /// The secret from which the server derives its disk key.
     pub secret: Option<Content>,
 }
 
 impl Said {
-    /// `None`: larger than [`SAID_BYTES_MAX`].
+    /// Encodes and compresses the response. Returns `None` if it exceeds [`SAID_BYTES_MAX`].
     pub fn encode(&self) -> Option<Bytes> {
         pack(vec![SAID_FORM], &plain().serialize(self).ok()?)
     }
 
-    /// An error: these bytes are no answer that this program knows.
+    /// Decodes a response. Fails if the bytes are not a response in a format that this program knows.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
         let packed =
             bytes.strip_prefix(&[SAID_FORM]).ok_or_else(|| malformed("not an answer of a known form"))?;
@@ -191,7 +199,8 @@ impl Said {
     }
 }
 
-/// For what holds the domain's types only as records, and so has the same form at every feature level.
+/// Returns the bincode options for types that hold domain values only as records, and so have one format at
+/// every feature level.
 pub(super) fn plain() -> impl Options {
     bincode::DefaultOptions::new().with_varint_encoding().with_limit(SAID_BYTES_MAX)
 }

@@ -1,19 +1,25 @@
-//! The core of a shard: which entities are resident, what they have under way, who waits for it. Input in,
-//! effects out; no clock, no thread, no actix. The shell ([`crate::shell`]) or the simulator carries effects out.
+//! The pure core of a shard. It tracks which entities are resident, what work they have in flight, and which
+//! callers wait for it. It takes inputs and returns effects, and uses no clock, thread or actix. The shell
+//! ([`crate::shell`]) or the simulator executes the effects.
 //!
-//! The way of one entity through [`Phase`]:
+//! An entity moves through the states of [`Phase`]:
+//!
 //! ```text
 //! (absent) ─work─► Loading ─loaded─► Active ─idle─────────────► Leaving ─stopped, lane closed, settled─► (absent)
 //!                     ▲                 └─failed, panic, term─►    │
 //!                     └──────── work waits ◄─ Backoff ◄─ Passing ◄─┘
 //! ```
+//!
 //! Invariants:
-//! - There is at most one activation of an entity, and it ends completely (actor stopped, lane closed, every
-//!   proposal settled, apply past the lane's last index) before the next begins.
-//! - A proposal handed to the raft thread is settled exactly once by it; one that was not is answered here.
-//! - Success leaves only on `Applied` or `Duplicate`; a refusal leaves only after everything it rests on has
-//!   applied and a ticket asked for after the decision has confirmed leadership (refusals are reads).
-//! - Every caller is answered exactly once; two callers of one request share one piece of work.
+//! - An entity has at most one activation, which ends completely before the next begins: the actor has
+//!   stopped, its lane (its ordered stream of proposals) is closed, every proposal is settled, and apply has
+//!   passed the lane's last index.
+//! - The raft thread settles each proposal that it accepted exactly once. The shard responds to the others
+//!   itself.
+//! - Success is returned only on `Applied` or `Duplicate`. A refusal is returned only after everything it
+//!   depends on is applied and a ReadIndex requested after the decision has confirmed leadership (rule
+//!   "refusals are reads").
+//! - Every caller gets exactly one response. Concurrent callers of the same request share one unit of work.
 
 mod answers;
 pub use answers::{REQUEST_ID_EXPIRED, check_request_id, request_time_ms};
@@ -43,26 +49,28 @@ use std::{
     sync::Arc,
 };
 
-/// Bounds and times of a shard.
+/// The limits and timeouts of a shard.
 #[derive(Debug, Clone)]
 pub struct ShardSettings {
-    /// Calls one entity may have under way. A queue hands out some 5,000 tickets a second at 10 ms a commit.
+    /// The maximum number of calls in flight per entity. At 10 ms per commit, it lets a queue issue about
+    /// 5,000 tickets a second.
     pub entity_calls_max: usize,
-    /// Messages and timers one entity may have under way beyond its calls, so that new work cannot starve them.
+    /// Extra in-flight slots per entity for messages and timers, so that new calls cannot starve them.
     pub entity_completions_max: usize,
-    /// Callers a shard may have waiting: 10 ms of work at 500,000 a second, far above what a disk takes.
+    /// The maximum number of waiting callers per shard: 10 ms of work at 500,000 a second, far more than a
+    /// disk sustains.
     pub calls_max: usize,
-    /// Resident entities before the least recently used are let go; about 3 KB each.
+    /// The number of resident entities, about 3 KB each, above which the least recently used are evicted.
     pub resident_max: usize,
-    /// An entity idle for this long is let go.
+    /// An entity that is idle for this long is evicted.
     pub idle_ms: u64,
-    /// So many panics within `panic_window_ms` quarantine an entity until it is released.
+    /// This many panics within `panic_window_ms` quarantine an entity until it is released.
     pub panics_max: usize,
     pub panic_window_ms: u64,
     /// Pause before an entity that panicked is rebuilt; doubles up to `backoff_max_ms`.
     pub backoff_min_ms: u64,
     pub backoff_max_ms: u64,
-    /// Which work is accepted at all.
+    /// The node's admission control.
     pub intake: Arc<Intake>,
 }
 
@@ -84,44 +92,47 @@ impl Default for ShardSettings {
     }
 }
 
-/// Times a piece of work is decided again after something under it failed; then the caller retries.
+/// How many times work is decided again after a proposal that it depended on has failed. After that the
+/// caller must retry.
 const TRIES_MAX: u8 = 5;
-/// ReadIndex tickets under way; more refusals wait for the next one. The cluster batches them anyway.
+/// The maximum number of ReadIndex requests in flight. Further refusals wait for the next one; the cluster
+/// batches them anyway.
 const TICKETS_MAX: usize = 16;
-/// Entities whose failures are remembered; beyond, the oldest are forgotten.
+/// The maximum number of entities with a panic history. The oldest histories are dropped first.
 const TROUBLES_MAX: usize = 1_024;
-/// Pause before proposals the raft thread had no room for are handed in again.
+/// The pause before resubmitting proposals that the raft thread had no room for.
 const STALL_MS: u64 = 2;
-/// Pause before looking again whether apply has passed a closed lane.
+/// The interval for checking whether apply has passed a closed lane's last index.
 const PASSING_MS: u64 = 2;
-/// Residents looked at in one round of letting go, so that a turn stays short.
+/// The maximum number of residents examined in one eviction sweep, which keeps a turn short.
 const SWEEP_MAX: usize = 512;
-/// Pause between rounds of letting go.
+/// The interval between eviction sweeps.
 const SWEEP_MS: u64 = 1_000;
-/// How far ahead of replicated time a request id may lie, and how old it may be (request memory).
+/// How far a request id's timestamp may be ahead of replicated time, and how far behind it (the deduplication
+/// window).
 pub(crate) const REQUEST_AHEAD_MS: i64 = 5 * 60 * 1_000;
 pub(crate) const REQUEST_WINDOW_MS: i64 = 7 * 24 * 3_600 * 1_000;
 
-/// What a shard may read.
+/// The shard's read access to the applied state and the leader's clock.
 pub trait ShardEnv {
-    /// Applied index and replicated time.
+    /// Returns the applied index and the replicated time.
     fn applied(&self) -> (u64, i64);
     fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError>;
     fn stamp(&self) -> Result<i64, StampError>;
 }
 
-/// What an activation found in storage.
+/// The result of loading an entity from storage for an activation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoadedAs {
     Ready,
     Quarantined(String),
-    /// The entity's own trouble.
+    /// The entity cannot be loaded. The fault affects only this entity.
     Unusable(String),
 }
 
 #[derive(Debug)]
 pub enum Input<H> {
-    /// A caller's command or a system operation; `handle` is how its answer goes back.
+    /// A caller's command or a system operation. The response is returned through `handle`.
     Call {
         work: Arc<Work>,
         attempt: u32,
@@ -139,11 +150,11 @@ pub enum Input<H> {
         activation: u64,
         output: CellOutput,
     },
-    /// The actor is no more: stopped as told, or unwound.
+    /// The actor has terminated, either on request or by a panic.
     Gone {
         activation: u64,
     },
-    /// The raft thread took nothing of this batch.
+    /// The raft thread rejected this whole batch.
     NotProposed {
         proposals: Vec<Proposal>,
         error: ProposeError,
@@ -173,17 +184,19 @@ pub enum Effect<H> {
     Answer(H, Answer),
     Delivered(MessageKey, Answer),
     Fired(TimerKey, Answer),
-    /// Catalogue or directory changed at this index; comes before the answer that reports it.
+    /// The catalogue or directory changed at this index. This effect precedes the response that reports the
+    /// change.
     WorldMoved(u64),
     Quarantine {
         entity: EntityKey,
         reason: String,
     },
-    /// Storage failed: this node cannot go on.
+    /// Storage has failed, so this node cannot continue.
     Fatal(End),
 }
 
-/// One piece of work and, if no request names its callers, its caller.
+/// A unit of work. `own` holds its caller if the work has no request id; otherwise the callers are in a
+/// [`Join`].
 #[derive(Debug)]
 struct Item<H> {
     work: Arc<Work>,
@@ -191,32 +204,32 @@ struct Item<H> {
     tries: u8,
 }
 
-/// What a ticket of ReadIndex confirms the leadership for.
+/// The refusals that wait for one ReadIndex request to confirm leadership.
 #[derive(Debug)]
 struct LeadershipCheck<H> {
-    /// Entities that hold refusals.
+    /// The entities that hold such refusals.
     entities: Vec<EntityKey>,
     at_door: Vec<TurnedAway<H>>,
 }
 
-/// Refused by replicated time or by a quarantine, before an entity was asked. That is a read as well: a former leader
-/// may know only an old time or an old quarantine, so leadership is confirmed first.
+/// Work rejected before it reached an entity, because of replicated time or a quarantine. This is also a
+/// read: a deposed leader may see a stale time or quarantine, so leadership is confirmed first.
 #[derive(Debug)]
 struct TurnedAway<H> {
     item: Item<H>,
     answer: Answer,
-    /// The cause told instead if the request has a further attempt by then: an earlier one may still be carried out,
-    /// and nothing remembers this answer.
+    /// The cause to return instead if another attempt of the request exists by then. An earlier attempt may
+    /// still be executed, and this rejection is not stored.
     retried: Cause,
 }
 
-/// A refusal that waits until it is safe to tell.
+/// A refusal that is held until the state it depends on is applied and leadership is confirmed.
 #[derive(Debug)]
 struct WaitingRefusal<H> {
     item: Item<H>,
     refusal: Refusal,
     decided_on: u64,
-    /// 0: not asked yet.
+    /// The ReadIndex ticket, or 0 if none has been requested yet.
     ticket: u64,
     confirmed: bool,
 }
@@ -238,20 +251,21 @@ enum Phase {
     },
 }
 
-/// An entity with an activation, or waiting for one.
+/// An entity that has an activation or is waiting for one.
 #[derive(Debug)]
 struct Resident<H> {
     activation: u64,
     term: u64,
     phase: Phase,
-    /// What waits for the entity to be active.
+    /// Work that waits for the entity to become active.
     buffer: VecDeque<Item<H>>,
-    /// Delivered to the actor and not decided yet, in order.
+    /// Work delivered to the actor and not yet decided, in order.
     deciding: VecDeque<Item<H>>,
-    /// Proposals `first_seq..` and what is told when they apply; `None`: settled out of order.
+    /// The proposals from `first_seq` on, each with the reply to send when it is applied. `None` marks one
+    /// that was settled out of order.
     in_flight: VecDeque<Option<(Item<H>, Option<Record>)>>,
     first_seq: u64,
-    /// The first proposal that did not take effect: nothing may rest on it or what follows.
+    /// The first proposal that failed. No result may depend on it or on a later one.
     failed_seq: Option<u64>,
     held: Vec<WaitingRefusal<H>>,
     last_used: u64,
@@ -277,7 +291,8 @@ impl<H> Resident<H> {
         self.buffer.len() + self.deciding.len() + self.in_flight.len() + self.held.len()
     }
 
-    /// Gives back what bursts of work left allocated: most residents are idle, and there are many.
+    /// Frees the buffers left by a burst of work. This matters because residents are numerous and mostly
+    /// idle.
     fn shrink(&mut self) {
         if self.under_way() == 0 {
             self.buffer = VecDeque::new();
@@ -287,13 +302,14 @@ impl<H> Resident<H> {
         }
     }
 
-    /// Proposals this activation ever made.
+    /// Returns the number of proposals that this activation has made.
     fn proposed(&self) -> u64 {
         self.first_seq + self.in_flight.len() as u64 - 1
     }
 }
 
-/// Pushes; the first place is allocated alone, because most entities have one thing under way at a time.
+/// Appends to a queue. The first allocation holds one element, because most entities have only one item in
+/// flight.
 fn push<T>(queue: &mut VecDeque<T>, one: T) {
     if queue.capacity() == 0 {
         queue.reserve_exact(1);
@@ -301,7 +317,7 @@ fn push<T>(queue: &mut VecDeque<T>, one: T) {
     queue.push_back(one);
 }
 
-/// Callers of one request.
+/// The callers that wait for the same request.
 #[derive(Debug)]
 struct Join<H> {
     hash: [u8; 32],
@@ -332,7 +348,8 @@ pub struct ShardFigures {
     pub remembered: u64,
 }
 
-/// See the module.
+/// The state machine that owns a subset of the entities on the leader: it activates them, feeds them work and
+/// responds to callers. `H` is the handle through which a response is returned.
 pub struct Shard<H> {
     id: u16,
     settings: ShardSettings,
@@ -342,25 +359,25 @@ pub struct Shard<H> {
     next_activation: u64,
     joins: AHashMap<RequestKey, Join<H>>,
     callers: usize,
-    /// Residents in [`Phase::Active`].
+    /// The number of residents in [`Phase::Active`].
     active: usize,
-    /// Proposals not handed in yet, in lane order.
+    /// Proposals not yet submitted to the raft thread, in lane order.
     outgoing: Vec<Proposal>,
-    /// Until then the raft thread is not tried again.
+    /// No proposals are submitted before this time.
     stalled_until: u64,
-    /// Entities with refusals that have no ticket yet.
+    /// Entities whose refusals have no ReadIndex ticket yet.
     unconfirmed: Vec<EntityKey>,
-    /// Turned away, without a ticket yet; counted in `callers`, which bounds it.
+    /// Early rejections that have no ReadIndex ticket yet. They count towards `callers`, which bounds them.
     at_door: Vec<TurnedAway<H>>,
     tickets: BTreeMap<u64, LeadershipCheck<H>>,
     next_ticket: u64,
-    /// The clock hand of letting go: activations in the order they were last looked at.
+    /// The eviction queue (clock algorithm): activations in the order in which they were last examined.
     sweep: VecDeque<(u64, u64)>,
     next_sweep: u64,
     /// Entities in [`Phase::Passing`] or [`Phase::Backoff`].
     waiting: Vec<EntityKey>,
     troubles: BTreeMap<EntityKey, Trouble>,
-    /// One stamp a turn.
+    /// The leader's timestamp, read once per turn.
     stamp: Option<Result<i64, StampError>>,
     figures: ShardFigures,
 }
@@ -392,7 +409,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// The term whose actors run here.
+    /// Returns the leadership term in which this shard's actors run, if any.
     pub fn term(&self) -> Option<u64> {
         self.term
     }
@@ -401,7 +418,7 @@ impl<H> Shard<H> {
         ShardFigures { residents: self.entities.len(), callers: self.callers, ..self.figures }
     }
 
-    /// Takes one input. A turn is any number of inputs followed by [`Shard::end_turn`].
+    /// Processes one input. A turn is any number of inputs followed by [`Shard::end_turn`].
     pub fn on(&mut self, input: Input<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         match input {
             Input::Call { work, attempt, handle } => self.on_call(work, attempt, handle, now, env, fx),
@@ -427,7 +444,8 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Ends a turn: what was gathered leaves in one batch, what waits for time or apply is looked at.
+    /// Ends a turn: advances entities that wait for time or apply, evicts idle ones, and emits the turn's
+    /// proposals as one batch.
     pub fn end_turn(&mut self, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         self.look_at_waiting(now, env, fx);
         self.let_go(now, fx);
@@ -441,7 +459,7 @@ impl<H> Shard<H> {
         self.stamp = None;
     }
 
-    /// When the next turn is due even if nothing arrives, on the caller's monotonic clock.
+    /// Returns when the next turn is due if no input arrives, on the caller's monotonic clock.
     pub fn next_wake(&self, now: u64) -> Option<u64> {
         let stalled = (!self.outgoing.is_empty()).then(|| self.stalled_until.max(now + 1));
         let waiting = self
@@ -473,7 +491,8 @@ impl<H> Shard<H> {
         self.admit(item, now, env, fx);
     }
 
-    /// Proposals the raft thread had no room for wait here, and new calls are turned away meanwhile.
+    /// Handles proposals that the raft thread rejected. If it was full, they are queued for resubmission, and
+    /// new calls are rejected meanwhile.
     fn on_not_proposed(
         &mut self,
         mut proposals: Vec<Proposal>,
@@ -483,8 +502,8 @@ impl<H> Shard<H> {
     ) {
         match error {
             ProposeError::Full => {
-                // They go before what was decided since, to keep the order of their lanes. Proposals of lanes that
-                // ended since must not come back.
+                // They go before newer proposals to preserve lane order. Proposals of lanes that have ended
+                // since are dropped.
                 proposals.retain(|proposal| self.activations.contains_key(&proposal.lane.activation));
                 proposals.append(&mut self.outgoing);
                 self.outgoing = proposals;
