@@ -1,4 +1,4 @@
-//! The consultations of a day, as the officers recorded them (R-C9).
+//! Lists the consultations that officers recorded on a day (R-C9).
 
 use super::{Ask, frame, office};
 use crate::{
@@ -40,7 +40,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
             ),
             Ok(found) => table(&signed, office, &found).await?,
             Err(trouble) if trouble.status == StatusCode::UNAUTHORIZED => return Err(trouble),
-            // Another day, and the other pages, are still of use.
+            // Render the rest of the page anyway, so that another day or tab can be chosen.
             Err(_) => {
                 let words =
                     ("Журнал консультаций сейчас недоступен", "The consultations cannot be shown now");

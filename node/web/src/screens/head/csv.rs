@@ -1,19 +1,21 @@
-//! Tables as files that Excel opens by a double click: UTF-8 with its mark, semicolons, a comma in fractions.
+//! Writes CSV files that Excel opens with a double click: UTF-8 with a byte order mark, semicolon separators
+//! and decimal commas.
 
-/// A row of the file.
+/// Formats one CSV row, including its line ending.
 pub fn row<T: AsRef<str>>(cells: impl IntoIterator<Item = T>) -> String {
     let cells: Vec<String> = cells.into_iter().map(|text| cell(text.as_ref())).collect();
     cells.join(";") + "\r\n"
 }
 
-/// Excel reads what begins with these characters as a formula; an apostrophe makes it text.
+/// Escapes a cell. Text that Excel would interpret as a formula gets a leading apostrophe, which makes it
+/// plain text.
 fn cell(text: &str) -> String {
     let mark = if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { "'" } else { "" };
     let text = format!("{mark}{text}");
     if text.contains([';', '"', '\n', '\r']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
 }
 
-/// A whole file.
+/// Joins rows into a file that starts with a byte order mark.
 pub fn file(rows: impl IntoIterator<Item = String>) -> String {
     std::iter::once("\u{feff}".to_owned()).chain(rows).collect()
 }

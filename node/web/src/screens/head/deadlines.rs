@@ -1,4 +1,4 @@
-//! Cases whose deadline has passed or comes soon, the most urgent first.
+//! Lists the cases whose deadline has passed or is near, most urgent first.
 
 use super::{Ask, frame, office};
 use crate::{
@@ -15,9 +15,9 @@ use jiff::{ToSpan, civil::Date};
 use maud::{Markup, html};
 use okno_client::v1::{self, case_filter};
 
-/// How many days ahead one may look.
+/// The choices for how many days ahead to list.
 const AHEAD: [i64; 4] = [0, 3, 7, 14];
-/// As many cases as a person reads; more are told of.
+/// The maximum number of cases displayed. The page says so if there are more.
 const SHOWN: u32 = 200;
 
 pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
@@ -67,7 +67,7 @@ fn choice(l: Language, days: i64) -> String {
     }
 }
 
-/// What a deadline means today.
+/// Renders the days remaining until a deadline, or by how many days it is overdue.
 fn left(l: Language, today: Date, due: &v1::Deadline) -> Markup {
     let Ok(date) = due.date.parse::<Date>() else { return html! {} };
     let days = (date - today).get_days();

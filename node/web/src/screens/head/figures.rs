@@ -1,4 +1,4 @@
-//! The figures of a period: charts, tables, and the same as a file.
+//! Queue statistics for a period, as charts, tables and a CSV download.
 
 use super::{
     Ask,
@@ -29,7 +29,7 @@ use maud::{Markup, html};
 use okno_client::v1::{self, QueueTally};
 use std::collections::BTreeMap;
 
-/// A figure with its unit, in both languages.
+/// A statistics column: its title and unit in both languages, and the function that formats its value.
 struct Column {
     ru: &'static str,
     en: &'static str,
@@ -89,7 +89,7 @@ fn in_norm(tally: &QueueTally) -> String {
     }
 }
 
-/// `09` → `09–10`, so that nobody takes it for a moment.
+/// Formats an hour as a range, `09` → `09–10`, so that it is not mistaken for a point in time.
 fn span(hour: &str) -> String {
     hour.parse::<u8>().map_or_else(|_| hour.to_owned(), |from| format!("{from:02}–{:02}", from + 1))
 }
@@ -98,19 +98,19 @@ fn of_ms(ms: u64) -> f64 {
     std::time::Duration::from_millis(ms).as_secs_f64() / 60.0
 }
 
-/// Minutes with one digit after the comma; a dash: nothing was measured.
+/// Formats milliseconds as minutes with one decimal place, or as a dash if nothing was measured.
 pub fn minutes(l: Language, ms: Option<u64>) -> String {
     let Some(ms) = ms else { return "—".to_owned() };
     let text = format!("{:.1}", of_ms(ms));
     if l == Language::English { text } else { text.replace('.', ",") }
 }
 
-/// What the tallies are counted by: words, and each with its name.
+/// A breakdown of the statistics by one dimension: the dimension's title, and the name and tally of each row.
 type Part = (&'static str, Vec<(String, QueueTally)>);
 
 struct Figures {
     period: Period,
-    /// Minutes.
+    /// The waiting time target, in minutes.
     norm: u32,
     all: QueueTally,
     parts: Vec<Part>,
@@ -173,7 +173,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     };
     let figures = match figures {
         Ok(figures) => figures.page(l, office, today),
-        // The choice stays in sight, so that another period can be tried.
+        // Show a refusal inline, so that the period selector stays visible and another period can be tried.
         Err(trouble) if trouble.status == StatusCode::UNPROCESSABLE_ENTITY => note(l, false, &trouble.text),
         Err(trouble) => return Err(trouble),
     };
@@ -213,7 +213,8 @@ impl Figures {
             @if self.all.visits + self.all.consultations == 0 {
                 (nothing(l.t("За эти дни посетителей не было", "There were no visitors on these days")))
             } @else {
-                // A target makes the browser itself go there: the answer is a file.
+                // The `target` attribute makes the browser follow the link instead of the script, because the
+                // response is a file.
                 p.unprinted { a.button href=(address("/head/period.csv", &file)) target="_self" { (l.t("Скачать для Excel", "Download for Excel")) } }
                 (self.markup(l))
             }
@@ -282,7 +283,7 @@ pub async fn download(signed: Signed, Query(ask): Query<Ask>) -> Shown<Response>
     ];
     let row = |part: &str, name: &str, tally: &QueueTally| {
         let place = [&office.name, &from, &to, part, name].map(str::to_owned);
-        // Excel adds up numbers; a dash is none.
+        // Leave missing values empty, because Excel cannot sum a dash.
         let values = COLUMNS.iter().map(|column| (column.value)(Language::Russian, tally).replace('—', ""));
         csv::row(place.into_iter().chain(values))
     };
@@ -297,7 +298,7 @@ pub async fn download(signed: Signed, Query(ask): Query<Ask>) -> Shown<Response>
     let name = format!("okno-{}-{}-{}.csv", office.code, figures.period.from, figures.period.to);
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
-        // Codes of offices are of letters, digits, dots and hyphens.
+        // Office codes contain only letters, digits, dots and hyphens, so the name needs no escaping.
         (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\"")),
     ];
     Ok((headers, text).into_response())

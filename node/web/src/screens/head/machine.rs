@@ -1,4 +1,5 @@
-//! The office's own machine for its head, who gives it up when it is dead and no administrator is at hand.
+//! The head's view of the office server. The head can retire a dead server when no administrator is
+//! available.
 
 use super::{Ask, frame, office};
 use crate::{

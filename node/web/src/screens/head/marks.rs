@@ -1,4 +1,5 @@
-//! The summary of quality marks (R-I11): by criterion and by service, and how many have reached the monitoring system.
+//! The summary of quality ratings (R-I11): by criterion, by service, and how many were delivered to the
+//! federal monitoring system.
 
 use super::{
     Ask, frame, office,
@@ -20,7 +21,7 @@ use okno_client::v1;
 
 pub const PATH: &str = "/head/marks";
 
-/// The mean of marks, from how often each was given; a dash: there are none.
+/// Formats the mean rating of a criterion from the count of each score, or a dash if there are no ratings.
 fn mean(l: Language, criterion: Option<&v1::CriterionTally>) -> String {
     let counts = criterion.map_or(&[][..], |criterion| &criterion.counts);
     let sum: u64 = (1..).zip(counts).map(|(mark, count)| mark * count).sum();

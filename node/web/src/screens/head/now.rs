@@ -1,4 +1,4 @@
-//! What happens in the office at this moment: who waits, at which window what goes on, who works how.
+//! The office's current state: who is waiting, what each window is doing and how each officer is performing.
 
 use super::{Ask, frame, office};
 use crate::{
@@ -23,7 +23,8 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     Ok(frame(&signed, office, signed.l.t("Сейчас", "Now"), content).await)
 }
 
-/// The same without the page around it, for a page that stays open: an idle session ends all the same.
+/// Renders only the page's content, for periodic refresh. It uses background calls, so an idle session still
+/// expires.
 pub async fn part(visit: Visit, Query(ask): Query<Ask>) -> Shown<Markup> {
     let office =
         visit.background(v1::GetOfficeRequest { code: ask.office, ..Default::default() }).await?.office;
@@ -58,16 +59,16 @@ struct Now<'a> {
     l: Language,
     office: &'a v1::Office,
     desks: Vec<v1::Desk>,
-    /// Minutes.
+    /// The waiting time target, in minutes.
     norm: u32,
     today: v1::GetQueueStatisticsResponse,
     people: Names,
-    /// The longest wait first.
+    /// The waiting tickets, longest wait first.
     waiting: Vec<v1::Ticket>,
 }
 
 impl Now<'_> {
-    /// Waits longer than the norm allows.
+    /// Returns true if the ticket has waited longer than the target.
     fn is_late(&self, ticket: &v1::Ticket) -> bool {
         let since = time::millis(ticket.waits_from.as_ref()).unwrap_or(i64::MAX);
         time::now_ms().saturating_sub(since) > i64::from(self.norm) * 60_000
@@ -98,7 +99,7 @@ impl Now<'_> {
     fn cards(&self, late: usize) -> Markup {
         let l = self.l;
         let count = |is: fn(&&v1::Desk) -> bool| self.desks.iter().filter(is).count();
-        // Nobody is called to a window whose computer is lost.
+        // A window that has lost its workstation calls nobody, so it does not count as open.
         let lost = count(|desk| desk.unattended && desk.state() == DeskState::Open);
         let open = count(|desk| desk.state() == DeskState::Open) - lost;
         let visitors = self.desks.iter().filter(|desk| desk.ticket.is_some()).count();
@@ -173,7 +174,7 @@ impl Now<'_> {
 
     fn officers(&self) -> Markup {
         let l = self.l;
-        // Whoever stands at a window now may have served nobody yet.
+        // Include officers who are at a window now but have served nobody yet.
         let at_work =
             self.desks.iter().filter(|desk| desk.state() != DeskState::Closed && !desk.officer.is_empty());
         let mut officers: Vec<&str> = self.today.officers.keys().map(String::as_str).collect();

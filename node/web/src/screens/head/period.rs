@@ -1,17 +1,17 @@
-//! Which days figures are counted of.
+//! The range of days that statistics cover.
 
 use super::Ask;
 use crate::ui::{Language, time};
 use jiff::{ToSpan, civil::Date};
 
-/// Both days included.
+/// A range of days, inclusive at both ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
     pub from: Date,
     pub to: Date,
 }
 
-/// Names in addresses, and words.
+/// The selectable periods: the name used in URLs, and the Russian and English labels.
 pub const CHOICES: [(&str, &str, &str); 7] = [
     ("today", "Сегодня", "Today"),
     ("yesterday", "Вчера", "Yesterday"),
@@ -22,7 +22,8 @@ pub const CHOICES: [(&str, &str, &str); 7] = [
     ("own", "Свои даты", "Own dates"),
 ];
 
-/// The name of what was asked for: dates alone are enough.
+/// Returns the name of the requested period. Dates without a name imply a custom period, and the default is
+/// today.
 pub fn name(ask: &Ask) -> &str {
     match ask.period.as_str() {
         "" if ask.from.is_empty() => "today",
@@ -32,7 +33,8 @@ pub fn name(ask: &Ask) -> &str {
 }
 
 impl Period {
-    /// `None`: no dates, or the wrong way round.
+    /// Resolves the requested period relative to `today`. Returns `None` if custom dates are missing, invalid
+    /// or in the wrong order.
     pub fn of(ask: &Ask, today: Date) -> Option<Self> {
         let monday = today - i64::from(today.weekday().to_monday_zero_offset()).days();
         let first = today.first_of_month();
@@ -54,7 +56,7 @@ impl Period {
         (from <= to).then_some(Self { from, to })
     }
 
-    /// `21.12.2026 – 23.12.2026`.
+    /// Formats the period, e.g. `21.12.2026 – 23.12.2026`, with a note if it includes today.
     pub fn words(&self, l: Language, today: Date) -> String {
         let day = |date: Date| time::day(&date.to_string());
         let days = if self.from == self.to {

@@ -1,4 +1,5 @@
-//! Signs of trouble (R-P4): the most urgent at the top of a head's pages, and all of them with their cases on a page of their own.
+//! Early warnings (R-P4), such as a growing queue or missed deadlines. The most urgent appear at the top of a
+//! head's pages, and a separate page lists all of them with their cases.
 
 use super::{Ask, reports, surround};
 use crate::{
@@ -12,16 +13,17 @@ use maud::{Markup, html};
 use okno_client::v1::{self, TroubleKind};
 use std::time::Duration;
 
-/// Above a page; the page itself must stay in sight.
+/// The maximum number of warnings above a page, so that the page itself stays visible.
 const AT_TOP: usize = 3;
-/// A page does not wait longer for them: they follow by themselves.
+/// How long a page waits for the warnings. If they take longer, the page's refresh loads them later.
 const PATIENCE: Duration = Duration::from_millis(1_500);
 
 fn request(office: &str) -> v1::ListSignsRequest {
     v1::ListSignsRequest { office: office.to_owned(), ..Default::default() }
 }
 
-/// What stands above the pages of an office; empty: of all that the person sees.
+/// Renders the warnings displayed above an office's pages. If `office` is empty, they cover all offices
+/// visible to the user.
 pub async fn top(visit: &Visit, office: &str) -> Markup {
     let found = tokio::time::timeout(PATIENCE, visit.background(request(office))).await;
     let l = visit.l;
@@ -36,7 +38,7 @@ pub async fn top(visit: &Visit, office: &str) -> Markup {
     }
 }
 
-/// The same for a page that stays open.
+/// Renders only the top warnings, which an open page fetches periodically.
 pub async fn part(visit: Visit, Query(ask): Query<Ask>) -> Shown<Markup> {
     Ok(first(visit.l, &ask.office, &visit.background(request(&ask.office)).await?))
 }
@@ -106,7 +108,7 @@ fn cases(signed: &Signed, sign: &v1::TroubleSign) -> Markup {
     } }
 }
 
-/// The page with the figures behind a sign.
+/// Returns the URL and label of the page with the statistics behind a warning, if there is one.
 fn figures(signed: &Signed, sign: &v1::TroubleSign, asked: &str) -> Option<(String, &'static str)> {
     let l = signed.l;
     let office = ("office", if sign.office.is_empty() { asked } else { &sign.office });

@@ -1,63 +1,65 @@
-//! Charts as pictures that the server draws: bars, a course over time, the week as a heat map.
+//! Report charts rendered on the server as SVG: bars, time series and a heat map of the week.
 //!
-//! Places across are percentages and nothing is scaled, so letters have their size on a telephone, too. Colours are classes,
-//! because the pages' policy allows no style in the markup. Bars are links with their words and values. The other two are
-//! hidden from screen readers and from the keyboard, who have the same values and links in the table below.
+//! Horizontal positions are percentages and nothing is scaled, so text retains its size on a phone. Colours
+//! are CSS classes, because the content security policy forbids inline styles. Bars are links that carry
+//! their labels and values. The other two chart types are hidden from screen readers and the keyboard,
+//! because the table below has the same values and links.
 
 use maud::{Markup, html};
 
-/// Series that one chart tells apart: as many as there are colours in the style.
+/// The maximum number of series in a chart, equal to the number of colours in the style sheet.
 pub const SERIES_MAX: usize = 4;
-/// Beyond so many moments, a course is a line.
+/// The maximum number of points that a time series draws as columns. With more, it draws lines.
 const COLUMNS_MAX: usize = 16;
-/// Words below a course: as many as fit on a desk's screen. Every second is for wide screens only.
+/// The maximum number of axis labels below a time series, which is what fits on a desktop screen. Narrow
+/// screens hide every second one.
 const LABELS_MAX: usize = 12;
-/// Pixels of a course: above the highest line, the drawing, the words below.
+/// The top margin of a time series, followed by the heights of its plot and its axis labels, in pixels.
 const ABOVE: f64 = 22.0;
 const HEIGHT: f64 = 200.0;
 const BELOW: f64 = 26.0;
-/// Pixels of a row of the heat map, and the percent of its width that the days' names take.
+/// The height of a heat map row in pixels, followed by the percentage of the width taken by the day names.
 const ROW: usize = 34;
 const NAMES: f64 = 7.0;
-/// Shades of the heat map above "nothing".
+/// The number of shades in the heat map, excluding the one for zero.
 const SHADES: u8 = 5;
 
-/// A number, and how people read it.
+/// A numeric value and its formatted text.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Value {
     pub number: f64,
     pub shown: String,
 }
 
-/// What is drawn of one row of a report.
+/// A data point of a chart, corresponding to one row of a report.
 #[derive(Debug, Clone, Default)]
 pub struct Mark {
     pub label: String,
-    /// For an axis.
+    /// The short label used on an axis.
     pub short: String,
-    /// One for each series; `None`: nothing was measured.
+    /// The value of each series, or `None` where nothing was measured.
     pub values: Vec<Option<Value>>,
-    /// What a click opens.
+    /// The URL that a click opens.
     pub opens: Option<String>,
 }
 
-/// A line that values should stay below.
+/// A target line that values should stay below.
 #[derive(Debug, Clone)]
 pub struct Norm {
     pub number: f64,
     pub words: String,
 }
 
-/// What all kinds of charts are drawn from.
+/// The data from which every type of chart is drawn.
 #[derive(Debug, Clone, Default)]
 pub struct Chart {
-    /// What is shown, and in which unit.
+    /// The caption, which names the quantity and its unit.
     pub title: String,
-    /// Names, [`SERIES_MAX`] at most.
+    /// The names of the series, at most [`SERIES_MAX`].
     pub series: Vec<String>,
     pub marks: Vec<Mark>,
     pub norm: Option<Norm>,
-    /// Below it; empty: nothing.
+    /// A note displayed below the chart, or empty.
     pub remark: String,
 }
 
@@ -65,7 +67,7 @@ fn percent(share: f64) -> String {
     format!("{}%", (share * 10_000.0).round() / 100.0)
 }
 
-/// Round values from zero up to one that is at least `top`: three to six of them.
+/// Returns three to six round axis values, from zero up to a value that is at least `top`.
 fn ticks(top: f64) -> Vec<f64> {
     let least = (top / 5.0).max(1.0);
     let power = 10_f64.powf(least.log10().floor());
@@ -75,7 +77,8 @@ fn ticks(top: f64) -> Vec<f64> {
     (0..=steps).map(|place| f64::from(place) * step).collect()
 }
 
-/// `12 345`, with a space at which no line breaks.
+/// Formats a number with non-breaking spaces between thousands, e.g. `12 345`. Four-digit numbers are not
+/// grouped.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
@@ -92,7 +95,7 @@ impl Chart {
     fn top(&self) -> f64 {
         let values = self.marks.iter().flat_map(|mark| mark.values.iter().flatten());
         let top = values.map(|value| value.number).chain(self.norm.iter().map(|norm| norm.number));
-        // What reads as nought must not be a long bar.
+        // Scale to at least 1, so that a value displayed as zero does not get a long bar.
         top.fold(1.0, f64::max)
     }
 
@@ -100,7 +103,7 @@ impl Chart {
         self.norm.as_ref().is_some_and(|norm| value.number > norm.number)
     }
 
-    /// What the pointer is told of a mark.
+    /// Returns a data point's tooltip text.
     fn tip(&self, mark: &Mark) -> String {
         let values = self.series.iter().zip(&mark.values);
         let told = values.filter_map(|(name, value)| Some(format!("\n{name}: {}", value.as_ref()?.shown)));
@@ -131,7 +134,7 @@ impl Chart {
         } } } }
     }
 
-    /// Bars that lie, so that long names have room.
+    /// Renders horizontal bars, which leave room for long names.
     pub fn bars(&self) -> Markup {
         let top = self.top();
         let bar = |mark: &Mark| {
@@ -154,7 +157,8 @@ impl Chart {
         self.figure("lying", self.keys(), self.lying(bar))
     }
 
-    /// The second series as a bar within the frame of the first: the fact, and what was planned. `of` stands between their values.
+    /// Renders actual values against a plan: the second series as a bar inside the outline of the first. `of`
+    /// is the word between the two values.
     pub fn against_plan(&self, of: &str) -> Markup {
         let top = self.top();
         let bar = |mark: &Mark| {
@@ -173,7 +177,7 @@ impl Chart {
         self.figure("lying planned", keys, self.lying(bar))
     }
 
-    /// Marks that follow each other in time: columns while they are few, else lines.
+    /// Renders a time series: as columns if there are few points, and as lines otherwise.
     pub fn course(&self) -> Markup {
         let ticks = ticks(self.top());
         let top = ticks.last().copied().unwrap_or(1.0);
@@ -183,7 +187,7 @@ impl Chart {
         let left = |place: usize| place as f64 * step;
         let each = count.div_ceil(LABELS_MAX).max(1);
         let standing = count <= COLUMNS_MAX;
-        // A few columns do not grow into walls.
+        // Cap the width, so that a chart with few columns does not get very wide ones.
         let thick = (step * 0.72 / self.series.len().max(1) as f64).min(0.09);
         let inset = (step - thick * self.series.len() as f64) / 2.0;
         let drawing = html! { svg aria-hidden="true" height=(ABOVE + HEIGHT + BELOW) {
@@ -216,7 +220,8 @@ impl Chart {
         self.figure("course", self.keys(), drawing)
     }
 
-    /// A path knows no percentages: so it lies in a picture of its own, two units a mark, which is stretched across.
+    /// Renders the series as lines. SVG paths do not support percentages, so they are drawn in a nested SVG,
+    /// with two units per point, that is stretched to the full width.
     fn lines(&self, y: impl Fn(f64) -> f64) -> Markup {
         let path = |series: usize| {
             let (mut path, mut down) = (String::new(), false);
@@ -224,7 +229,7 @@ impl Chart {
                 let value = mark.values.get(series).and_then(Option::as_ref);
                 if let Some(value) = value {
                     let (x, y) = (2 * place + 1, y(value.number));
-                    // A value between two gaps is a dot.
+                    // The zero-length segment makes a value between two gaps appear as a dot.
                     path += &if down { format!("L{x} {y}") } else { format!("M{x} {y}h0") };
                 }
                 down = value.is_some();
@@ -237,7 +242,8 @@ impl Chart {
         } }
     }
 
-    /// The first series in shades. Marks come row by row, one for each of `across`.
+    /// Renders the first series as a heat map. The points must be in row-major order, with one per element of
+    /// `across` in each row.
     pub fn heat(&self, down: &[&str], across: &[String], less_more: [&str; 2]) -> Markup {
         let top = self.top();
         let width = (1.0 - NAMES / 100.0) / across.len().max(1) as f64;

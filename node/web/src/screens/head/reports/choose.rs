@@ -1,4 +1,5 @@
-//! What all pages of one report share: whose figures they are, and the choice of period, grouping and filters.
+//! The context shared by all pages of one report: the offices covered, and the controls for period, grouping
+//! and filters.
 
 use super::{
     READERS,
@@ -22,7 +23,7 @@ use jiff::civil::Date;
 use maud::{Markup, html};
 use okno_client::v1;
 
-/// Names in addresses, and words.
+/// The selectable periods: the name used in URLs, and the Russian and English labels.
 const PERIODS: [(&str, &str, &str); 7] = [
     ("today", "Сегодня", "Today"),
     ("yesterday", "Вчера", "Yesterday"),
@@ -36,9 +37,9 @@ const PERIODS: [(&str, &str, &str); 7] = [
 pub struct Page {
     pub signed: Signed,
     pub report: v1::ReportInfo,
-    /// With its grouping filled in.
+    /// The request's parameters, with the report's default grouping filled in.
     pub wish: Wish,
-    /// Those whose figures the person sees.
+    /// The offices whose data the user may see.
     pub offices: Vec<v1::Office>,
     pub today: Date,
     services: Names,
@@ -63,7 +64,7 @@ impl Page {
         let mut wish = Wish::of(code, asks);
         if wish.by.is_empty() {
             wish.by.clone_from(&report.group);
-            // One office would be a chart of one bar.
+            // Grouping a single office by office would give one bar, so use the next finer dimension.
             if wish.by == ["office"] && (offices.len() == 1 || wish.filters.contains_key("office")) {
                 wish.by = wish.finer(&report, offices.len()).map_or(wish.by, |finer| vec![finer]);
             }
@@ -91,7 +92,7 @@ impl Page {
         Ok(self.wish.query(self.period()?))
     }
 
-    /// The one office that the figures are of.
+    /// Returns the office that the report covers, if it covers exactly one.
     pub fn office(&self) -> Option<&v1::Office> {
         match self.offices.as_slice() {
             [only] => Some(only),
@@ -107,7 +108,8 @@ impl Page {
             .map_or(code, |dimension| &dimension.title)
     }
 
-    /// What a filter's key stands for. Only the report knows the words of most: so it is asked, grouped by that alone.
+    /// Returns the label of a filter's key. Most labels are known only to the report, so it is queried
+    /// grouped by that dimension alone.
     async fn label(&self, dimension: &str, key: &str) -> String {
         if dimension == "service" && key != wish::NONE {
             return named(&self.services, key).to_owned();
@@ -119,11 +121,12 @@ impl Page {
         first.map_or_else(|| key.to_owned(), |key| key.label)
     }
 
-    /// The filters that are set, each with the way to lift it.
+    /// Renders the active filters, each as a link that removes it.
     pub async fn filters(&self, below: &str) -> Markup {
         let l = self.signed.l;
         let mut set = Vec::new();
-        // No more than the report has: an address may name any number.
+        // Iterate over the report's dimensions to bound the work, because a URL may contain any number of
+        // filters.
         for dimension in &self.report.dimensions {
             let (code, key) = (dimension.code.as_str(), self.wish.filter(&dimension.code));
             let label = match self.office() {
@@ -139,7 +142,7 @@ impl Page {
         } } } }
     }
 
-    /// Periods to click, and a form for all else.
+    /// Renders the period links and the form for dates, grouping and filters.
     pub fn choices(&self) -> Markup {
         let (l, wish) = (self.signed.l, &self.wish);
         let period = self.period().ok().filter(|_| !wish.period.is_empty());
@@ -187,7 +190,8 @@ impl Page {
         } }
     }
 
-    /// What was refused is said on the page, so that the choice stays in sight and another can be tried.
+    /// Converts a refusal into an inline message, so that the controls stay visible and another choice can be
+    /// tried.
     pub fn or_words(&self, content: Shown<Markup>) -> Shown<Markup> {
         match content {
             Err(trouble) if trouble.status == http::StatusCode::UNPROCESSABLE_ENTITY => {

@@ -1,5 +1,5 @@
-//! Which charts suit a report's rows: the week as a heat map, time as a course, all else as bars. Figures of different units are
-//! never drawn on one axis.
+//! Chooses the charts for a report's rows: a heat map for weekday by hour, a time series for time, and bars
+//! otherwise. Values of different units never share an axis.
 
 use super::{
     chart::{Chart, Mark, Norm, SERIES_MAX, Value},
@@ -14,18 +14,18 @@ use maud::{Markup, html};
 use okno_client::v1::{self, ReportUnit};
 use std::collections::BTreeMap;
 
-/// Bars of one chart; the table has the rest.
+/// The maximum number of bars in a chart. The table shows the remaining rows.
 const BARS: usize = 12;
-/// Charts of one page.
+/// The maximum number of charts on a page.
 const CHARTS: usize = 3;
-/// Hours that a chart of the day always has.
+/// The range of hours that an hourly chart always covers.
 const HOURS: (u8, u8) = (9, 17);
 
 pub fn is_time(dimension: &str) -> bool {
     PERIODS.contains(&dimension) || ["weekday", "hour"].contains(&dimension)
 }
 
-/// The norm of waiting belongs into its chart.
+/// Returns true if a column is a waiting time, whose chart includes the waiting time target.
 pub fn is_wait(column: &v1::ReportColumn) -> bool {
     column.unit() == ReportUnit::Minutes && column.code.starts_with("wait")
 }
@@ -49,11 +49,11 @@ pub fn charts(figures: &Figures<'_>) -> Markup {
     html! { div.drawings { @for places in by_unit.into_iter().take(CHARTS) { (Drawing { figures, l: figures.page.signed.l, places }.markup()) } } }
 }
 
-/// One chart: columns of one unit.
+/// A builder for one chart, which shows report columns of the same unit.
 struct Drawing<'a> {
     figures: &'a Figures<'a>,
     l: Language,
-    /// Not empty.
+    /// The indexes of the charted columns. It is never empty.
     places: Vec<usize>,
 }
 
@@ -94,7 +94,8 @@ impl Drawing<'_> {
         Chart { title: format!("{what} · {}", by.join(", ")), series, marks, norm, remark: String::new() }
     }
 
-    /// Without a row, nothing happened: counts are 0, and nothing else was measured.
+    /// Builds the data point for a row. A missing row means that nothing happened, so counts are 0 and other
+    /// values are unmeasured.
     fn mark(&self, row: Option<&v1::ReportRow>, short: &str) -> Mark {
         let of = |(place, column): (&usize, &v1::ReportColumn)| {
             let found =
@@ -135,7 +136,8 @@ impl Drawing<'_> {
             .collect()
     }
 
-    /// From the first to the last in which anything happened; `place`: of the hour among a row's keys.
+    /// Returns the hours to chart: the default range, extended to every hour that has a row. `place` is the
+    /// index of the hour among a row's keys.
     fn hours(&self, place: usize) -> Vec<String> {
         let hours =
             self.figures.found.rows.iter().filter_map(|row| row.keys.get(place)?.key.parse::<u8>().ok());
@@ -143,7 +145,8 @@ impl Drawing<'_> {
         (first..=last).map(|hour| format!("{hour:02}")).collect()
     }
 
-    /// Every step of the time, also those without a row: a gap must look like one.
+    /// Builds a time series with a point for every step, including those without a row, so that gaps are
+    /// visible.
     fn course(&self, time: &str) -> Chart {
         let period = self.figures.period;
         let steps: Vec<(String, String)> = match time {

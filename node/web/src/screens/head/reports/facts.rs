@@ -1,4 +1,4 @@
-//! What one figure of a report counts: its cases, visits or complaints, each with the way to it.
+//! Lists the records behind one value of a report (its cases, visits or complaints), with a link to each.
 
 use super::{Asks, choose::Page, number, titled, wish::Wish};
 use crate::{
@@ -23,7 +23,7 @@ pub async fn show(signed: Signed, Path(report): Path<String>, Query(asks): Asks)
     Ok(page.frame(html! {}, content))
 }
 
-/// Something that facts may have.
+/// An optional column of the facts table: its title and an accessor.
 type Part = (&'static str, fn(&v1::ReportFact) -> &Option<v1::ReportKey>);
 
 async fn list(page: &Page) -> Shown<Markup> {
@@ -44,7 +44,7 @@ async fn list(page: &Page) -> Shown<Markup> {
         (l.t("Сотрудник", "Officer"), |fact| &fact.officer),
         (l.t("Подробнее", "Detail"), |fact| &fact.detail),
     ];
-    // Columns that say nothing are left out.
+    // Omit columns that are empty for all facts.
     let says =
         |(_, of): &&Part| facts.iter().any(|fact| of(fact).as_ref().is_some_and(|key| !key.key.is_empty()));
     let parts: Vec<&Part> = parts.iter().skip(usize::from(page.office().is_some())).filter(says).collect();
@@ -75,7 +75,8 @@ async fn list(page: &Page) -> Shown<Markup> {
     })
 }
 
-/// Cases and complaints open for those who work in their office; the region's roles get their numbers.
+/// Renders the subject of a fact. Cases and complaints are links for heads, who work in their office.
+/// Region-wide roles see only their numbers.
 fn subject(signed: &Signed, fact: &v1::ReportFact) -> Markup {
     let l = signed.l;
     let (words, opens) = if !fact.complaint_id.is_empty() {

@@ -1,14 +1,12 @@
-//! Reports (R-P1 to R-P3) as charts and tables. The pages know no report by name: they draw what the cluster lists, so a region's
-//! own appear by themselves.
+//! Displays reports (R-P1 to R-P3) as charts and tables. The pages know no report by name. They render
+//! whatever the cluster lists, so a region's custom reports appear automatically.
 //!
-//! | module | does |
-//! |---|---|
-//! | `wish` | what a page is asked for, and what a click on a row leads to |
-//! | `choose` | period, grouping and filters |
-//! | `shown` | a report's page |
-//! | `drawn` | which charts suit its rows |
-//! | `chart` | the pictures |
-//! | `facts` | what one figure counts |
+//! - `wish`: the parameters of a report page, and drill-down from a row.
+//! - `choose`: the controls for period, grouping and filters.
+//! - `shown`: a report's page.
+//! - `drawn`: chooses the charts that suit the rows.
+//! - `chart`: renders the charts.
+//! - `facts`: lists the records behind one value.
 
 mod chart;
 mod choose;
@@ -30,7 +28,7 @@ use maud::{Markup, html};
 use okno_client::v1::{self, ReportChart, ReportFormat, ReportUnit};
 use std::sync::Arc;
 
-/// Heads read of their offices, the others of the region.
+/// The roles that may read reports. Heads see their own offices, and the other roles see the whole region.
 pub const READERS: &[&str] = &["head", "administrator", "auditor"];
 
 pub fn routes() -> Router<Arc<App>> {
@@ -48,7 +46,7 @@ pub fn routes() -> Router<Arc<App>> {
         )
 }
 
-/// What an address asks for, in its order.
+/// An extractor for a URL's query parameters, in their original order.
 type Asks = Query<Vec<(String, String)>>;
 
 async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
@@ -91,7 +89,7 @@ async fn download(
     let page = choose::Page::read(signed, &report, asks).await?;
     let request = v1::GetReportFileRequest { read: None, query: Some(page.query()?), format: format.into() };
     let file = page.signed.call(request).await?;
-    // The contract keeps names to Latin letters, digits, dashes and a dot.
+    // The API limits file names to Latin letters, digits, hyphens and a dot, so they need no escaping.
     let headers = [
         (header::CONTENT_TYPE, file.media_type),
         (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{}\"", file.name)),
@@ -99,7 +97,7 @@ async fn download(
     Ok((headers, file.content).into_response())
 }
 
-/// A figure as people read it, without its unit; a dash: there is nothing to compute it from.
+/// Formats a report value without its unit, or a dash if it could not be computed.
 fn number(l: Language, unit: ReportUnit, value: Option<f64>) -> String {
     let Some(value) = value.filter(|value| value.is_finite()) else { return "—".to_owned() };
     let places = match unit {
@@ -114,7 +112,7 @@ fn number(l: Language, unit: ReportUnit, value: Option<f64>) -> String {
     format!("{sign}{}{comma}{fraction}", chart::grouped(whole.parse().unwrap_or(u64::MAX)))
 }
 
-/// A column's title with its unit, unless it has it.
+/// Returns a column's title with its unit appended, unless the title already ends with a unit.
 fn titled(l: Language, column: &v1::ReportColumn) -> String {
     let unit = match column.unit() {
         ReportUnit::Percent => "%",

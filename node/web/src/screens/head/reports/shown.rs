@@ -1,4 +1,5 @@
-//! A report's page: totals, charts, the table, and what was corrected late. A row's name opens the row, a figure what it counts.
+//! A report's page: totals, charts, the table and late corrections. A row's name drills down into the row,
+//! and a value links to the records behind it.
 
 use super::{Asks, choose::Page, drawn, number, titled, wish::Wish};
 use crate::{
@@ -11,13 +12,13 @@ use axum::extract::{Path, Query};
 use maud::{Markup, html};
 use okno_client::v1;
 
-/// Rows of one page of the table: a few seconds on a slow line.
+/// The number of table rows per page, chosen to load in a few seconds on a slow link.
 const ROWS: usize = 100;
-/// Totals above the charts.
+/// The maximum number of totals above the charts.
 const CARDS: usize = 6;
-/// Corrected days that are named.
+/// The maximum number of corrected days that are listed.
 const CORRECTIONS: usize = 10;
-/// Minutes that the law allows a visitor to wait; an office may have a norm of its own.
+/// The legal limit on a visitor's wait, in minutes. An office may set its own target.
 const NORM: u32 = 15;
 
 pub async fn show(signed: Signed, Path(report): Path<String>, Query(asks): Asks) -> Shown<Markup> {
@@ -39,7 +40,8 @@ async fn figures(page: &Page) -> Shown<Markup> {
         by: found.group.iter().map(|dimension| dimension.code.clone()).collect(),
         ..page.wish.clone()
     };
-    // The columns are those of the answer: a region's file may have been replaced since the list was read.
+    // Use the columns of the response, because the region may have replaced the report's definition since the
+    // list was read.
     let report = found.report.as_ref().unwrap_or(&page.report);
     Ok(Figures { page, wish, period: page.period()?, report, found: &found, norm }.markup())
 }
@@ -50,7 +52,7 @@ pub struct Figures<'a> {
     pub period: Period,
     pub report: &'a v1::ReportInfo,
     pub found: &'a v1::GetReportResponse,
-    /// Minutes.
+    /// The waiting time target, in minutes.
     pub norm: u32,
 }
 
@@ -59,18 +61,19 @@ pub fn value(row: &v1::ReportRow, column: usize) -> Option<f64> {
 }
 
 impl Figures<'_> {
-    /// The place of the column that was clicked.
+    /// Returns the index of the column that the user selected.
     pub fn chosen(&self) -> Option<usize> {
         self.report.columns.iter().position(|column| column.code == self.wish.column)
     }
 
-    /// The places of the columns that are drawn.
+    /// Returns the indexes of the columns to chart: the selected one, or else the report's defaults.
     pub fn charted(&self) -> Vec<usize> {
         let usual = self.report.columns.iter().enumerate().filter(|(_, column)| column.charted);
         self.chosen().map_or_else(|| usual.map(|(place, _)| place).collect(), |chosen| vec![chosen])
     }
 
-    /// Rows of time in their order; others by a column, the largest first.
+    /// Returns the rows in display order. Rows grouped by time stay chronological, and others are sorted by
+    /// column `by`, largest first.
     pub fn rows(&self, by: Option<usize>) -> Vec<&v1::ReportRow> {
         let mut rows: Vec<&v1::ReportRow> = self.found.rows.iter().collect();
         if let Some(by) = by.filter(|_| !self.wish.by.first().is_some_and(|first| drawn::is_time(first))) {
@@ -80,7 +83,8 @@ impl Figures<'_> {
         rows
     }
 
-    /// What a figure counts; `None`: nothing, or it is a formula, or the reader is an administrator, who sees no cases.
+    /// Returns the URL of the records behind a value. It is `None` if there are no records, the column is a
+    /// formula, or the user is an administrator, who may not see cases.
     fn facts(&self, row: &v1::ReportRow, place: usize) -> Option<String> {
         let column = self
             .report
@@ -94,7 +98,8 @@ impl Figures<'_> {
         )
     }
 
-    /// A row by a finer grouping; when there is none, its facts.
+    /// Returns a row's drill-down URL: the row under a finer grouping, or its records if there is no finer
+    /// one.
     pub fn opens(&self, row: &v1::ReportRow) -> Option<String> {
         let within = self.wish.within(self.period, &row.keys);
         match within.finer(self.report, self.page.offices.len()) {
@@ -113,7 +118,7 @@ impl Figures<'_> {
     fn markup(&self) -> Markup {
         let l = self.page.signed.l;
         let total = self.found.total.clone().unwrap_or_default();
-        // What is drawn matters most, wherever it stands in the table.
+        // Charted columns matter most, so their totals come first regardless of table order.
         let mut cards: Vec<_> = self.report.columns.iter().enumerate().collect();
         cards.sort_by_key(|(_, column)| !column.charted);
         cards.truncate(CARDS);
@@ -121,7 +126,8 @@ impl Figures<'_> {
         html! {
             div.heading {
                 h2 { (self.period.words(l, self.page.today)) }
-                // A target makes the browser itself go there: the answer is a file.
+                // The `target` attribute makes the browser follow the link instead of the script, because the
+                // response is a file.
                 p.unprinted {
                     a.button.second href=(file.address("/xlsx")) target="_self" { (l.t("Скачать XLSX", "Download XLSX")) } " "
                     a.button.second href=(file.address("/csv")) target="_self" { (l.t("Скачать CSV", "Download CSV")) }
