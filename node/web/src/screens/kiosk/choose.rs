@@ -1,4 +1,5 @@
-//! Which service, and whether the visitor is called earlier. A screen has few choices; long lists have topics and a search.
+//! The kiosk screens for choosing a service and a priority category. Each screen has few choices, so long
+//! lists get topics and a search.
 
 use super::{Place, keys, screen, tile};
 use crate::{
@@ -13,9 +14,9 @@ use okno_client::v1::{self, VisitPurpose};
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// More than that on a screen nobody reads.
+/// The maximum number of choices on a screen. Visitors do not read more.
 const CHOICES_MAX: usize = 8;
-/// Services that a search shows beside the keys.
+/// The maximum number of search results displayed beside the on-screen keyboard.
 const FOUND_MAX: usize = 4;
 const PAGE: u32 = 200;
 
@@ -30,14 +31,14 @@ pub fn routes() -> Router<Arc<App>> {
 #[derive(Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Empty: the topics are asked for.
+    /// The selected topic. If it is empty, the top-level list is displayed.
     topic: String,
-    /// Choices that were on the screens before.
+    /// The number of choices already displayed on previous screens.
     after: usize,
     find: String,
 }
 
-/// The services that can be asked for now, by their codes.
+/// Fetches the services that currently accept applications, ordered by code.
 async fn active(device: &Device) -> Shown<Vec<v1::Service>> {
     let mut request = v1::ListServicesRequest { page_size: PAGE, ..Default::default() };
     let mut services = Vec::new();
@@ -56,14 +57,15 @@ pub fn text(l: Language, text: Option<&v1::Text>) -> &str {
     if l == Language::English && !text.en.is_empty() { &text.en } else { &text.ru }
 }
 
-/// Services that belong together for visitors.
+/// A named group of services, as presented to visitors.
 #[derive(Debug, PartialEq)]
 struct Topic<'a> {
     name: &'a str,
     services: Vec<&'a v1::Service>,
 }
 
-/// By the groups of the office's queue; services of no group by the authority that decides.
+/// Groups services into topics by the office's ticket groups. Services outside any group are grouped by their
+/// authority.
 fn topics<'a>(l: Language, services: &'a [v1::Service], groups: &'a [v1::ServiceGroup]) -> Vec<Topic<'a>> {
     let mut topics: Vec<Topic<'a>> =
         groups.iter().map(|group| Topic { name: &group.name, services: Vec::new() }).collect();
@@ -84,7 +86,8 @@ fn choice(l: Language, service: &v1::Service) -> Markup {
     html! { button.tile name="service" value=(service.code) { (tile(text(l, service.name.as_ref()), "")) } }
 }
 
-/// Said with every service; the visitor who finds none gets a ticket for applying without one.
+/// Renders the hidden "apply" purpose sent with every service. A visitor who finds no service gets a ticket
+/// with this purpose alone.
 fn applying() -> Markup {
     html! { input type="hidden" name="purpose" value=(i32::from(VisitPurpose::Apply)); }
 }
@@ -127,7 +130,8 @@ async fn services(device: Device, Query(ask): Query<Ask>) -> Shown<Markup> {
     Ok(screen(l, question, &back, content))
 }
 
-/// A topic says what is in it. One with a single service is that service.
+/// Renders a topic's button, which lists its services. A topic with a single service becomes that service's
+/// button.
 fn about(l: Language, topic: &Topic<'_>) -> Markup {
     if let [service] = topic.services[..] {
         return choice(l, service);
@@ -177,7 +181,8 @@ async fn matches(device: &Device, typed: &str) -> Shown<Markup> {
     })
 }
 
-/// Does a name have all words that were typed, or their beginnings? Endings change: "справку" finds "Справка".
+/// Returns true if every typed word is a prefix of a word in `name`. The endings of longer words are ignored,
+/// so "справку" matches "Справка".
 fn has(name: &str, typed: &str) -> bool {
     let words = |text: &str| -> Vec<String> {
         let text = text.to_lowercase().replace('ё', "е");
@@ -223,7 +228,8 @@ async fn category(device: Device, Query(chosen): Query<Chosen>) -> Shown<Markup>
     Ok(screen(l, question, back, content))
 }
 
-/// A category in people's words. The contract has codes only; an administrator may as well write words there.
+/// Returns the visitor-facing label of a priority category. The API has only codes, and unknown ones are
+/// returned unchanged because administrators may use free text.
 fn people(l: Language, code: &str) -> &str {
     match code {
         "veterans" => l.t("Я ветеран", "I am a veteran"),

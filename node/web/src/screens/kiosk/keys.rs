@@ -1,4 +1,5 @@
-//! Keys on the screen: a kiosk has no others. The script writes what they say into the field of their form.
+//! On-screen keyboards, since a kiosk has no physical one. The script types each key's character into the
+//! form's field.
 
 use crate::ui::Language;
 use maud::{Markup, html};
@@ -21,7 +22,7 @@ pub fn letters(l: Language) -> Markup {
     }
 }
 
-/// The last key sends the form.
+/// Renders a numeric keypad whose last key submits the form.
 pub fn digits(l: Language) -> Markup {
     html! {
         div.keys.digits {

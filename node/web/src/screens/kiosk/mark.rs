@@ -1,4 +1,5 @@
-//! Rating a service (R-I11): the number, typed or scanned; five questions; a telephone number, if the visitor wants.
+//! Rating a service at the kiosk (R-I11): the visitor types or scans the case number, answers five questions
+//! and optionally gives a phone number.
 
 use super::{frame, keys, screen};
 use crate::{
@@ -28,7 +29,8 @@ async fn begin(device: Device) -> Markup {
     number(device.l, "")
 }
 
-/// A scanner types the digits and presses Enter: so after a refusal the field is empty again, and has the focus.
+/// Renders the case number screen, with an optional refusal message. The field is always empty and focused,
+/// because a scanner just types the digits and presses Enter.
 fn number(l: Language, refusal: &str) -> Markup {
     let content = html! {
         @if !refusal.is_empty() { div #trouble role="alert" { p { (refusal) } } }
@@ -41,7 +43,7 @@ fn number(l: Language, refusal: &str) -> Markup {
     screen(l, l.t("Какое дело вы оцениваете?", "Which case do you rate?"), "/kiosk", content)
 }
 
-/// While the office works alone.
+/// Returns the message displayed while the office is offline and cannot take ratings.
 const fn later(l: Language) -> &'static str {
     l.t(
         "Сейчас оценку принять нельзя. Её можно поставить позже, и из дома тоже.",

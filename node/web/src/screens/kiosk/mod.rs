@@ -1,7 +1,8 @@
-//! The kiosk: why the visitor came, for which service, and a ticket (R-Q1, R-Q2). Made for fingers and for old eyes; staff with a
-//! tablet at the entrance use the same screens.
+//! The ticket kiosk, which asks for the visit's purpose and service and issues a ticket (R-Q1, R-Q2). It is
+//! designed for touch and for poor eyesight. Staff with a tablet at the entrance use the same screens.
 //!
-//! What was chosen so far stands in the address, so that every step back is a link. `/kiosk/setup` says whether there is a printer.
+//! The choices made so far are in the URL, so every step back is a plain link. `/kiosk/setup` configures
+//! whether there is a printer.
 
 mod choose;
 mod hours;
@@ -36,7 +37,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(ticket::routes())
 }
 
-/// Where the kiosk stands, and how the queue works there.
+/// The kiosk's office, with its queue settings and opening hours.
 struct Place {
     office: v1::Office,
     settings: v1::QueueSettings,
@@ -51,7 +52,8 @@ impl Place {
         Ok(Self { office, settings: answer.settings.unwrap_or_default(), open_days: answer.open_days })
     }
 
-    /// Codes of the categories that are called earlier here; most offices have none.
+    /// Returns the codes of the office's priority categories, whose visitors are called earlier. Most offices
+    /// have none.
     fn categories(&self) -> Vec<&str> {
         let own = self.office.priority_categories.iter();
         let weighed = self.settings.categories.iter().map(|category| &category.code);
@@ -61,7 +63,8 @@ impl Place {
         codes
     }
 
-    /// A form whose buttons lead to the ticket: at once, or by way of the question for a category.
+    /// Wraps content in a form whose buttons issue a ticket, either directly or after asking for a priority
+    /// category.
     fn form(&self, content: Markup) -> Markup {
         let asks = !self.categories().is_empty();
         html! {
@@ -85,7 +88,8 @@ fn office(device: &Device) -> Shown<&v1::Office> {
     })
 }
 
-/// One screen: a question, and what can be tapped. `back` is the screen before it.
+/// Renders a kiosk screen: a question, its choices and the navigation buttons. `back` is the URL of the
+/// previous screen.
 fn screen(l: Language, question: &str, back: &str, content: Markup) -> Markup {
     let content = html! {
         h1 { (question) }
@@ -105,13 +109,13 @@ fn frame(l: Language, title: &str, content: Markup) -> Markup {
     );
     let content = html! {
         (content)
-        // Shown from the tap to the answer.
+        // This message is visible between a tap and the response.
         p.wait aria-hidden="true" { (l.t("Подождите…", "One moment…")) }
     };
     page::visitors(l, title, "kiosk", None, lost, content)
 }
 
-/// What can be tapped: big words, and small ones that explain them.
+/// Renders the content of a touch button: a large label and a smaller explanation.
 fn tile(words: &str, more: &str) -> Markup {
     html! { strong { (words) } @if !more.is_empty() { small { (more) } } }
 }
@@ -158,7 +162,7 @@ async fn begin(device: Device) -> Shown<Markup> {
     Ok(frame(l, l.t("Талон", "Ticket"), content))
 }
 
-/// The visitor has left: the next one begins in Russian.
+/// Resets the kiosk after a visitor has left, so that the next one starts in Russian.
 async fn over(device: Device) -> Response {
     let mut response = Redirect::to("/kiosk").into_response();
     device.visit.keep_language(&mut response, Language::Russian);
@@ -166,7 +170,8 @@ async fn over(device: Device) -> Response {
     response
 }
 
-/// A tablet in the hands of staff may have no printer; a window of the browser for printing would be in the way.
+/// Returns true if the kiosk prints tickets. A staff tablet may have no printer, and the browser's print
+/// dialog would get in the way.
 fn prints(device: &Device) -> bool {
     device.visit.setup != "paper=no"
 }

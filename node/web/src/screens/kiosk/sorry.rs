@@ -1,4 +1,4 @@
-//! No ticket now: why, in plain words, and what the visitor can do.
+//! The kiosk screens that explain in plain language why no ticket can be issued, and what the visitor can do.
 
 use super::{Place, frame, hours, office};
 use crate::{
@@ -10,16 +10,17 @@ use axum::extract::Query;
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 
-/// A refusal that has a screen of its own.
+/// The query parameters that identify a refusal with a screen of its own.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Sorry {
     reason: String,
-    /// The state that a booking is in, or the moment from which it counts, in milliseconds.
+    /// The booking's state, or the time from which check-in is allowed, in milliseconds since the Unix epoch.
     #[serde(default)]
     detail: String,
 }
 
-/// Where a refusal is explained; `None`: on the page that asked.
+/// Returns the URL of the screen that explains a refusal, or `None` if the error should be displayed on the
+/// current page.
 pub fn address(trouble: &Trouble) -> Option<String> {
     let detail = match trouble.reason.as_str() {
         "OFFICE_CLOSED" | "TICKETS_EXHAUSTED" | "SERVICE_INACTIVE" | "SERVICE_UNKNOWN" | "BOOKING_LATE" => "",
@@ -93,7 +94,7 @@ pub async fn show(device: Device, Query(sorry): Query<Sorry>) -> Shown<Markup> {
     Ok(frame(l, title, content))
 }
 
-/// The office is closed. The screen looks every minute whether that is over.
+/// Renders the "office closed" screen, which reloads every minute to detect the opening.
 pub fn closed(l: Language, place: &Place) -> Markup {
     let now = time::now(place.office.utc_offset_minutes);
     let title = l.t("Сейчас приёма нет", "We are closed now");
@@ -106,9 +107,9 @@ pub fn closed(l: Language, place: &Place) -> Markup {
                     strong { (opening.strftime("%H:%M")) }
                 }
             }
-            // Perhaps the day was closed after somebody had booked: they are let in.
+            // Visitors who booked before the day was closed are still admitted.
             p { a.button.second href="/kiosk/booking" { (l.t("У меня запись на сегодня", "I have an appointment today")) } }
-            // The last visitors are served after the last ticket.
+            // Visitors are still being served after the last ticket, and may want to leave a rating.
             p { a.button.second href=(super::mark::PATH) { (l.t("Оценить услугу", "Rate a service")) } }
         }
     };

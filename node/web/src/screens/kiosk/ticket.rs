@@ -1,4 +1,5 @@
-//! The ticket: taken, or got for an appointment; shown large, and printed on a roll of 80 mm.
+//! Issues a ticket to a walk-in visitor or for an appointment, displays it in large type and prints it on an
+//! 80 mm roll.
 
 use super::{choose::text, frame, keys, office, prints, screen, sorry};
 use crate::{
@@ -82,7 +83,7 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> Shown {
     };
     let answer = device.call(request).await.map_err(|mut trouble| {
         if trouble.is("BOOKING_UNKNOWN") && device.visit.is_alone() {
-            // It may have been booked since the line broke.
+            // The booking may have been made after the link went down.
             let words = "Запись не найдена. Проверьте цифры. Если они верны, подойдите к сотруднику: вас примут.";
             trouble.text = l.t(words, "The appointment was not found. Check the digits. If they are right, ask the staff: you will be served.").to_owned();
         } else if trouble.is("BOOKING_UNKNOWN") {
@@ -98,16 +99,16 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> Shown {
     then(answer.map(|answer| (answer.ticket, answer.ahead)))
 }
 
-/// A ticket's page stands for itself: reloaded, it shows the same.
+/// The query parameters of a ticket's page. They are self-contained, so a reload shows the same ticket.
 #[derive(Debug, Serialize, Deserialize)]
 struct Given {
     #[serde(default)]
     number: String,
-    /// How many waited before it when it was taken.
+    /// The number of people who were ahead in the queue when the ticket was issued.
     ahead: Option<u32>,
 }
 
-/// To the ticket, or to what the visitor can do instead.
+/// Redirects to the issued ticket, or to the screen that explains the refusal.
 fn then(answer: Shown<(Option<v1::Ticket>, u32)>) -> Shown {
     let to = match answer {
         Ok((ticket, ahead)) => {
@@ -124,7 +125,7 @@ fn then(answer: Shown<(Option<v1::Ticket>, u32)>) -> Shown {
     Ok(Redirect::to(&to).into_response())
 }
 
-/// A ticket that has not ended; `None`: there is none of this number.
+/// Finds an unfinished ticket by its number.
 async fn find(device: &Device, number: &str) -> Shown<Option<v1::Ticket>> {
     let open = [TicketState::Waiting, TicketState::Called, TicketState::InService, TicketState::PutOff];
     let mut request = v1::ListTicketsRequest {
@@ -172,7 +173,8 @@ fn start() -> Response {
     Redirect::to("/kiosk").into_response()
 }
 
-/// The kiosk was asked for the same a moment ago. Either the visitor tapped again, or the next one wants the same.
+/// Shows the ticket that this kiosk issued for an identical request a moment ago. Either the visitor tapped
+/// twice, or the next visitor wants the same service.
 async fn given(device: Device, Query(given): Query<Given>) -> Shown {
     let l = device.l;
     let Some(ticket) = find(&device, &given.number).await? else { return Ok(start()) };
@@ -191,8 +193,8 @@ async fn given(device: Device, Query(given): Query<Given>) -> Shown {
     Ok(frame(l, l.t("Талон", "Ticket"), content).into_response())
 }
 
-/// The ticket on the screen, since a printer may be out of paper; with `paper`, its sheet too. Where no sheet can be had, the screen's
-/// own is printed.
+/// Renders the ticket on screen, since the printer may be out of paper. With `paper` it also renders the
+/// printable sheet. If that sheet is unavailable, the on-screen version is printed.
 async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: bool) -> Shown<Markup> {
     let l = device.l;
     let office = office(device)?;

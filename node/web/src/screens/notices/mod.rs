@@ -1,8 +1,7 @@
-//! Word to the applicant (R-C18): the choice at the reception, and on a case's page the notices with their fates.
+//! Notices to the applicant (R-C18): choosing them at reception, and listing them with their delivery status
+//! on a case's page. `words` has the labels for occasions and statuses.
 //!
-//! - `words`: occasions and fates as a clerk reads them
-//!
-//! Where the region sends nothing, pages say nothing of it.
+//! If the region sends no notices, the pages do not mention them.
 
 mod words;
 
@@ -32,14 +31,16 @@ use okno_client::v1::{self, CaseState};
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// Number of the choice among the calls of a reception's last form: behind all documents, before the acceptance.
+/// The call number of the notice choice within a reception's final form. It comes after all documents and
+/// before the acceptance.
 const CHOICE: u32 = 999;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}/notices", post(choose))
 }
 
-/// What a node of the release before answers: it sends nothing, either.
+/// Treats `METHOD_UNKNOWN` as an empty response. A node of the previous release returns it, and sends no
+/// notices either.
 fn or_nothing<T: Default>(answer: Shown<T>) -> Shown<T> {
     match answer {
         Err(trouble) if trouble.is("METHOD_UNKNOWN") => Ok(T::default()),
@@ -47,7 +48,7 @@ fn or_nothing<T: Default>(answer: Shown<T>) -> Shown<T> {
     }
 }
 
-/// The applicant's number or address that suits, or else that of who came for them.
+/// Returns the applicant's phone number or e-mail address that suits a channel, or else the representative's.
 fn contact(fields: &Fields, name: &str) -> String {
     let (mobile, name) = (name == "phone", if name == "call" { "phone" } else { name });
     let both = [fields.get(name), fields.get(&format!("{REPRESENTATIVE}{name}"))];
@@ -55,14 +56,15 @@ fn contact(fields: &Fields, name: &str) -> String {
     both.into_iter().find(suits).unwrap_or_default().to_owned()
 }
 
-/// Worth offering; the cluster decides.
+/// Returns true if a number looks mobile enough to offer text messages. The cluster does the real validation.
 fn looks_mobile(phone: &str) -> bool {
     let digits: Vec<_> = phone.bytes().filter(u8::is_ascii_digit).collect();
     let foreign = phone.starts_with('+') && !phone.starts_with("+7");
     foreign || matches!((digits.len(), &digits[..]), (10, [b'9', ..]) | (11, [_, b'9', ..]))
 }
 
-/// For the reception's last form. Nothing is ticked: it is the applicant who chooses.
+/// Renders the notice options for the reception's final form. Nothing is preselected, because the applicant
+/// must opt in.
 pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
     let l = signed.l;
     let ways = match or_nothing(signed.call(v1::GetNoticeRulesRequest::default()).await) {
@@ -103,7 +105,7 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
     })
 }
 
-/// In place of [`offer`] while the office works alone.
+/// Renders the placeholder that replaces [`offer`] while the office is offline.
 fn later(l: Language) -> Markup {
     html! { p.waits #notify { (l.t(
         "Уведомления заявителю можно будет выбрать в деле, когда появится связь.",
@@ -111,7 +113,7 @@ fn later(l: Language) -> Markup {
     )) } }
 }
 
-/// Keeps what was ticked in [`offer`].
+/// Saves the options that were ticked in [`offer`].
 pub async fn chosen(signed: &Signed, request: &str, case: &str, sent: &Fields) -> Shown<()> {
     let (email, phone) = (sent.get("notify_email").to_owned(), sent.get("notify_phone").to_owned());
     let call = sent.get("notify_call").to_owned();
@@ -216,7 +218,8 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, ways: &[String]
             form method="post" action=(format!("/cases/{}/notices", case.case_id)) {
                 (request())
                 div.row { @for (way, name, chosen, tick, label) in lines {
-                    // What was chosen can be taken back, also where the region has ceased to send it.
+                    // Show a channel that was chosen earlier even if the region no longer offers it, so that
+                    // it can be deselected.
                     @if ways.iter().any(|one| one == way) || !chosen.is_empty() {
                         @let value = if chosen.is_empty() { contact(&known, name) } else { chosen.clone() };
                         div {

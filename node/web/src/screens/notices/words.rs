@@ -1,4 +1,4 @@
-//! Occasions and fates of notices, as a clerk reads them.
+//! Labels for the occasions and delivery statuses of notices.
 
 use crate::ui::Language;
 use okno_client::v1::CaseNotice;
@@ -20,7 +20,8 @@ pub fn occasion(l: Language, occasion: &str) -> &str {
     }
 }
 
-/// The class of its tag, and its words; a time stands behind them.
+/// Returns the CSS class and the label of a notice's status badge. The label is worded to be followed by a
+/// time.
 pub fn fate(l: Language, notice: &CaseNotice) -> (&'static str, &str) {
     match notice.state.as_str() {
         "sending" if notice.way == "call" => ("soon", l.t("дозваниваемся", "being called")),

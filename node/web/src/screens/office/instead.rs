@@ -1,4 +1,5 @@
-//! What stands in place of a page that an office's machine cannot serve. It is no failure of whoever asked, and does not look like one.
+//! Fallback pages for requests that an office server cannot serve. They do not look like errors, because the
+//! user did nothing wrong.
 
 use super::notice;
 use crate::{
@@ -16,7 +17,8 @@ use http::{Method, StatusCode, header};
 use maud::html;
 use std::sync::Arc;
 
-/// Around every screen.
+/// Middleware around every screen. It shows a fallback page if the office server has stopped serving, or if a
+/// page needs the link while the office is offline.
 pub async fn instead(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let Some(news) = app.settings.news() else { return next.run(request).await };
     let (mut parts, body) = request.into_parts();
@@ -28,7 +30,7 @@ pub async fn instead(State(app): State<Arc<App>>, request: Request, next: Next) 
     let response = next.run(Request::from_parts(parts.clone(), body)).await;
     let refused = response.extensions().get::<Trouble>().filter(|_| parts.method == Method::GET);
     let Some(trouble) = refused.filter(|trouble| trouble.waits_for_line()).cloned() else { return response };
-    // The clerk keeps the sections and the queue's strip, and goes on with something else.
+    // Render the full layout with the menu and the queue strip, so that the clerk can go on with other work.
     let Ok(signed) = Signed::from_request_parts(&mut parts, &app).await else { return response };
     let title = trouble.title();
     let content = html! {
@@ -39,7 +41,8 @@ pub async fn instead(State(app): State<Arc<App>>, request: Request, next: Next) 
     (trouble.status, page::full(&signed, title, content)).into_response()
 }
 
-/// The machine serves nothing. Visitors are not told why, and nobody stands at a device to open its page again.
+/// Renders the page displayed while the server serves nothing. Kiosks and boards do not show visitors the
+/// reason. The page reloads itself, because devices are unattended.
 fn stopped(l: Language, path: &str, title: &str, what: &str) -> Response {
     let (title, what) = match path.starts_with("/kiosk") || path.starts_with("/board") {
         true => (
@@ -49,6 +52,7 @@ fn stopped(l: Language, path: &str, title: &str, what: &str) -> Response {
         false => (title, what),
     };
     let content = html! { h1 { (title) } div #trouble role="alert" { p { (what) } } };
-    // Not 503, which the script would repeat for half a minute, and not 422, after which it gives the form another id.
+    // Use 409. The script would retry a 503 for half a minute, and would give the form a new request id after
+    // a 422.
     (StatusCode::CONFLICT, [(header::REFRESH, "15")], page::bare(l, title, content)).into_response()
 }

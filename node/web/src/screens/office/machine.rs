@@ -1,4 +1,4 @@
-//! An office's machine as its head and the administrators see it, and giving it up.
+//! Displays an office server's status to its head and to administrators, and lets them retire it.
 
 use crate::{
     forms,
@@ -12,7 +12,7 @@ use maud::{Markup, html};
 use okno_client::v1::{self, MachineStage};
 use serde::Deserialize;
 
-/// The machines of one office; it may have none.
+/// Fetches the current and former servers of an office. The list may be empty.
 pub async fn of(signed: &Signed, office: &str) -> Shown<v1::OfficeMachines> {
     let found = signed.call(v1::ListOfficeMachinesRequest { read: None, office: office.to_owned() }).await?;
     Ok(found.offices.into_iter().next().unwrap_or_default())
@@ -30,7 +30,7 @@ pub fn stage(l: Language, stage: MachineStage) -> &'static str {
     }
 }
 
-/// How the office works now, in a few words.
+/// Renders a short status of the office's newest server, such as "connected" or offline since a given time.
 pub fn state(l: Language, machines: &v1::OfficeMachines, offset: i32) -> Markup {
     let newest = machines.machines.first().map_or(MachineStage::Unspecified, v1::OfficeMachine::stage);
     html! {
@@ -53,7 +53,8 @@ pub fn facts(l: Language, machines: &v1::OfficeMachines, offset: i32) -> Markup 
     }
 }
 
-/// A form that is out of sight until somebody asks for it, and then says what follows.
+/// Renders a collapsed form for a dangerous action. When expanded, it shows the consequences and a
+/// confirmation button.
 pub fn confirmed(summary: &str, follows: &str, action: &str, button: &str, fields: Markup) -> Markup {
     html! {
         details.unprinted {
@@ -63,7 +64,7 @@ pub fn confirmed(summary: &str, follows: &str, action: &str, button: &str, field
     }
 }
 
-/// Nothing where there is none to give up.
+/// Renders the form that retires an office's server, or nothing if there is no server to retire.
 pub fn give_up_form(l: Language, machines: &v1::OfficeMachines) -> Markup {
     if machines.machines.iter().all(|machine| machine.stage() == MachineStage::GivenUp) {
         return html! {};

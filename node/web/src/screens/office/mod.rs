@@ -1,7 +1,9 @@
-//! An office that has a machine of its own (R-R8, R-R10; `docs/clerk/offline.md`).
+//! Pages for an office that has its own office server (R-R8, R-R10; `docs/clerk/offline.md`).
 //!
-//! - `notice` how the line is, above every page · `instead` what stands in place of a page that cannot be served
-//! - `tasks` what the office and the cluster decided differently · `machine` the machine's state, and giving it up
+//! - `notice`: the link status banner above every page.
+//! - `instead`: the fallback for pages that cannot be served.
+//! - `tasks`: conflicts between the office's offline decisions and the cluster's.
+//! - `machine`: the server's status, and retiring it.
 
 mod instead;
 pub mod machine;
@@ -26,15 +28,15 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/machine/give-up", post(machine::give_up))
 }
 
-/// What the pages of tasks are asked for.
+/// The query parameters of the task list.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Code; empty: where the person works now.
+    /// The office's code. If empty, it is the office where the user is working now.
     office: String,
-    /// Number of the last task of the page before.
+    /// The number of the last task on the previous page.
     after: u64,
-    /// Number of the task that was just closed.
+    /// The number of the task that was just closed, for the confirmation message.
     closed: u64,
 }
 

@@ -1,6 +1,7 @@
-//! How the office's line is, in plain words above every page of the staff.
+//! The banner above every staff page that describes the office's link status in plain language.
 //!
-//! Figures change all the time, so screen readers are told only that the office has begun or ceased to work alone.
+//! Its counters change constantly, so screen readers are notified only when the office goes offline or comes
+//! back online.
 
 use super::tasks;
 use crate::{
@@ -12,25 +13,28 @@ use maud::{Markup, html};
 use prost_types::Timestamp;
 
 const DAY_MS: i64 = 24 * 3_600_000;
-/// How long a machine works alone, and from when on it says so.
+/// How long an office server may work offline, followed by the time after which the banner warns of this
+/// limit.
 const ALONE_MAX_MS: i64 = 10 * DAY_MS;
 const WARN_AFTER_MS: i64 = 7 * DAY_MS;
-/// Less than a day's work of a large office.
+/// The number of remaining case numbers below which the banner warns. It is less than a large office uses in
+/// a day.
 const NUMBERS_FEW: u64 = 300;
 
-/// What a page shows of its office's machine.
+/// The office server status that a page displays.
 #[derive(Default)]
 pub struct Notice {
-    /// The content of `#line`.
+    /// The banner's HTML, which is the content of `#line`.
     pub shown: Markup,
-    /// What screen readers say when it changes; empty: all is as usual.
+    /// The text announced to screen readers when it changes. It is empty during normal operation.
     pub said: &'static str,
-    /// Open tasks.
+    /// The number of the office's open tasks.
     pub tasks: u64,
 }
 
 impl Notice {
-    /// Asks nobody: a node knows it from the office's hall, once a page of it is open.
+    /// Builds the banner without calling the cluster. A node takes the status from the office's shared queue
+    /// state, which exists once one of its pages is open.
     pub fn of(signed: &Signed) -> Self {
         let (l, app) = (signed.l, &signed.visit.app);
         let officer = signed.is("officer") || signed.is("head");
@@ -62,13 +66,14 @@ impl Notice {
         Self { shown, said, tasks }
     }
 
-    /// The content of `#task-count`; the link around it is out of sight while this is empty.
+    /// Renders the content of `#task-count`. The surrounding link is hidden while this is empty.
     pub fn count(&self) -> Markup {
         html! { @if self.tasks > 0 { (self.tasks) } }
     }
 }
 
-/// Why the machine serves nothing, and what to do: heading and text.
+/// Returns a heading and advice if the office server has stopped serving, because it was retired or has been
+/// offline too long.
 pub(super) fn stopped(l: Language, news: &OfficeNews) -> Option<(&'static str, &'static str)> {
     if news.fenced {
         return Some((
@@ -88,7 +93,8 @@ pub(super) fn stopped(l: Language, news: &OfficeNews) -> Option<(&'static str, &
     ))
 }
 
-/// `offset`: the office's, in minutes; `None`: not known, so no time is named.
+/// Builds the banner on an office server. `offset` is the office's UTC offset in minutes. If it is `None`, no
+/// times are displayed.
 fn at_machine(l: Language, news: &OfficeNews, offset: Option<i32>) -> Notice {
     if let Some((said, what)) = stopped(l, news) {
         let shown = html! { p.urgent data-line="stopped" { strong { (said) "." } " " (what) } };
@@ -143,7 +149,7 @@ fn moment(ms: i64) -> Timestamp {
     Timestamp { seconds: ms.div_euclid(1_000), nanos: 0 }
 }
 
-/// ` с 10:42`, or ` с 21.12.2026 10:42` when that was not today.
+/// Formats the start of the offline period: ` с 10:42`, or ` с 21.12.2026 10:42` if that was not today.
 fn since(l: Language, since_ms: i64, now_ms: i64, offset: i32) -> String {
     let (since, now) = (moment(since_ms), moment(now_ms));
     let today = time::date(Some(&since), offset) == time::date(Some(&now), offset);
@@ -194,7 +200,7 @@ mod tests {
     use super::*;
     use std::time::{Duration, SystemTime};
 
-    /// Alone since 23.12.2026 11:26 in Kemerovo, for so many hours.
+    /// Returns the status of an office that went offline on 23.12.2026 at 11:26 Kemerovo time, `hours` ago.
     fn alone(hours: u64) -> OfficeNews {
         let since = SystemTime::UNIX_EPOCH + Duration::from_secs(1_798_000_000);
         let now = Some(since + Duration::from_secs(hours * 3_600));

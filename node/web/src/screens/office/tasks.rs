@@ -1,4 +1,5 @@
-//! What the office decided alone and the cluster otherwise: both sides next to each other, until somebody has seen to it.
+//! Tasks that record conflicts between the office's offline decisions and the cluster's. Each shows both
+//! sides until someone resolves it.
 
 use super::{Ask, office};
 use crate::{
@@ -19,14 +20,14 @@ use serde::Deserialize;
 
 pub const PATH: &str = "/tasks";
 const PAGE: u32 = 20;
-/// Characters of a note, as the cluster takes it.
+/// The maximum length of a note that the cluster accepts, in characters.
 const NOTE_MAX: usize = 500;
 
 pub(super) async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(WORKERS)?;
     let (l, office) = (signed.l, office(&signed, &ask.office)?);
     let code = office.code.clone();
-    // One more says whether there is a next page.
+    // Request one extra task to learn whether there is a next page.
     let list = v1::ListOfficeTasksRequest { read: None, office: code, after: ask.after, page_size: PAGE + 1 };
     let v1::ListOfficeTasksResponse { mut tasks, open, .. } = signed.call(list).await?;
     let more = tasks.len() > PAGE as usize;

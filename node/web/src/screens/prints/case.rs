@@ -1,4 +1,5 @@
-//! The forms of a case: printing one, the list of what was printed, and the scan of the signed paper.
+//! The printed forms of a case: printing one, listing those already printed, and attaching the scan of a
+//! signed one.
 
 use super::{WORKERS, own, printing, sheet};
 use crate::{
@@ -43,8 +44,8 @@ fn name(l: Language, form: &str) -> &str {
     }
 }
 
-/// The last sheet of this form that the case has; one is made now if there is none, or the applicants were corrected since.
-/// So opening the page again changes nothing.
+/// Renders the case's latest stored sheet of this form. A new one is created only if there is none or the
+/// applicants were corrected since, so reloading the page changes nothing.
 pub async fn kept_once(signed: &Signed, case: &str, form: &str, print: bool) -> Shown<Markup> {
     let l = signed.l;
     let request = v1::PrintCaseFormRequest {
@@ -54,7 +55,7 @@ pub async fn kept_once(signed: &Signed, case: &str, form: &str, print: bool) -> 
         ..Default::default()
     };
     let made = signed.call(request).await?;
-    // Until the cluster is raised to files, that is no news.
+    // Until the cluster's feature level supports files, sheets are never stored, which needs no warning.
     let unkept = !matches!(made.not_kept.as_str(), "" | "FEATURE_LEVEL_LOW");
     let words = l.t(
         "Хранилище файлов сейчас недоступно: эта расписка составлена заново и в дело не записана. Печатать её можно.",
@@ -63,12 +64,12 @@ pub async fn kept_once(signed: &Signed, case: &str, form: &str, print: bool) -> 
     Ok(html! { @if unkept { div.unprinted { (note(l, false, words)) } } (sheet(l, &made.sheet, print)) })
 }
 
-/// What was printed for a case, the oldest first.
+/// Fetches the forms printed for a case, oldest first.
 pub async fn list(signed: &Signed, case: &str) -> Shown<Vec<v1::CasePrint>> {
     Ok(signed.call(v1::ListPrintsRequest { case_id: case.to_owned(), read: None }).await?.prints)
 }
 
-/// The forms that say something true of the case now.
+/// Returns the forms that apply to the case in its current state.
 fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
     let accepted = case.steps.iter().any(|step| step.step == "accept");
     let refused = !accepted || case.steps.iter().any(|step| step.to() == CaseState::Refused);
@@ -83,7 +84,8 @@ fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
     all.into_iter().filter(|(_, due)| *due).map(|(form, _)| form)
 }
 
-/// Buttons for what a visitor signs beside the receipt; they lead back to it.
+/// Renders buttons for the forms that a visitor signs along with the receipt. Each returns to the receipt
+/// after printing.
 pub fn beside_receipt(l: Language, case: &str) -> Markup {
     let buttons = [("application", name(l, "application")), ("consent", l.t("Согласие", "Consent"))];
     html! { @for (form, words) in buttons {
@@ -95,7 +97,7 @@ pub fn beside_receipt(l: Language, case: &str) -> Markup {
     } }
 }
 
-/// The part of a case's page.
+/// Renders the printed forms section of a case's page.
 pub fn section(
     l: Language,
     case: &v1::Case,

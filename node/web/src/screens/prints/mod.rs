@@ -1,10 +1,12 @@
-//! Printed forms in pages (`docs/administrator/forms.md`).
+//! Printed forms in pages (`docs/administrator/forms.md`). A sheet is the rendered HTML of a form.
 //!
-//! - here: how a sheet is shown, a kept sheet, the sheet of a consultation
-//! - `case` what is and was printed for a case · `copy` paper copies of electronic documents (R-C8)
+//! - This module: displaying a sheet, a stored sheet, and the sheet of a consultation.
+//! - `case`: the forms printed for a case.
+//! - `copy`: paper copies of electronic documents (R-C8).
 //!
-//! A region writes its templates, so a sheet is never part of a page: the script puts it into a frame that runs nothing, sends no
-//! form, leads nowhere and has a policy of its own.
+//! Regions write their own templates, so a sheet is never embedded in a page directly. The script writes it
+//! into a sandboxed frame that has its own content security policy and cannot run scripts, submit forms or
+//! navigate.
 
 mod case;
 mod copy;
@@ -39,29 +41,30 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(copy::routes())
 }
 
-/// A sheet as the printer will give it; with `print`, it is printed as the page opens.
+/// Renders a sheet as it will be printed. If `print` is set, it prints as soon as the page opens.
 pub fn sheet(l: Language, html: &str, print: bool) -> Markup {
     html! {
         p.note.unprinted #sheet-broken hidden role="alert" {
             (l.t("Не все страницы загрузились, печатать нельзя. Обновите страницу.", "Not all pages have loaded: it cannot be printed. Reload the page."))
         }
-        // The same origin lets the page's script write into it; nothing inside can use that.
+        // `allow-same-origin` lets the page's script write into the frame. Nothing inside can exploit it,
+        // because scripts do not run there.
         iframe.sheet title=(l.t("Бланк", "The form")) sandbox="allow-same-origin allow-modals" tabindex="-1"
             data-frame=(assets::frame()) data-sheet=(html) data-print[print] {}
     }
 }
 
-/// Prints the page's sheet.
+/// Renders the button that prints the page's sheet.
 pub fn button(words: &str) -> Markup {
     html! { button type="button" data-print-now data-key="F9" autofocus { (words) " " kbd { "F9" } } }
 }
 
-/// The address at which a kept sheet is printed; `back` is where one goes afterwards.
+/// Returns the URL that prints a stored sheet. `back` is the page to return to afterwards.
 pub fn printing(file: Option<&v1::FileRef>, back: &str) -> String {
     address(&format!("/print/{}", file.map_or("", |file| &file.id)), &[("print", "1"), ("back", back)])
 }
 
-/// A path of our own pages, and nothing that a browser would take for another host.
+/// Returns `path` if it is a local path that no browser could interpret as another host.
 fn own(path: &str) -> Option<&str> {
     let plain = path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
     (plain && path.starts_with('/') && !path.starts_with("//")).then_some(path)
@@ -83,10 +86,10 @@ fn printed(signed: &Signed, title: &str, html: &str, ask: &Ask) -> Markup {
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Ask {
-    /// Anything: the sheet is printed as the page opens.
+    /// If it is non-empty, the sheet prints as soon as the page opens.
     print: String,
     back: String,
-    /// Of a consultation.
+    /// The service code of a consultation sheet.
     service: String,
     number: u32,
 }

@@ -1,31 +1,36 @@
-//! What a report's page is asked for. All of it stands in the address, so that a page can be kept or sent to a colleague.
+//! The parameters of a report page. They are all encoded in the URL, so a page can be bookmarked or sent to a
+//! colleague.
 
 use crate::screens::{address, head::period::Period};
 use jiff::{ToSpan, civil::Date};
 use okno_client::v1;
 use std::collections::BTreeMap;
 
-/// In an address, the key of facts that have none: an empty value is a filter that is not set.
+/// The filter value in a URL that selects facts with an empty key. An empty value cannot be used, because it
+/// means that the filter is not set.
 pub const NONE: &str = "-";
-/// Groupings whose rows are stretches of days.
+/// The dimensions whose rows are ranges of days.
 pub const PERIODS: [&str; 5] = ["day", "week", "month", "quarter", "year"];
-/// What a row is opened by: the first of these that the report has and that is not fixed yet.
+/// The drill-down order. A row is broken down by the first of these dimensions that the report has and that
+/// is not already filtered.
 const FINER: [&str; 5] = ["office", "authority", "service", "officer", "detail"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Wish {
     pub report: String,
-    /// Name of a period; empty: the dates, as they were typed.
+    /// The name of a predefined period. If it is empty, the typed dates `from` and `to` apply.
     pub period: String,
     pub from: String,
     pub to: String,
-    /// Codes of dimensions.
+    /// The codes of the dimensions to group by.
     pub by: Vec<String>,
-    /// Dimension → key, or [`NONE`]. The office's is `office=`, as on a head's other pages; the others are `f.service=`.
+    /// The filter key, or [`NONE`], by dimension. In URLs the office filter is `office=`, as on the head's
+    /// other pages, and the others have the form `f.service=`.
     pub filters: BTreeMap<String, String>,
-    /// That is drawn, sorted by or opened; empty: as the report says.
+    /// The code of the column to chart, sort by or list the facts of. If empty, the report's default applies.
     pub column: String,
-    /// Of the table, from 1, or the token of a list's page; empty: the first.
+    /// The table's page number, starting at 1, or the page token of the facts list. Empty means the first
+    /// page.
     pub page: String,
 }
 
@@ -56,12 +61,13 @@ impl Wish {
         if dimension == "office" { dimension.to_owned() } else { format!("f.{dimension}") }
     }
 
-    /// The key of a filter; empty: it is not set.
+    /// Returns a dimension's filter key, or an empty string if it is not filtered.
     pub fn filter(&self, dimension: &str) -> &str {
         self.filters.get(dimension).map_or("", String::as_str)
     }
 
-    /// `below`: `/facts`, `/xlsx`; empty: the report itself.
+    /// Returns the URL for these parameters. `below` is a path suffix such as `/facts` or `/xlsx`, or empty
+    /// for the report itself.
     pub fn address(&self, below: &str) -> String {
         let by = self.by.join(",");
         let fields: Vec<_> =
@@ -79,7 +85,7 @@ impl Wish {
         address(&format!("/head/reports/{}{below}", self.report), &asks)
     }
 
-    /// The same with a change, from its first page.
+    /// Returns a copy with `change` applied and the page reset to the first.
     pub fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
         let mut wish = Self { page: String::new(), ..self.clone() };
         change(&mut wish);
@@ -100,7 +106,8 @@ impl Wish {
         }
     }
 
-    /// Narrowed to one row: its days become the period, its other keys filters.
+    /// Returns these parameters narrowed to one row: its time key becomes the period, and its other keys
+    /// become filters.
     pub fn within(&self, mut period: Period, keys: &[v1::ReportKey]) -> Self {
         self.with(|wish| {
             for (dimension, key) in self.by.iter().zip(keys) {
@@ -118,7 +125,8 @@ impl Wish {
         })
     }
 
-    /// What this wish, narrowed to a row, is grouped by next; `None`: by nothing, its facts follow. `offices`: how many are in sight.
+    /// Returns the dimension to drill down by, for parameters already narrowed to a row. `None` means that
+    /// only the row's facts remain. `offices` is the number of offices that the user can see.
     pub fn finer(&self, report: &v1::ReportInfo, offices: usize) -> Option<String> {
         let in_time = match self.by.last().map(String::as_str) {
             Some("year" | "quarter") => Some("month"),
@@ -127,7 +135,8 @@ impl Wish {
         };
         let fixed = |code: &str| match code {
             "office" if offices < 2 => true,
-            // Between an office and its services, authorities are a step only in the report that is about them.
+            // Authorities are a drill-down step between offices and services only in a report that groups by
+            // authority by default.
             "authority" if !report.group.iter().any(|usual| usual == code) => true,
             _ => self.filters.contains_key(code),
         };
@@ -136,7 +145,8 @@ impl Wish {
     }
 }
 
-/// The days of a key such as `2026-Q4`; `None`: the dimension is not one of [`PERIODS`].
+/// Returns the range of days for a key such as `2026-Q4`, or `None` if the key is invalid or the dimension is
+/// not one of [`PERIODS`].
 pub fn days_of(dimension: &str, key: &str) -> Option<Period> {
     let (from, span): (Date, _) = match dimension {
         "day" => (key.parse().ok()?, 1.day()),
@@ -153,7 +163,7 @@ pub fn days_of(dimension: &str, key: &str) -> Option<Period> {
     Some(Period { from, to: from.checked_add(span).ok()?.yesterday().ok()? })
 }
 
-/// The key that a day has in one of [`PERIODS`].
+/// Returns the key that contains `day` in one of the [`PERIODS`] dimensions.
 pub fn key_of(dimension: &str, day: Date) -> String {
     match dimension {
         "week" => day.saturating_sub(i64::from(day.weekday().to_monday_zero_offset()).days()).to_string(),
