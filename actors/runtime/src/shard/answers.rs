@@ -1,4 +1,5 @@
-//! Taking calls in and answering them: request memory, joins, refusals, outcomes.
+//! The shard's call handling: request deduplication, joining of concurrent attempts, held refusals and
+//! proposal outcomes.
 
 use super::{
     Effect, Item, Join, LeadershipCheck, Phase, REQUEST_AHEAD_MS, REQUEST_WINDOW_MS, Resident, Shard,
@@ -24,11 +25,11 @@ use okno_storage::{
 use std::{collections::BTreeSet, sync::Arc};
 use uuid::Uuid;
 
-/// The request is older than the window of request memory. Leaders of the release before tell it as an
-/// unknown outcome.
+/// The reason code for a request that is older than the deduplication window. Leaders on the previous release
+/// report it as an unknown outcome.
 pub const REQUEST_ID_EXPIRED: &str = "REQUEST_ID_EXPIRED";
 
-/// Milliseconds since the Unix epoch a UUIDv7 was made at; `None`: not a UUIDv7.
+/// Returns the creation time of a UUIDv7 in Unix milliseconds, or `None` for any other UUID version.
 pub fn request_time_ms(id: Uuid) -> Option<i64> {
     (id.get_version_num() == 7).then(|| {
         let bytes = id.as_bytes();
@@ -36,7 +37,7 @@ pub fn request_time_ms(id: Uuid) -> Option<i64> {
     })
 }
 
-/// The time a request id was made, which request memory needs. Refuses anything but a UUIDv7.
+/// Returns the creation time of a request id, which deduplication needs. Refuses anything but a UUIDv7.
 pub fn check_request_id(id: Uuid) -> Result<i64, Refusal> {
     request_time_ms(id).ok_or_else(|| {
         call::with_detail(
@@ -52,7 +53,7 @@ pub fn check_request_id(id: Uuid) -> Result<i64, Refusal> {
     })
 }
 
-/// Refuses an id from the future.
+/// Builds the refusal for a request id whose timestamp is in the future.
 fn ahead(made_ms: i64, cluster_ms: i64) -> Refusal {
     let refusal = out_of_window("REQUEST_ID_AHEAD", made_ms, cluster_ms, |made, now| {
         (
@@ -65,8 +66,8 @@ fn ahead(made_ms: i64, cluster_ms: i64) -> Refusal {
     call::with_detail(refusal, "ahead_ms", (made_ms - cluster_ms).to_string())
 }
 
-/// Refuses an id that is older than request memory, for good: replicated time never goes back. What was done
-/// under it before that is remembered by the data alone.
+/// Builds the refusal for a request id that is older than the deduplication window. It is permanent, because
+/// replicated time never goes back. Only the data itself can show whether the request was executed earlier.
 fn expired(made_ms: i64, cluster_ms: i64) -> Refusal {
     out_of_window(REQUEST_ID_EXPIRED, made_ms, cluster_ms, |made, now| {
         (
@@ -83,15 +84,15 @@ fn expired(made_ms: i64, cluster_ms: i64) -> Refusal {
     })
 }
 
-/// Names both clocks. `texts` gives the Russian and the English text, from the time of the id and the
-/// cluster's.
+/// Builds a refusal that names both the id's time and the cluster's. `texts` produces the Russian and English
+/// messages from those two times.
 fn out_of_window(
     reason: &str,
     made_ms: i64,
     cluster_ms: i64,
     texts: impl FnOnce(&str, &str) -> (String, String),
 ) -> Refusal {
-    // An id holds times up to the year 10889; the last that can be written is at the end of 9999.
+    // An id can hold times up to the year 10889, but only those up to the end of 9999 can be formatted.
     let time = |ms| {
         let time = Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX);
         time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
@@ -103,7 +104,8 @@ fn out_of_window(
 }
 
 impl<H> Shard<H> {
-    /// Request memory first: joined, remembered, out of the window, or new.
+    /// Handles an incoming call. It joins an attempt in flight, gets its stored reply, is refused for an id
+    /// outside the deduplication window, or is admitted as new work.
     pub(super) fn on_call(
         &mut self,
         work: Arc<Work>,
@@ -118,7 +120,7 @@ impl<H> Shard<H> {
             return;
         }
         let Some(request) = work.request().cloned() else {
-            // The cluster's own operations have one caller and no request memory; they complete what was begun.
+            // The cluster's own operations have a single caller and no request id. They count as completions.
             self.callers += 1;
             self.admit(Item { work, own: Some(handle), tries: 0 }, now, env, fx);
             return;
@@ -149,10 +151,10 @@ impl<H> Shard<H> {
         let (_, replicated_ms) = env.applied();
         if made_ms > replicated_ms.saturating_add(REQUEST_AHEAD_MS) {
             let cause = match self.stamp(env) {
-                // The cluster stood still for a while: its time will have caught up in a moment.
+                // The cluster was down for a while, and replicated time will catch up shortly.
                 Ok(stamp) if made_ms <= stamp.saturating_add(REQUEST_AHEAD_MS) => Cause::TimeBehind,
-                // An earlier attempt may still be on its way and arrive when the id is in the window: this one is not
-                // refused for good.
+                // An earlier attempt may still arrive once the id is within the window, so this one must not
+                // get a final refusal.
                 Ok(_) if attempt > 1 => Cause::TimeBehind,
                 Ok(_) => {
                     self.callers += 1;
@@ -171,7 +173,8 @@ impl<H> Shard<H> {
             return;
         }
         if made_ms < replicated_ms.saturating_sub(REQUEST_WINDOW_MS) {
-            // Final whoever leads and whichever attempt it is: no attempt of such a request begins any more.
+            // This refusal is final on any leader and for any attempt, because no attempt of an expired
+            // request can start.
             fx.push(Effect::Answer(handle, Answer::Refused(expired(made_ms, replicated_ms))));
             return;
         }
@@ -201,13 +204,14 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Gives work to its entity, activating it if need be.
+    /// Passes work to its entity, activating the entity if necessary.
     pub(super) fn admit(&mut self, item: Item<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         let Some(term) = self.term else {
             return self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
         };
         let key = item.work.entity().clone();
-        // Intake is closed entirely: messages, timers and the cluster's own operations wait where they are.
+        // Admission is fully closed, so messages, timers and the cluster's own operations stay with their
+        // senders.
         if item.work.class().is_none()
             && let Some(cause) = self.settings.intake.refuses(Class::Completion)
         {
@@ -248,7 +252,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Hands work to the active entity's actor.
+    /// Sends work to the actor of an active entity.
     pub(super) fn deliver(
         &mut self,
         key: &EntityKey,
@@ -271,13 +275,13 @@ impl<H> Shard<H> {
         }
     }
 
-    /// True if an earlier attempt of the request may still be on its way.
+    /// Returns true if an earlier attempt of the request may still arrive.
     fn is_retried(&self, item: &Item<H>) -> bool {
         let join = item.work.request().and_then(|request| self.joins.get(&request.key));
         join.is_some_and(|join| join.attempt > 1)
     }
 
-    /// Lets the entity decide again: a commit that the last decision rested on failed.
+    /// Has the entity decide the work again, because a commit that the last decision depended on has failed.
     pub(super) fn redo(
         &mut self,
         key: &EntityKey,
@@ -300,7 +304,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Tells everybody who waits for this work how it ended.
+    /// Sends the result of a unit of work to everyone who waits for it.
     pub(super) fn answer(&mut self, item: Item<H>, answer: Answer, fx: &mut Vec<Effect<H>>) {
         if let Some(handle) = item.own {
             self.callers -= 1;
@@ -316,8 +320,8 @@ impl<H> Shard<H> {
                     return;
                 };
                 self.callers -= join.callers.len();
-                // This refusal is not remembered: an earlier attempt still on its way may arrive after the release
-                // and be carried out. So only a first attempt may be refused for good.
+                // This refusal is not stored, and an earlier attempt may arrive after the release and be
+                // executed. Only a first attempt may therefore get a final refusal.
                 let answer = match answer {
                     Answer::Quarantined(_) if join.attempt > 1 => Answer::NotApplied(Cause::EntityFailed),
                     other => other,
@@ -329,7 +333,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Takes in what the actor decided on the oldest work delivered to it.
+    /// Handles the actor's output for the oldest work delivered to it.
     pub(super) fn on_output(
         &mut self,
         activation: u64,
@@ -341,7 +345,7 @@ impl<H> Shard<H> {
         let Some(key) = self.activations.get(&activation).cloned() else { return };
         let Some(resident) = self.entities.get_mut(&key) else { return };
         if resident.phase != Phase::Active {
-            // Its work went back to the buffer when the activation ended; nothing of this leaves.
+            // The work returned to the buffer when the activation ended, so this output is discarded.
             return;
         }
         let Some(item) = resident.deciding.pop_front() else { return };
@@ -385,7 +389,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// One ReadIndex ticket for all refusals of this turn, asked for after they were decided.
+    /// Requests one ReadIndex for all refusals of this turn. It must be requested after they were decided.
     pub(super) fn ask_for_ticket(&mut self, fx: &mut Vec<Effect<H>>) {
         let ticket = self.next_ticket;
         let keys: BTreeSet<EntityKey> = std::mem::take(&mut self.unconfirmed).into_iter().collect();
@@ -409,8 +413,9 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Answers work whose entity could not be activated. A quarantine is state: callers hear of it once leadership is
-    /// confirmed. Messages and timers hear of it at once, because they stay stored and come again.
+    /// Rejects work whose entity could not be activated. A quarantine is replicated state, so callers learn
+    /// of it only after leadership is confirmed. Messages and timers are rejected at once, because they stay
+    /// stored and are retried.
     pub(super) fn turn_away(&mut self, item: Item<H>, answer: Answer, fx: &mut Vec<Effect<H>>) {
         match (&*item.work, answer) {
             (Work::Call(_) | Work::System(_), answer @ Answer::Quarantined(_)) => {
@@ -420,7 +425,8 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Leadership ended: what it was to confirm is answered `NO_LEADER`. Entities' refusals end with their activation.
+    /// Fails the unconfirmed early rejections with `NO_LEADER` after leadership has ended. Refusals held by
+    /// entities end with their activations.
     pub(super) fn let_in_elsewhere(&mut self, fx: &mut Vec<Effect<H>>) {
         self.unconfirmed.clear();
         let mut at_door = std::mem::take(&mut self.at_door);
@@ -471,7 +477,8 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Answers refusals once their commits applied and leadership is confirmed; redoes those on a failed commit.
+    /// Returns held refusals whose commits are applied and whose leadership check has passed. Work whose
+    /// refusal depended on a failed commit is decided again.
     pub(super) fn release_held(
         &mut self,
         key: &EntityKey,
@@ -500,7 +507,8 @@ impl<H> Shard<H> {
             resident.held = Vec::new();
         }
         for (gone, held) in free {
-            // A second attempt joined after the decision: now the refusal has to be committed as the remembered reply.
+            // If a second attempt joined after the decision, the refusal must now be committed as the stored
+            // reply.
             if gone || self.is_retried(&held.item) {
                 self.redo(key, held.item, now, env, fx);
             } else {
@@ -509,7 +517,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// The one outcome of a proposal.
+    /// Handles the outcome of a proposal, which arrives exactly once.
     pub(super) fn on_settled(
         &mut self,
         lane: Lane,
@@ -542,12 +550,13 @@ impl<H> Shard<H> {
         let failed = !matches!(outcome, ProposalOutcome::Applied { .. });
         if failed {
             resident.failed_seq = Some(resident.failed_seq.map_or(seq, |known| known.min(seq)));
-            // First the activation ends, so that nothing more is decided on its state.
+            // End the activation first, so that nothing more is decided on its state.
             self.leave(&key, now, env, fx);
         }
         match outcome {
             ProposalOutcome::Applied { index } => self.applied(item, reply, index, fx),
-            // What an office told met its own request, which came over the line before it broke. The message is still there.
+            // A synced office entry collided with its own request, which reached the cluster before the link
+            // failed. The message is still in the outbox.
             ProposalOutcome::Duplicate { .. }
             | ProposalOutcome::Fenced { reason: FenceReason::RequestReused, .. }
                 if matches!(*item.work, Work::Message(_)) =>
@@ -561,7 +570,7 @@ impl<H> Shard<H> {
                 FenceReason::RequestReused => self.answer(item, Answer::Refused(call::reused()), fx),
                 FenceReason::Quarantined => self.answer(item, Answer::Quarantined("quarantined".into()), fx),
                 FenceReason::Message | FenceReason::Timer => self.answer(item, Answer::Gone, fx),
-                // It is in the log and fenced for ever: deciding again is safe.
+                // The commit is in the log and permanently fenced, so deciding again is safe.
                 FenceReason::Term | FenceReason::Base => self.redo(&key, item, now, env, fx),
             },
             ProposalOutcome::NotApplied(why) => match why {
@@ -592,7 +601,7 @@ impl<H> Shard<H> {
         self.answer(item, Answer::Done { reply, index }, fx);
     }
 
-    /// A proposal that was never handed in: nothing happened.
+    /// Fails a proposal that the raft thread never accepted, as not applied.
     pub(super) fn drop_proposal(&mut self, proposal: &Proposal, cause: Cause, fx: &mut Vec<Effect<H>>) {
         let Some(key) = self.activations.get(&proposal.lane.activation) else { return };
         let Some(resident) = self.entities.get_mut(key) else { return };

@@ -1,4 +1,5 @@
-//! The life of activations: begin, end, failure, passivation (one activation at a time; a panic stays in its entity).
+//! The lifecycle of activations: start, stop, failure and passivation (rules "one activation at a time" and
+//! "a panic stays in its entity").
 
 use super::{
     Effect, Input, Item, LoadedAs, Phase, Resident, SWEEP_MAX, SWEEP_MS, Shard, ShardEnv, TROUBLES_MAX,
@@ -10,7 +11,7 @@ use okno_storage::commit::EntityKey;
 use std::collections::VecDeque;
 
 impl<H> Shard<H> {
-    /// Leadership began, ended or went on in another term: every activation of the old term ends.
+    /// Handles a change of leadership term by ending every activation of the old term.
     pub(super) fn on_role(
         &mut self,
         term: Option<u64>,
@@ -37,7 +38,7 @@ impl<H> Shard<H> {
         self.let_in_elsewhere(fx);
     }
 
-    /// Begins an activation of a resident that has none.
+    /// Starts an activation for a resident that has none.
     pub(super) fn activate(&mut self, key: &EntityKey, term: u64, now: u64, fx: &mut Vec<Effect<H>>) {
         let Some(resident) = self.entities.get_mut(key) else { return };
         let activation = self.next_activation;
@@ -60,7 +61,7 @@ impl<H> Shard<H> {
         let Some(key) = self.activations.get(&activation).cloned() else { return };
         let Some(resident) = self.entities.get_mut(&key) else { return };
         if resident.phase != Phase::Loading {
-            // Leadership ended while it was read; the actor was told to stop when the phase changed.
+            // Leadership ended during the load. The actor was stopped when the phase changed.
             return;
         }
         let answer = match result {
@@ -74,7 +75,7 @@ impl<H> Shard<H> {
                 return;
             }
             LoadedAs::Quarantined(reason) => {
-                // Once released, the entity begins with a clean record.
+                // After its release, the entity starts without a panic history.
                 self.troubles.remove(&key);
                 Answer::Quarantined(reason)
             }
@@ -91,18 +92,18 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Ends the activation: the actor stops, the lane closes, undecided work goes back to the buffer.
+    /// Ends the activation: stops the actor, closes the lane, and returns undecided work to the buffer.
     pub(super) fn leave(&mut self, key: &EntityKey, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         let Some(resident) = self.entities.get_mut(key) else { return };
         let activation = resident.activation;
         match resident.phase {
             Phase::Active => self.active -= 1,
-            // The shell has started nothing yet, or stops what it started.
+            // The shell has either started no actor yet or will stop the one that it started.
             Phase::Loading => {}
             Phase::Leaving { .. } | Phase::Passing { .. } | Phase::Backoff { .. } => return,
         }
         let lane = Lane { shard: self.id, activation };
-        // Proposals not handed in yet are the tail of the lane: they are taken back and decided again.
+        // Unsubmitted proposals are the tail of the lane. They are withdrawn and decided again.
         let kept = self.outgoing.iter().filter(|proposal| proposal.lane == lane).count();
         let mut again: VecDeque<Item<H>> = VecDeque::with_capacity(kept + resident.deciding.len());
         if kept > 0 {
@@ -148,7 +149,8 @@ impl<H> Shard<H> {
         let Some(key) = self.activations.get(&activation).cloned() else { return };
         let Some(resident) = self.entities.get_mut(&key) else { return };
         if matches!(resident.phase, Phase::Active | Phase::Loading) {
-            // It panicked outside the cell's `catch_unwind`. The work it was deciding is the likeliest cause.
+            // The actor panicked outside the cell's `catch_unwind`. The work that it was deciding is the
+            // likeliest cause.
             let culprit = resident.deciding.pop_front();
             self.panicked(&key, "the actor ended unexpectedly", now, fx);
             if let Some(item) = culprit {
@@ -164,7 +166,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Goes on from [`Phase::Leaving`] once nothing of the activation is left.
+    /// Moves an entity on from [`Phase::Leaving`] once its activation has completely ended.
     pub(super) fn try_finish(
         &mut self,
         key: &EntityKey,
@@ -179,7 +181,7 @@ impl<H> Shard<H> {
         }
         let index = match closed {
             Some(index) => index,
-            // This node leads in a later term: the marker that closes the lane has nothing to add.
+            // This node leads in a later term, so there is no need to wait for the lane's closing marker.
             None if leads_anew(self.term, resident.term) => 0,
             None => return,
         };
@@ -189,7 +191,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Entities that wait for apply or for time.
+    /// Advances the entities that wait for apply or for their backoff to end.
     pub(super) fn look_at_waiting(&mut self, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         if self.waiting.is_empty() {
             return;
@@ -201,7 +203,7 @@ impl<H> Shard<H> {
         }
     }
 
-    /// True: it waits no more.
+    /// Advances one waiting entity. Returns true if it no longer waits.
     fn step_waiting(
         &mut self,
         key: &EntityKey,
@@ -211,7 +213,8 @@ impl<H> Shard<H> {
     ) -> bool {
         let Some(resident) = self.entities.get_mut(key) else { return true };
         if let Phase::Passing { index } = resident.phase {
-            // After a change of term the log may have been cut below `index`, and reach it again only much later.
+            // After a term change, the log may have been truncated below `index` and reach it again only much
+            // later.
             if env.applied().0 < index && !leads_anew(self.term, resident.term) {
                 return false;
             }
@@ -221,7 +224,7 @@ impl<H> Shard<H> {
         }
         let Phase::Backoff { until } = resident.phase else { return true };
         if resident.buffer.is_empty() {
-            // Nobody waits; a later caller meets the pause through `troubles`.
+            // No work is waiting. A later call still gets the backoff from the panic history.
             self.entities.remove(key);
             return true;
         }
@@ -241,7 +244,8 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Remembers a panic; after too many, a replicated row closes the entity until it is released.
+    /// Records a panic and sets the backoff. After too many panics, it requests a replicated quarantine,
+    /// which closes the entity until it is released.
     pub(super) fn panicked(&mut self, key: &EntityKey, reason: &str, now: u64, fx: &mut Vec<Effect<H>>) {
         self.figures.panics += 1;
         if self.troubles.len() >= TROUBLES_MAX && !self.troubles.contains_key(key) {
@@ -272,14 +276,14 @@ impl<H> Shard<H> {
         }
     }
 
-    /// Passivates idle entities, and the least recently used beyond the bound. Works like a clock hand: each is
-    /// looked at in turn and goes if it was not used since the last look.
+    /// Passivates idle entities, and the least recently used ones above the limit. It uses the clock
+    /// algorithm: each entity is examined in turn and evicted if it was not used since its last examination.
     pub(super) fn let_go(&mut self, now: u64, fx: &mut Vec<Effect<H>>) {
         let due = now >= self.next_sweep;
         if due {
             self.next_sweep = now + SWEEP_MS;
         }
-        // However many there are, all are looked at within about half a minute.
+        // The batch grows with the number of residents, so that all are examined within about half a minute.
         for _ in 0..SWEEP_MAX.max(self.sweep.len() / 32).min(self.sweep.len()) {
             let over = self.active > self.settings.resident_max;
             if !over && !due {
@@ -299,7 +303,7 @@ impl<H> Shard<H> {
                 self.sweep.push_back((activation, last_used));
                 continue;
             }
-            // The same end as in `leave`, but there is no work to take back.
+            // This ends the activation as `leave` does, but there is no work to take back.
             let handed_in = resident.proposed() > 0;
             resident.phase = Phase::Leaving { stopped: false, closed: (!handed_in).then_some(0) };
             self.active -= 1;
@@ -312,14 +316,14 @@ impl<H> Shard<H> {
     }
 }
 
-/// This node leads again, and an entry of the new term has applied: whatever was proposed in `term` is below it in
-/// the log or not there at all.
+/// Returns true if this node is a ready leader in a term other than `term`. An entry of the new term has then
+/// been applied, so anything proposed in `term` is either before it in the log or lost.
 fn leads_anew(leads_in: Option<u64>, term: u64) -> bool {
     leads_in.is_some_and(|now| now != term)
 }
 
 impl<H> Input<H> {
-    /// What a log line calls it.
+    /// Returns the input's name for log messages.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Call { .. } => "call",

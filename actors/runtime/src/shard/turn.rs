@@ -1,16 +1,18 @@
-//! One turn of a shard, from its inputs to the last effect: production's actor and the simulator's host both play it.
+//! Runs one turn of a shard, from its inputs to its last effect. The production actor and the simulator share
+//! this code.
 
 use super::{Effect, Input, Shard, ShardEnv};
 use okno_cluster::api::RoleState;
 
-/// Owns a shard's core and carries out its effects.
+/// Owns a shard's core and executes its effects.
 pub trait Host<H> {
     fn core(&mut self) -> &mut Shard<H>;
-    /// Results that are there at once go back to the core here.
+    /// Executes one effect. A result that is available immediately is fed back into the core here.
     fn carry_out(&mut self, effect: Effect<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>);
 }
 
-/// Takes everything that waits. A change of role that no input told of yet comes first.
+/// Processes a batch of inputs and executes all resulting effects. A role change that the core has not seen
+/// yet is processed first.
 pub fn turn<H>(
     host: &mut impl Host<H>,
     role: RoleState,

@@ -1,4 +1,4 @@
-//! The task around the courier's core.
+//! The async task that drives the courier's core.
 
 use super::{Clock, inbox::Inboxes, next_event};
 use crate::{
@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
-/// What the courier works with; survives its restarts.
+/// The courier task's dependencies and event queue, which survive its restarts.
 pub struct CourierTask {
     pub reader: StateReader,
     pub inboxes: Inboxes,
@@ -24,18 +24,19 @@ pub struct CourierTask {
     pub clock: Clock,
     pub proposer: Arc<dyn Proposer>,
     pub feed: Feed<Event>,
-    /// Bounded: completions by what is in flight, what applied by the feed.
+    /// The event queue. The in-flight limit bounds its delivery results, and `feed` bounds its applied
+    /// messages.
     pub queue: tokio::sync::Mutex<mpsc::UnboundedReceiver<Event>>,
     pub figures: Mutex<CourierFigures>,
 }
 
 impl CourierTask {
-    /// Runs until the queue closes. `Err`: storage failed.
+    /// Runs until the queue closes. Returns `Err` if storage fails.
     pub async fn run(self: Arc<Self>) -> Result<(), End> {
         let mut queue = self.queue.lock().await;
         let mut core = Courier::new(Arc::clone(&self.depths));
         let mut fx = Vec::new();
-        // After a restart it has missed the last change of role.
+        // A restarted task has missed the last role change.
         let mut next = Some(Event::Role(self.proposer.role().leading_term()));
         loop {
             let now = self.clock.now_ms();
@@ -71,7 +72,7 @@ impl CourierTask {
                 let events = self.feed.events.clone();
                 tokio::spawn(async move {
                     let answer = answer.await.unwrap_or_else(|_| Answer::Unknown("NODE_CLOSED".into()));
-                    // The courier ends before its queue only at shutdown.
+                    // The queue is closed only at shutdown.
                     let _closed = events.send(Event::Buried(key, answer));
                 });
             }

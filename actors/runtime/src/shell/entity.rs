@@ -1,4 +1,4 @@
-//! The actor of one entity: a mailbox around a cell. It keeps nothing that storage does not have.
+//! The actor of one entity: a mailbox around a cell. It holds no state that cannot be rebuilt from storage.
 
 use super::inbox::Inbox;
 use crate::{
@@ -8,8 +8,8 @@ use crate::{
 use actix::{Actor, ActorContext, Addr, Context, Handler, Message};
 use std::sync::Arc;
 
-/// Places in the mailbox. The shard never has more deliveries out than an entity's bounds allow, so a mailbox of
-/// this size is never full; it costs nothing while empty.
+/// The mailbox capacity. It exceeds the per-entity limits on work in flight, so the mailbox never fills. An
+/// empty mailbox costs nothing.
 pub const MAILBOX: usize = 256;
 
 pub struct EntityActor {
@@ -24,8 +24,8 @@ impl Actor for EntityActor {
 }
 
 impl EntityActor {
-    /// Starts it with its mailbox as large as it will be: what waited for the load is delivered in the very turn that
-    /// starts it, and actix's own sixteen places would be full before `started` ran.
+    /// Starts the actor with its full mailbox capacity. Buffered work is delivered in the turn that starts
+    /// the actor, and would overflow actix's default of sixteen before `started` runs.
     pub fn launch(self) -> Addr<Self> {
         Self::create(|context| {
             context.set_mailbox_capacity(MAILBOX);
@@ -35,7 +35,7 @@ impl EntityActor {
 }
 
 impl Drop for EntityActor {
-    /// Stopped or panicked: the shard hears of either.
+    /// Notifies the shard that the actor is gone, whether it stopped or panicked.
     fn drop(&mut self) {
         self.inbox.push(Input::Gone { activation: self.activation });
     }

@@ -1,8 +1,9 @@
-//! What reaches a shard from other threads: gateway, raft thread, apply thread, courier, scanner, its own actors.
+//! A shard's input queue. The gateway, the raft and apply threads, the courier, the scanner and the shard's
+//! own actors push to it.
 //!
-//! A push takes an uncontended lock and wakes the shard once per batch. It neither blocks nor fails: raft and apply
-//! never wait. Depth: calls are bounded by [`Inboxes`]' places, notices by proposals and tickets, completions by
-//! their senders' in-flight bounds, outputs by deliveries.
+//! A push takes an uncontended lock and wakes the shard once per batch. It never blocks or fails, so raft and
+//! apply never wait. The senders bound the queue's length: calls by the caller slots of [`Inboxes`], notices
+//! by proposals and tickets, completions by their senders' in-flight limits, and outputs by deliveries.
 
 use crate::{call::Answer, shard::Input};
 use futures::{Stream, task::AtomicWaker};
@@ -18,7 +19,8 @@ use std::{
 };
 use tokio::sync::oneshot;
 
-/// A caller that waits for an answer. Dropped unanswered, it learns that the outcome is unknown.
+/// The response channel of a waiting caller. If it is dropped without a response, the caller sees an unknown
+/// outcome.
 #[derive(Debug)]
 pub struct Caller {
     answer: oneshot::Sender<Answer>,
@@ -26,19 +28,19 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// For the cluster's own operations, which need no place.
+    /// Creates a caller for the cluster's own operations, which need no slot.
     pub fn internal() -> (Self, oneshot::Receiver<Answer>) {
         let (answer, receiver) = oneshot::channel();
         (Self { answer, _place: None }, receiver)
     }
 
     pub fn tell(self, answer: Answer) {
-        // A caller that went away needs no answer.
+        // The caller may have stopped waiting.
         let _gone = self.answer.send(answer);
     }
 }
 
-/// One of a shard's bounded places for callers; free again when dropped.
+/// One of a shard's limited caller slots. Dropping it frees the slot.
 #[derive(Debug)]
 struct CallerSlot(Arc<AtomicUsize>);
 
@@ -57,7 +59,7 @@ pub struct Inbox {
     callers_max: usize,
     /// Monotonic time of the shard's last turn.
     pub last_turn_ms: AtomicU64,
-    /// Turns so far, for the watchdog.
+    /// The number of turns so far, for the watchdog.
     pub turns: AtomicU64,
 }
 
@@ -76,7 +78,7 @@ impl Inbox {
 
     pub fn push(&self, input: Input<Caller>) {
         if self.closed.load(Ordering::Acquire) {
-            // Nobody takes it any more; a caller dropped with it learns that.
+            // The shard has stopped. Dropping the input notifies its caller, if any.
             return;
         }
         let first = {
@@ -95,7 +97,7 @@ impl Inbox {
         self.waker.wake();
     }
 
-    /// A caller with one of the bounded places; `None`: all are taken.
+    /// Reserves a caller slot. Returns `None` if all are taken.
     pub fn caller(&self) -> Option<(Caller, oneshot::Receiver<Answer>)> {
         let place = CallerSlot(Arc::clone(&self.callers));
         if self.callers.fetch_add(1, Ordering::AcqRel) >= self.callers_max {
@@ -112,7 +114,7 @@ impl ShardPort for Inbox {
     }
 }
 
-/// Everything that waits, as one batch at a time.
+/// A stream that yields all of an inbox's queued inputs as one batch.
 pub struct Batches(pub Arc<Inbox>);
 
 impl Stream for Batches {
@@ -132,11 +134,11 @@ impl Stream for Batches {
     }
 }
 
-/// All places of a shard are taken.
+/// The error returned when all of a shard's caller slots are taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NoRoom;
 
-/// The inboxes of all shards, by the entity that is asked.
+/// The inboxes of all shards, addressed by entity key.
 #[derive(Clone)]
 pub struct Inboxes(Arc<[Arc<Inbox>]>);
 
@@ -154,7 +156,7 @@ impl Inboxes {
         &self.0[usize::from(crate::work::shard_of(entity, shards))]
     }
 
-    /// Hands in a call and says where its answer comes.
+    /// Submits a call to its entity's shard and returns the receiver for the response.
     pub fn call(
         &self,
         work: Arc<crate::work::Work>,
@@ -166,7 +168,7 @@ impl Inboxes {
         Ok(receiver)
     }
 
-    /// Hands in an operation of the cluster itself.
+    /// Submits one of the cluster's own operations, which needs no caller slot.
     pub fn internal(&self, work: Arc<crate::work::Work>) -> oneshot::Receiver<Answer> {
         let (handle, receiver) = Caller::internal();
         self.of(work.entity()).push(Input::Call { work, attempt: 1, handle });

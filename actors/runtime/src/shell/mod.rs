@@ -1,5 +1,6 @@
-//! The shells around the cores: actix actors for shards and entities, supervised tasks for courier and scanner.
-//! No other module of the product imports actix (its maintenance is passive; what replaces it replaces this).
+//! The I/O shells around the pure cores: actix actors for shards and entities, and supervised tasks for the
+//! courier and the timer scanner. No other module of the product imports actix. It is only passively
+//! maintained, and replacing it should affect only this module.
 
 pub mod courier;
 mod entity;
@@ -14,7 +15,7 @@ pub use shard::{ShardSinks, Shards, ShardsStart};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// The runtime's monotonic clock, in milliseconds since it started: what cores call `now`.
+/// The runtime's monotonic clock, in milliseconds since its start. The cores receive it as `now`.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock(Instant);
 
@@ -27,13 +28,14 @@ impl Clock {
         u64::try_from(self.0.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// A moment on this clock; past moments are 0 or now.
+    /// Converts an `Instant` to this clock. An instant before the clock's start gives 0.
     pub fn at_ms(self, moment: Instant) -> u64 {
         u64::try_from(moment.saturating_duration_since(self.0).as_millis()).unwrap_or(u64::MAX)
     }
 }
 
-/// The next event for a core, or `tick` once the moment has come at which it wants to be woken. `None`: the queue is closed.
+/// Waits for a core's next event, or returns `tick` at the time `wake`. Returns `None` if the queue is
+/// closed.
 async fn next_event<E>(
     queue: &mut mpsc::UnboundedReceiver<E>,
     wake: Option<u64>,

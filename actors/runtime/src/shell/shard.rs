@@ -1,4 +1,4 @@
-//! The actor of one shard: runs the core turn by turn on its arbiter, starts and stops entity actors.
+//! The actor of one shard. It runs the core turn by turn on its arbiter, and starts and stops entity actors.
 
 use super::{
     Clock,
@@ -28,15 +28,15 @@ use std::{
     time::Duration,
 };
 
-/// Where a shard's internal completions and requests go.
+/// Receives a shard's results for messages and timers, and its requests for system operations.
 pub trait ShardSinks: Send + Sync {
     fn delivered(&self, key: MessageKey, answer: Answer);
     fn fired(&self, key: TimerKey, answer: Answer);
-    /// Asks for an operation of the cluster itself; its outcome is of no concern to the shard.
+    /// Submits a system operation. The shard ignores the outcome.
     fn system(&self, op: SystemOp);
 }
 
-/// What all shards share.
+/// The settings and dependencies shared by all shards.
 pub struct ShardsStart {
     pub settings: ShardSettings,
     pub arbiters: usize,
@@ -50,7 +50,7 @@ pub struct ShardsStart {
     pub fatal: Fatal,
 }
 
-/// The thread of the actor system, and the figures of its shards.
+/// A handle to the running actor system and its shards' metrics.
 pub struct Shards {
     system: actix::System,
     thread: Option<JoinHandle<()>>,
@@ -83,7 +83,7 @@ impl Shards {
                     });
                 }
             });
-            // The receiver waits below; it is gone only if starting was given up.
+            // The receiver waits below, and is gone only if startup was abandoned.
             let _gone = started.send(actix::System::current());
             if let Err(error) = runner.run() {
                 tracing::error!(%error, "the actor system ended with an error");
@@ -97,7 +97,7 @@ impl Shards {
         self.figures.iter().map(|one| *one.lock()).collect()
     }
 
-    /// Ends shards and arbiters; callers still waiting are answered unknown.
+    /// Stops the shards and arbiters. Callers that still wait get an unknown outcome.
     pub fn stop(&mut self) {
         for inbox in self.inboxes.iter() {
             inbox.close();
@@ -140,9 +140,9 @@ struct ShardActor {
     start: Arc<ShardsStart>,
     shown: Arc<[Mutex<ShardFigures>]>,
     actors: AHashMap<u64, Addr<EntityActor>>,
-    /// The timer that wakes the shard when nothing arrives, and when.
+    /// The due time and handle of the timer that wakes an idle shard.
     wake: Option<(u64, SpawnHandle)>,
-    /// Ended as told, not by a panic.
+    /// True if the actor was stopped on request rather than by a panic.
     closed: bool,
 }
 
@@ -153,7 +153,7 @@ impl Actor for ShardActor {
 impl Drop for ShardActor {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            // A bug outside every entity: the shard's callers are lost with it, so the process ends.
+            // This is a bug outside any entity. The shard's callers are lost with it, so the process exits.
             (self.start.fatal)(End::Failed(format!("shard {} panicked", self.id)));
         }
     }
@@ -180,7 +180,7 @@ impl ShardActor {
         }
     }
 
-    /// One turn of the core and everything that follows from it.
+    /// Runs one turn of the core, publishes its metrics and schedules the next wake-up.
     fn turn(&mut self, inputs: Vec<Input<Caller>>, context: &mut Context<Self>) {
         let start = Arc::clone(&self.start);
         let env = Env(&start);
@@ -215,7 +215,7 @@ impl ShardActor {
         }
     }
 
-    /// Keeps one timer, for the earliest time the core asks for.
+    /// Maintains a single timer, set to the earliest wake-up that the core has requested.
     fn schedule(&mut self, now: u64, context: &mut Context<Self>) {
         let Some(at) = self.core.next_wake(now) else { return };
         if let Some((set_for, handle)) = self.wake {
@@ -250,7 +250,7 @@ impl Host<Caller> for ShardActor {
                 let sent =
                     self.actors.get(&activation).is_some_and(|actor| actor.try_send(Decide(input)).is_ok());
                 if !sent {
-                    // A dead actor reports this itself, sooner or later; a second report does no harm.
+                    // A dead actor eventually reports this itself. A duplicate report is harmless.
                     self.core.on(Input::Gone { activation }, now, env, fx);
                 }
             }
@@ -268,7 +268,7 @@ impl Host<Caller> for ShardActor {
                 self.core.on(Input::Loaded { activation, result }, now, env, fx);
             }
             Effect::Stop { activation } => match self.actors.remove(&activation) {
-                // A closed mailbox means it is gone, and it reports that itself.
+                // A closed mailbox means that the actor is gone, which it reports itself.
                 Some(actor) => {
                     let _closed = actor.try_send(Halt);
                 }

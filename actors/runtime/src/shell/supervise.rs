@@ -1,5 +1,5 @@
-//! One-for-one supervision of tasks: a task that panics is made anew, after a pause that doubles;
-//! one that cannot be kept alive ends the process, and systemd starts it again.
+//! One-for-one supervision of tasks. A task that panics is restarted with exponential backoff. If it keeps
+//! panicking, the process exits and systemd restarts it.
 
 use crate::{cell::panic_text, end::End, runtime::Fatal};
 use futures::FutureExt;
@@ -10,14 +10,14 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Restarts within [`WINDOW`] above which the process ends.
+/// The process exits if a task is restarted more often than this within [`WINDOW`].
 const RESTARTS_MAX: usize = 8;
 const WINDOW: Duration = Duration::from_secs(60);
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// Runs `task` until it returns or `stop` is cancelled. `make` builds it from scratch each time: what it needs
-/// to know is in storage.
+/// Runs a task until it returns or `stop` is cancelled, restarting it after a panic. `make` builds it from
+/// scratch each time, so it must be able to recover its state from storage.
 pub async fn supervise<F, T>(name: &'static str, stop: CancellationToken, fatal: Fatal, mut make: F)
 where
     F: FnMut() -> T,
@@ -31,7 +31,7 @@ where
         };
         match ended {
             Ok(Ok(())) => return,
-            // Storage failed: no restart mends that.
+            // Storage has failed, which a restart of the task cannot fix.
             Ok(Err(end)) => return fatal(end),
             Err(panic) => tracing::error!(task = name, panic = panic_text(&*panic), "task panicked"),
         }

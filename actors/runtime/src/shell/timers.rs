@@ -1,4 +1,4 @@
-//! The task around the timer scanner's core.
+//! The async task that drives the timer scanner's core.
 
 use super::{Clock, inbox::Inboxes, next_event};
 use crate::{
@@ -44,7 +44,7 @@ impl TimerReads for Reads<'_> {
     }
 }
 
-/// What the scanner works with; survives its restarts.
+/// The scanner task's dependencies and event queue, which survive its restarts.
 pub struct ScannerTask {
     pub reader: StateReader,
     pub proposer: Arc<dyn Proposer>,
@@ -53,13 +53,13 @@ pub struct ScannerTask {
     pub clock: Clock,
     pub marker_every_ms: i64,
     pub feed: Feed<Event>,
-    /// Bounded like the courier's.
+    /// The event queue. The in-flight limit bounds its results, and `feed` bounds its new timers.
     pub queue: tokio::sync::Mutex<mpsc::UnboundedReceiver<Event>>,
     pub figures: Mutex<TimerFigures>,
 }
 
 impl ScannerTask {
-    /// Runs until the queue closes. `Err`: storage failed.
+    /// Runs until the queue closes. Returns `Err` if storage fails.
     pub async fn run(self: Arc<Self>) -> Result<(), End> {
         let mut queue = self.queue.lock().await;
         let reads = Reads(&self);
@@ -110,7 +110,7 @@ impl ScannerTask {
         let events = self.feed.events.clone();
         tokio::spawn(async move {
             let answer = answer.await.unwrap_or_else(|_| Answer::Unknown("NODE_CLOSED".into()));
-            // The scanner ends before its queue only at shutdown.
+            // The queue is closed only at shutdown.
             let _closed = events.send(then(answer));
         });
     }

@@ -1,4 +1,5 @@
-//! A guard against slower commands that needs no clock: how often the benchmark's command allocates while it is decided and applied.
+//! A performance regression test that needs no clock. It counts the allocations of the benchmark's command
+//! while it is decided and applied.
 
 use crate::{
     bench::{Bench, origin},
@@ -12,14 +13,14 @@ use std::{
     cell::Cell,
 };
 
-/// Allocations of one `AddDocument`: to authorise, decide and encode it; to apply it to a store in memory. A change of either figure
-/// is explained in its commit.
+/// The expected allocations of one `AddDocument`: first to authorise, decide and encode it, then to apply it
+/// to an in-memory store. Explain any change to these numbers in the commit message.
 const RECORDED: (u64, u64) = (80, 45);
-/// Maps grow in steps, so the mean of many is taken.
+/// The number of commands averaged over, because maps grow in steps.
 const COMMANDS: u64 = 200;
 
 thread_local! {
-    /// Of this thread alone: other tests run beside it.
+    /// The allocation count. It is per thread, because other tests run in parallel.
     static COUNT: Cell<u64> = const { Cell::new(0) };
 }
 
@@ -28,7 +29,7 @@ struct Counting;
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-// SAFETY: every call goes on to the system's allocator unchanged, and counting allocates nothing.
+// SAFETY: every call is passed to the system allocator unchanged, and counting does not allocate.
 #[expect(unsafe_code, reason = "an allocator is an unsafe trait")]
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {

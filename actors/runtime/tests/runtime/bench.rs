@@ -1,4 +1,5 @@
-//! One entity over a store of its own, without shards: work in, commit applied, loaded again.
+//! A test harness for one entity without shards: it decides work, applies the commit to its own store and
+//! reloads the entity.
 
 use crate::{
     node::{START_MS, entry, store, time_commit},
@@ -24,7 +25,7 @@ use okno_storage::{
 };
 use std::sync::Arc;
 
-/// What a cell decides with, in a cluster at this feature level.
+/// Builds a cell environment for a cluster at the given feature level.
 pub fn env(level: u32) -> CellEnv {
     let load = files::read(&[fixture()], &Catalogue::empty("region")).expect("the fixture is right");
     let catalogue = Catalogue::of(&load).expect("the fixture is right");
@@ -68,7 +69,7 @@ pub fn call(entity: &EntityRef, origin: Origin, request: uuid::Uuid, command: An
     }))
 }
 
-/// One entity over a store of its own.
+/// One entity's cell with its own in-memory store.
 pub struct Bench<E: Registered> {
     pub store: StateStore,
     pub cell: Cell<E>,
@@ -103,7 +104,7 @@ impl<E: Registered> Bench<E> {
         self.cell.handle(&CellInput { work, stamp_ms: self.now_ms, commit_refusal: false }, &self.env)
     }
 
-    /// Applies what was proposed and loads what then stands there.
+    /// Applies a proposed commit to the store and asserts that it took effect.
     pub fn apply(&mut self, data: &bytes::Bytes) {
         let index = self.store.mark().index + 1;
         let slice = self.store.apply(&[entry(index, 1, data.clone())], index).expect("applies");

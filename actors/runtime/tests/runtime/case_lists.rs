@@ -1,4 +1,5 @@
-//! Lists by name, telephone and officer over stored rows: their order, their pages, and cases from before there were such lists.
+//! Tests the case lists by name, telephone and officer: ordering, pagination, and cases that predate these
+//! indexes.
 
 use crate::{
     node::Node,
@@ -54,7 +55,7 @@ fn by_officer(officer: &str) -> CaseFilter {
     CaseFilter::Officer(officer.into())
 }
 
-/// Everything a filter finds, `size` cases at a time.
+/// Returns the ids of all cases that match a filter, reading pages of `size`.
 fn found(world: &World, filter: &CaseFilter, size: usize) -> Vec<String> {
     let (mut found, mut after) = (Vec::new(), None);
     loop {
@@ -76,7 +77,7 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     let anna_one = open(&world, vec![person("Образцова Анна Петровна")]).await;
     let pyotr = open(&world, vec![person("Образцов Пётр")]).await;
     let anna_two = open(&world, vec![person("Образцова Анна Петровна")]).await;
-    // A mother for her son: both are found, the case once.
+    // A mother applies for her son. Either name finds the case, and it is listed once.
     let mother = AuthorisedRepresentative {
         name: PersonName {
             last_name: "Образцова".into(),
@@ -107,7 +108,7 @@ async fn cases_are_found_by_name_telephone_and_officer() {
         CaseFilter::Name { office: "tikhay".into(), name: TypedName::parse("обр").expect("letters") };
     assert_eq!(found(&world, &elsewhere, 3), Vec::<String>::new());
 
-    // A correction moves the case in its lists. A page that ended there is told to begin anew.
+    // A correction moves the case in its lists, which invalidates a cursor that pointed to it.
     let first = world.runtime.query.list_cases(&by_name("обр"), None, 1).expect("readable");
     let applicants = vec![Arc::new(person("Правильный Пётр"))];
     give(&world, &anna(), &pyotr, Command::CorrectApplicants { applicants, reason: String::new() }).await;
@@ -122,7 +123,7 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     world.stop().await;
 }
 
-/// What was opened by the release before has no such rows until a node asks for them.
+/// Cases opened by the previous release have no such index rows until a node brings them up to date.
 #[tokio::test(flavor = "multi_thread")]
 async fn older_cases_get_their_rows() {
     let world = World::on(Node::start_at(level::BASE), settings(1));
@@ -133,7 +134,7 @@ async fn older_cases_get_their_rows() {
     }
     let raised = world.system(&admin(), SystemOp::Level { level: level::NUMBERS }).await;
     assert!(matches!(raised, SystemResult::Done { .. }), "{raised:?}");
-    // A document does not pretend that there were rows.
+    // Adding a document does not mark the case as indexed.
     let document = crate::world::document("пример");
     world.done(&anna(), &EntityRef { kind: Kind::Case, id: cases[0].clone() }, document).await;
     let newest: Vec<_> = cases.iter().rev().cloned().collect();
@@ -157,7 +158,7 @@ async fn older_cases_get_their_rows() {
     assert_eq!(found(&world, &by_name("обр"), 2), newest);
     assert_eq!(found(&world, &by_phone(), 2), newest);
     assert_eq!(found(&world, &by_officer("anna"), 2), cases);
-    // Their numbers come by message, and then nothing is missing.
+    // The case numbers arrive by message. After that no case is outdated.
     let missing = || {
         let (some, _) = world.runtime.query.outdated_cases(None, 10).expect("readable");
         some.is_empty().then_some(())
@@ -166,8 +167,8 @@ async fn older_cases_get_their_rows() {
     world.stop().await;
 }
 
-/// A calendar is loaded that makes the due day of open cases a holiday: a node finds them, has them counted anew, and the list
-/// by deadline agrees.
+/// A new calendar makes the due day of open cases a holiday. A node finds those cases and has their deadlines
+/// recomputed, and the list by deadline reflects that.
 #[tokio::test(flavor = "multi_thread")]
 async fn cases_are_counted_anew_by_another_calendar() {
     let world = World::new();
@@ -216,7 +217,7 @@ async fn cases_are_counted_anew_by_another_calendar() {
     assert_eq!(on(due(first)).into_iter().collect::<BTreeSet<_>>(), cases);
     assert!(!cases.contains(&draft));
 
-    // What a node says when it is through is kept beside the catalogue, and is no new version of it.
+    // The node's completion marker is stored beside the catalogue and does not change its version.
     let now = world.runtime.query.world();
     let basis = now.catalogue.days_basis(&now.directory);
     assert_eq!(now.catalogue.days_counted(), None);

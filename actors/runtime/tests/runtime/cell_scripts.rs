@@ -1,7 +1,12 @@
-//! Golden scripts of one cell: what a decision becomes as a commit. The entity is a [`Probe`].
+//! Golden scripts that show the commits into which a cell turns decisions. The entity is a [`Probe`]. Script
+//! commands:
 //!
-//! `run SCRIPT [attempt=N] [as=KIND]` · `message [hops=N] [answer] [content=linked]` · `fire NAME` (as set) ·
-//! `fire NAME due=MS` (any) · `apply` (everything proposed) · `reload` · `pass MS`
+//! - `run SCRIPT [attempt=N] [as=KIND]`
+//! - `message [hops=N] [answer] [content=linked]`
+//! - `fire NAME` fires the timer as it was set; `fire NAME due=MS` uses any due time.
+//! - `apply` applies everything proposed.
+//! - `reload`
+//! - `pass MS`
 
 use crate::{
     bench::{Bench, call, origin},
@@ -64,7 +69,7 @@ impl Script {
 fn id(id: CommitId) -> String {
     match id {
         CommitId::NONE => "none".into(),
-        // Counted from the first number a cell may use.
+        // Show the counter relative to the first value that a cell may use.
         id => format!("{}.{}", id.term, id.counter - okno_runtime::cell::CommitCounter::FIRST),
     }
 }
@@ -160,7 +165,7 @@ impl Runner for Script {
                     answers,
                     record: encode(What::Message, &content).expect("small"),
                 };
-                // It stands in the outbox, so that it can be consumed.
+                // Put the message in the outbox, so that it can be consumed.
                 let mut commit = crate::node::time_commit(1, self.messages, START_MS);
                 (commit.entity, commit.system) = (source, None);
                 commit.sent.push(message.clone());

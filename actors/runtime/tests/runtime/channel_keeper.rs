@@ -1,5 +1,6 @@
-//! The keeper of deliveries in a running node: what nobody acknowledges comes back, what was acknowledged outlives a
-//! change of leadership. The clocks of leases are the machine's: nothing here waits for longer than one of them.
+//! Tests delivery leases in a running node: an unacknowledged message is dispatched again, and an
+//! acknowledged one survives a leader change. Leases use real time, and no test waits for longer than one
+//! lease.
 
 use crate::world::{World, admin, anna, applied, eventually};
 use okno_domain::{
@@ -20,7 +21,7 @@ use okno_runtime::{
 use std::time::{Duration, Instant};
 
 const CONNECTOR: &str = "egrn-1";
-/// Its time to acknowledge is what a test here waits for.
+/// The channel module under test. The tests wait for its acknowledgement timeout.
 const MODULE: &str = r#"format = 1
 [channel]
 code = "egrn"
@@ -52,7 +53,7 @@ async fn furnished() -> World {
     world
 }
 
-/// A case whose request lies in the channel's backlog.
+/// Creates a case whose outbound request is in the channel's backlog.
 async fn case_that_asks(world: &World) -> EntityRef {
     let case = world.open(None).await;
     for kind in ["application", "passport"] {
@@ -80,7 +81,7 @@ fn message_of(world: &World, case: &EntityRef) -> Option<Outgoing> {
     channel.messages().find(|message| message.case == case.id).cloned()
 }
 
-/// What a connector's call comes to; `Err`: it was refused as a whole, why.
+/// Makes a connector's `Exchange` call. `Err` holds the reason code if the whole call is refused.
 async fn exchange(world: &World, verdicts: Vec<Verdict>, messages: u16) -> Result<Exchanged, String> {
     let connector = Principal { kind: "connector".into(), id: CONNECTOR.into() };
     let command = Command::Exchange { verdicts, take: Take { messages, bytes: 1 << 20 } };
@@ -100,7 +101,8 @@ async fn taken(world: &World) -> Delivered {
     Delivered { id: handed[0].id.clone(), token }
 }
 
-/// The reason why an answer does not count; empty: it does. A call that brings nothing but what does not count is refused.
+/// Completes a delivery. Returns an empty string on success, or the reason code of the rejection. A call
+/// whose results are all rejected is refused as a whole.
 async fn complete(world: &World, id: &str, token: Token) -> String {
     let said = Said::Complete { summary: "готово".into(), body: Some(Content(b"!".to_vec())) };
     match exchange(world, vec![Verdict { id: id.into(), token, said }], 0).await {
@@ -178,7 +180,7 @@ async fn a_new_leader_grants_what_is_out_a_full_work_time() {
     let one = |delivered, working| vec![KeeperFigures { channel: "egrn".into(), delivered, working }];
     eventually("the new leader keeps it", || (world.runtime.channels.figures() == one(0, 1)).then_some(()))
         .await;
-    // Another delivery lapses meanwhile: as much time has passed as one that is not acknowledged has.
+    // Let another delivery expire meanwhile, to prove that the acknowledgement timeout has passed.
     let other = case_that_asks(&world).await;
     let silent = taken(&world).await;
     eventually("the silent delivery lapses", || {

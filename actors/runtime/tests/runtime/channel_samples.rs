@@ -1,5 +1,5 @@
-//! Samples of everything that channels write, for the golden records: their own, and the variants that others got with
-//! them. Nothing here is a history; each form stands once.
+//! Samples for the golden records of channels: the channel's own records, and the variants that channels
+//! added to other kinds. They do not form a history; each format appears once.
 
 use okno_domain::{
     case, catalogue,
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 const AT_MS: i64 = 1_772_420_400_000;
 
-/// Which record a sample is of.
+/// The record type of a sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Sample {
     Root,
@@ -28,12 +28,12 @@ pub enum Sample {
     CataloguePart,
 }
 
-/// Takes samples in.
+/// A collector of samples.
 pub trait Samples {
     fn add<T: Serialize>(&mut self, sample: Sample, value: &T);
 }
 
-/// What the records of others got with feature level 3.
+/// Adds samples of the variants that other entity kinds gained at feature level 3.
 pub fn others(to: &mut impl Samples) {
     let process = catalogue::Process {
         module: "egrn".into(),
@@ -170,7 +170,7 @@ pub fn others(to: &mut impl Samples) {
     to.add(Sample::CaseReply, &reply);
 }
 
-/// The records of the kind itself: one of each form.
+/// Adds one sample of each format of the channel's own records.
 pub fn own(to: &mut impl Samples) {
     let case = EntityRef { kind: Kind::Case, id: "a".into() };
     let body = BodyRef::of(&case, 1, &Content(b"sent".to_vec()));

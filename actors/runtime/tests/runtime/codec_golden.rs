@@ -1,10 +1,10 @@
-//! Golden records: bytes of every version ever written decode for ever, and what this binary writes has
-//! not changed by accident. One file per record type and version, one body in hexadecimal a line. The first version has a
-//! second file for what enums got at their end with the first release's level, `level3`. Kinds that came later begin with the
-//! file of their level.
+//! Golden record tests. They check that every version ever written still decodes, and that this binary's
+//! output has not changed by accident. There is one file per record type and version, with one hex-encoded
+//! body per line. Version 1 has a second file, `level3`, for the enum variants added at the first release's
+//! level. Later entity kinds start with the file of the level that introduced them.
 //!
-//! `UPDATE_GOLDENFILES=1` writes files that are missing; a file that is there is never changed. A record that grows gets
-//! a file for the level it grew with.
+//! `UPDATE_GOLDENFILES=1` writes missing files and never changes existing ones. A record that is extended
+//! gets a new file for that level.
 
 use crate::{
     bench::{Bench, origin},
@@ -79,19 +79,19 @@ fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden")
 }
 
-/// Which file of a record type.
+/// Identifies one of the golden files of a record type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Of {
     /// The first version.
     First,
-    /// The first version, too: variants that came with the first release's level.
+    /// The variants that were added to the first version at the first release's level.
     Base,
-    /// Of a later feature level.
+    /// The version of a later feature level.
     Level(u32),
 }
 
 impl Of {
-    /// The level at which such records are written.
+    /// Returns the feature level at which these records are written.
     fn level(self) -> u32 {
         match self {
             Self::First | Self::Base => BASE,
@@ -109,8 +109,8 @@ impl Of {
     }
 }
 
-/// Records with a file of [`Of::Base`]. Those of the queue are pinned one by one in the domain's own golden file; here is
-/// what a ticket that is taken writes.
+/// The record types that have an [`Of::Base`] file. The domain's own golden file pins each queue record; here
+/// the queue has only the records written when a ticket is taken.
 const GROWN: [What; 9] = [
     What::Message,
     What::Event(Kind::Case),
@@ -123,7 +123,7 @@ const GROWN: [What; 9] = [
     What::Reply(Kind::Queue),
 ];
 
-/// Decodes a record and encodes it again at a level, by its type.
+/// Decodes a record by its type and re-encodes it at `level`.
 fn again(what: What, level: u32, record: &Record) -> Record {
     fn turn<T: Serialize + DeserializeOwned>(what: What, level: u32, record: &Record) -> Record {
         let value: T = codec::decode(what, record).unwrap_or_else(|error| panic!("{what:?}: {error}"));
@@ -152,7 +152,7 @@ fn again(what: What, level: u32, record: &Record) -> Record {
     }
 }
 
-/// Records as this binary writes them, from a fixed history.
+/// The records that this binary writes for a fixed history, by record type.
 #[derive(Default)]
 struct Written(BTreeMap<String, (What, Vec<Record>)>);
 
@@ -208,7 +208,7 @@ fn take_ticket(written: &mut Written, level: u32) {
     }
 }
 
-/// The feature level with which a kind of entity came.
+/// Returns the feature level that introduced a record type's entity kind.
 fn since(what: What) -> u32 {
     match what {
         What::Root(kind) | What::Part(kind) | What::Event(kind) | What::Reply(kind) => match kind {
@@ -222,7 +222,7 @@ fn since(what: What) -> u32 {
     }
 }
 
-/// An account and a draft, with everything that happens to them.
+/// Collects the records of the full lifecycle of an account and a draft.
 fn sign_in(written: &mut Written, level: u32) {
     let (admin, anna) = (origin("admin", "root"), origin("operator", "anna"));
     let (node, web) = (origin("node", "1"), origin("web", "n1"));
@@ -281,7 +281,7 @@ fn sign_in(written: &mut Written, level: u32) {
     }
 }
 
-/// Timers of an entity, set by one commit.
+/// Encodes an entity's timers as set by one commit.
 fn timers(timers: &[(&str, i64)], (term, counter): (u64, u64)) -> Record {
     let entity = EntityKey::parse("case/golden").expect("a good key");
     let key = |(name, due_ms): &(&str, i64)| TimerKey {
@@ -293,10 +293,10 @@ fn timers(timers: &[(&str, i64)], (term, counter): (u64, u64)) -> Record {
     codec::encode_timers(&timers.iter().map(key).collect::<Vec<_>>()).expect("small")
 }
 
-/// What a fixed history writes at a feature level.
+/// Returns the records that a fixed history writes at a feature level.
 fn written(level: u32) -> Written {
     let mut written = Written::default();
-    // A queue's, for the end of its day.
+    // A queue's end-of-day timer.
     written.add(timers(&[("sweep", 1_772_481_600_000)], (1, 1_024)));
     let (admin, anna) = (origin("admin", "root"), origin("operator", "anna"));
 
@@ -389,7 +389,7 @@ fn written(level: u32) -> Written {
     written
 }
 
-/// What channels write: the kind's own records, and what others got with it.
+/// Collects the channel samples under their record types.
 impl Samples for Written {
     fn add<T: Serialize>(&mut self, sample: Sample, value: &T) {
         let what = match sample {
@@ -408,7 +408,7 @@ impl Samples for Written {
     }
 }
 
-/// A case with everything that the level has.
+/// Builds an `Open` command that uses every field available at `level`.
 fn open_at(level: u32) -> AnyCommand {
     let mut open = open_command(Some(crate::probe::ticket()));
     if let case::Command::Open(opening) = &mut open
@@ -428,7 +428,7 @@ fn every_record_is_as_it_always_was() {
     channel_samples::own(&mut first);
     first.add(Record { tag: What::Body.tag(), body: codec::keep("привет".as_bytes()) });
     for what in all().into_iter().filter(|what| since(*what) == BASE) {
-        // Tickets of the levels before the first release are read, and written no more.
+        // Tickets in formats older than the first release are still read but no longer written.
         let of_queue = [What::Root, What::Part, What::Event, What::Reply].map(|what| what(Kind::Queue));
         if !of_queue.contains(&what) {
             compare(what, Of::First, &first);
@@ -468,13 +468,13 @@ fn every_record_is_as_it_always_was() {
             if level >= okno_domain::level::OFFICES {
                 crate::office_samples::records().into_iter().for_each(|record| written.add(record));
             }
-            // Some samples are made at the level that they came with.
+            // Some samples are encoded at the level that introduced them, so re-encode them.
             for (what, records) in written.0.values_mut() {
                 records.iter_mut().for_each(|record| *record = again(*what, level, record));
             }
             written
         });
-        // Timers and bodies have one form at all levels, whoever has them.
+        // Timers and payloads have one format for all levels and entity kinds.
         let own = written.0.iter().filter(|(_, (what, _))| !matches!(what, What::Timers | What::Body));
         for (name, (what, records)) in own {
             let bodies = |records: &[Record]| records.iter().map(|one| one.body.clone()).collect::<Vec<_>>();
@@ -489,7 +489,7 @@ fn every_record_is_as_it_always_was() {
     assert_eq!(there, files, "a file that nothing reads");
 }
 
-/// What is written today has the bytes of the file.
+/// Asserts that the records written today match the golden file.
 fn compare(what: What, of: Of, written: &Written) {
     let (_, records) = written.0.get(&name(what)).unwrap_or_else(|| panic!("no sample of {what:?}"));
     let fresh: String = records.iter().map(|record| hex::encode(&record.body) + "\n").collect();
@@ -501,7 +501,7 @@ fn compare(what: What, of: Of, written: &Written) {
     assert_eq!(kept, fresh, "{}: the bytes changed; that takes a new level", path.display());
 }
 
-/// What the file holds is read, and comes back as it was.
+/// Asserts that each record in the golden file decodes and re-encodes to the same bytes.
 fn turn(what: What, of: Of) {
     let path = of.path(what);
     let kept = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
