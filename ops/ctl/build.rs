@@ -1,4 +1,4 @@
-//! Records the cargo profile of the build, which benchmark reports state.
+//! Records the build's cargo profile, so that benchmark reports can state it.
 
 use std::{
     env,
@@ -9,7 +9,8 @@ use std::{
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=build.rs");
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    // target/<profile>/build/<package>/out: cargo's own PROFILE tells only release from debug.
+    // Take the profile from `OUT_DIR` (`target/<profile>/build/<package>/out`), because cargo's PROFILE only
+    // distinguishes release from debug.
     let profile =
         out.ancestors().nth(3).and_then(Path::file_name).and_then(|n| n.to_str()).unwrap_or("unknown");
     println!("cargo:rustc-env=OKNO_PROFILE={profile}");

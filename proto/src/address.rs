@@ -1,5 +1,6 @@
-//! `host:port`: where a node is reached, as people type it and as nodes tell each other. Whoever takes an address from
-//! outside reads it here, so that one that nobody could dial is refused before anything rests on it.
+//! Parses the `host:port` address of a node, as typed by operators or exchanged between nodes. All externally
+//! supplied addresses are parsed here, so that an address that cannot be dialled is rejected before anything
+//! depends on it.
 
 use std::{
     fmt,
@@ -7,8 +8,10 @@ use std::{
     str::FromStr,
 };
 
-/// A host name or IP address, and a port, that can be dialled. It keeps the text it was read from, because the member list that
-/// a cluster began with is hashed as it was typed. Two are equal if they name the same place.
+/// A host name or IP address with a port, in a form that can be dialled.
+///
+/// It retains the original text, because a cluster's initial member list is hashed exactly as it was typed.
+/// Equality ignores spelling and compares the normalized host and port.
 #[derive(Debug, Clone)]
 pub struct Address {
     text: String,
@@ -19,22 +22,23 @@ pub struct Address {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Host {
     Ip(IpAddr),
-    /// In small letters, without a dot at its end.
+    /// A host name in lowercase, without a trailing dot.
     Name(String),
 }
 
-/// Why a text is no address.
+/// The error returned when a text is not a valid address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AddressError {
     found: String,
-    /// What should have stood there.
+    /// A description of the expected input.
     pub expected: &'static str,
 }
 
 impl fmt::Display for AddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "expected {}, found {:?}", self.expected, self.found)?;
-        // Letters of other alphabets and full-width digits look right on a screen.
+        // Point out non-ASCII characters: letters of other alphabets and full-width digits look correct on
+        // screen.
         match self.found.chars().find(|c| !c.is_ascii()) {
             Some(odd) => write!(f, ", where {odd:?} is U+{:04X}", u32::from(odd)),
             None => Ok(()),
@@ -67,7 +71,7 @@ impl From<Address> for String {
 impl FromStr for Address {
     type Err = AddressError;
 
-    /// Space around the address is no part of it.
+    /// Parses an address, ignoring surrounding whitespace.
     fn from_str(text: &str) -> Result<Self, AddressError> {
         let text = text.trim();
         let wrong = |expected| AddressError { found: text.to_owned(), expected };
@@ -104,7 +108,7 @@ impl FromStr for Address {
     }
 }
 
-/// An IPv4 address or a name, by the rules of those who check a certificate against it.
+/// Parses an IPv4 address or a host name, using the rules that TLS certificate verification applies to names.
 fn named(host: &str) -> Option<Host> {
     if let Ok(ip) = host.parse::<Ipv4Addr>() {
         return Some(Host::Ip(ip.into()));
@@ -116,14 +120,15 @@ fn named(host: &str) -> Option<Host> {
             && !label.ends_with('-')
             && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
     };
-    // What ends in a number would be an IPv4 address, and is none.
+    // A name whose last label is numeric is a malformed IPv4 address.
     let number = name.rsplit('.').next().is_some_and(|last| last.bytes().all(|b| b.is_ascii_digit()));
     (host.len() <= 253 && !number && name.split('.').all(sound))
         .then(|| Host::Name(name.to_ascii_lowercase()))
 }
 
 impl Address {
-    /// As [`str::parse`], for an address that other machines are told: not one by which each of them means itself.
+    /// Parses an address that is advertised to other hosts. Unlike [`str::parse`], rejects the unspecified
+    /// addresses `0.0.0.0` and `::`, which every host would interpret as itself.
     pub fn for_others(text: &str) -> Result<Self, AddressError> {
         let address: Self = text.parse()?;
         match address.host {

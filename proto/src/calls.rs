@@ -1,19 +1,20 @@
-//! The unary methods of `okno.v1` as types: a request knows its method, its response and whether it mutates.
+//! Type-level descriptions of the unary methods of `okno.v1`. Each request type implements [`Call`], which
+//! gives its method path, its response type and whether it mutates.
 //!
-//! `build.rs` writes them from the contracts, so that a new method is there by itself.
+//! `build.rs` generates the implementations from the contracts, so new methods are included automatically.
 
 use crate::v1::{self, RequestMeta};
 
-/// What a call does to the cluster.
+/// The effect of a call on the cluster's state, which determines how it may be retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    /// Carries a request id; an attempt's outcome can be unknown.
+    /// The call changes state. It carries a request id, and an attempt's outcome can be unknown.
     Mutates,
-    /// May be repeated at will.
+    /// The call does not change the cluster's state and is always safe to retry.
     Reads,
 }
 
-/// What a response tells about the cluster; 0: nothing.
+/// Routing and freshness information taken from a response. A field is 0 if the response does not provide it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Hints {
     pub served_by: u64,
@@ -21,18 +22,18 @@ pub struct Hints {
     pub applied_index: u64,
 }
 
-/// A request of a unary method.
+/// The request type of a unary method.
 pub trait Call: prost::Message + Clone + 'static {
     type Response: prost::Message + Default + 'static;
-    /// `/package.Service/Method`.
+    /// The method's gRPC path, `/package.Service/Method`.
     const PATH: &'static str;
     const EFFECT: Effect;
-    /// Where the request's identity goes; `None` for reads.
+    /// Returns the request's [`RequestMeta`] so that the request id can be filled in, or `None` for reads.
     fn request_meta(&mut self) -> Option<&mut RequestMeta>;
     fn hints(response: &Self::Response) -> Hints;
 }
 
-/// What [`with_call`] does with a call that is known only at run time.
+/// A callback that [`with_call`] invokes with the request type of a method that is known only at run time.
 pub trait WithCall {
     type Output;
     fn with<C>(self) -> Self::Output

@@ -1,14 +1,15 @@
-//! Wire contracts of Okno: `okno.v1` for clients and `okno.peer.v1` between nodes, compiled from the files under
-//! `okno/`, and the form of an address. Nothing here decides anything; it is the one place where both sides of the wire meet.
+//! Okno's wire contracts, compiled from the files under `okno/`: `okno.v1` for clients and `okno.peer.v1`
+//! between nodes. Also parses `host:port` addresses. This crate contains no business logic; it holds the
+//! definitions that both sides of a connection share.
 
-/// The packages as they are named on the wire.
+/// The generated modules, named after their protobuf packages.
 pub mod okno {
-    /// Client surface.
+    /// The public API for clients.
     #[allow(clippy::doc_lazy_continuation, clippy::large_enum_variant, clippy::result_large_err)]
     pub mod v1 {
         tonic::include_proto!("okno.v1");
     }
-    /// Between nodes.
+    /// The internal protocol between nodes.
     pub mod peer {
         #[allow(clippy::doc_lazy_continuation, clippy::large_enum_variant, clippy::result_large_err)]
         pub mod v1 {
@@ -22,25 +23,27 @@ pub mod calls;
 
 pub use okno::{peer, v1};
 
-/// Every contract with its comments, for server reflection and for the JSON form of messages.
+/// The encoded descriptors of all contracts, including comments. Used for server reflection and for
+/// converting messages to and from JSON.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/okno.bin"));
 
-/// Names that both sides use outside of message bodies.
+/// The gRPC metadata keys and error constants shared by clients and servers.
 pub mod metadata {
-    /// Response metadata and trailers: id of the node that leads, decimal.
+    /// Response metadata and trailer: the decimal node id of the leader.
     pub const LEADER: &str = "okno-leader";
-    /// Response metadata and trailers: id of the node that answered, decimal.
+    /// Response metadata and trailer: the decimal id of the node that served the call.
     pub const SERVED_BY: &str = "okno-served-by";
-    /// Request metadata of a web server: whose session the call belongs to.
+    /// Request metadata from a web server: the session of the user on whose behalf it calls.
     pub const SESSION: &str = "okno-session";
-    /// Request metadata of a web server: the browser's address.
+    /// Request metadata from a web server: the browser's address.
     pub const ADDRESS: &str = "okno-address";
-    /// Request metadata of an office's machine: by what it shows that it is the one in charge.
+    /// Request metadata from an office server: the credential proving that it is the office's active server.
     pub const PASS: &str = "okno-pass";
-    /// Response metadata for an office's machine: the highest log index of the commands that the call gave, decimal.
+    /// Response metadata for an office server: the highest log index of the commands that the call issued, in
+    /// decimal.
     pub const APPLIED: &str = "okno-applied";
     /// Domain of `google.rpc.ErrorInfo`.
     pub const ERROR_DOMAIN: &str = "okno";
-    /// Reason of an error whose outcome is not known.
+    /// The reason code of an error after which the call may or may not have taken effect.
     pub const OUTCOME_UNKNOWN: &str = "OUTCOME_UNKNOWN";
 }

@@ -1,4 +1,4 @@
-//! The command line of Okno; everything is in `okno_ctl::cli`.
+//! The entry point of `oknoctl`. The implementation is in `okno_ctl::cli`.
 
 use std::process::ExitCode;
 

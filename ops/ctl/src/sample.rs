@@ -1,8 +1,8 @@
-//! Obviously fictional people with valid check digits, for the benchmark and for trying things out.
+//! Obviously fictional people with valid check digits, for the benchmark and for experiments.
 
 use okno_proto::v1::{Applicant, Contact, IdentityDocument, Person, PersonName, applicant::Kind};
 
-/// The `n`-th fictional citizen; numbers repeat after 900,000.
+/// Returns the `n`-th fictional citizen. Document numbers repeat after 900,000.
 pub fn person(n: u32) -> Person {
     let n = n % 900_000;
     Person {
@@ -26,12 +26,13 @@ pub fn person(n: u32) -> Person {
     }
 }
 
-/// The same as an applicant.
+/// Returns the `n`-th fictional citizen as an [`Applicant`].
 pub fn applicant(n: u32) -> Applicant {
     Applicant { kind: Some(Kind::Person(person(n))) }
 }
 
-/// A СНИЛС above 001-001-998 with its check digits.
+/// Returns the `n`-th sample СНИЛС with its check digits. It is above 001-001-998, where check digits start
+/// to apply.
 fn snils(n: u32) -> String {
     let digits = format!("{:09}", 100_000_000 + n);
     let sum: u32 =
@@ -44,7 +45,7 @@ fn snils(n: u32) -> String {
 mod tests {
     #[test]
     fn check_digits_follow_the_rule() {
-        // 1·9 + 0·8 + … : 9 alone, then with a last digit of 5.
+        // The weighted sum is 1·9 = 9 for the first number. A last digit of 5 adds 5·1.
         assert_eq!(super::snils(0), "100-000-000 09");
         assert_eq!(super::snils(5), "100-000-005 14");
     }
