@@ -1,4 +1,5 @@
-//! A paper copy of an electronic result or extract (R-C8): which one, and what its signature's certificate says.
+//! Prints a paper copy of an electronic result or extract (R-C8). The officer chooses the original and enters
+//! the details of its signature's certificate.
 
 use super::{WORKERS, own, printing};
 use crate::{
@@ -32,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
 struct Told {
     request: String,
     back: String,
-    /// `document:3`, `answer:1` or `letter:2`.
+    /// The chosen original: `document:3`, `answer:1` or `letter:2` (an inbound message).
     original: String,
     extract: String,
     signer: String,
@@ -40,7 +41,8 @@ struct Told {
     valid: String,
 }
 
-/// What came for the case from outside, the likeliest first: value and words. What the applicant handed in at the window is paper.
+/// Lists the electronic documents received for a case, most likely first, as pairs of form value and label.
+/// Documents that the applicant submitted at the window are excluded, because they are on paper.
 async fn originals(signed: &Signed, case: &v1::Case) -> Shown<Vec<(String, String)>> {
     let (l, case_id) = (signed.l, case.case_id.clone());
     let (scans, dealt) = tokio::try_join!(

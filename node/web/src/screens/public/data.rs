@@ -1,4 +1,4 @@
-//! What is published, as JSON. Programs of others read it: fields are only added.
+//! Renders the public data as JSON. Third-party programs read it, so fields may only be added.
 
 use super::{month_name, pages::clock, shelf::Part};
 use okno_client::v1;
@@ -29,7 +29,7 @@ fn text(text: Option<&v1::Text>) -> Value {
     json!(text.map(|text| json!({ "ru": text.ru, "en": text.en })))
 }
 
-/// `DAY_KIND_WORKING` is `working`.
+/// Converts an enum name to its JSON form, e.g. `DAY_KIND_WORKING` → `working`.
 fn word(name: &str, prefix: &str) -> String {
     name.trim_start_matches(prefix).to_lowercase()
 }

@@ -1,5 +1,5 @@
-//! How often published pages may be asked for: by one address, and by all together, since officers' pages are written by the same
-//! threads. Who is refused uses up nothing of what the others have.
+//! Rate limits for the public pages, per address and in total. The total limit is needed because the same
+//! threads render the officers' pages. A refused request consumes no quota.
 
 use std::{
     collections::HashMap,
@@ -8,25 +8,28 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// One request in this time, and so many at once after a quiet while.
+/// A rate limit: the sustained interval between requests, and the burst allowed after an idle period.
 type Pace = (Duration, u32);
 
 const OF_ADDRESS: Pace = (Duration::from_millis(500), 60);
 const OF_ALL: Pace = (Duration::from_millis(5), 1_000);
-/// Addresses that are remembered: more than [`OF_ALL`] lets in while one of them is.
+/// The number of tracked addresses at which expired entries are pruned. It exceeds the number of requests
+/// that [`OF_ALL`] admits during one entry's lifetime.
 const ADDRESSES_MAX: usize = 16_384;
 
 #[derive(Default)]
 pub struct Limit(Mutex<Debts>);
 
-/// For each, the moment until which what it has asked for is paid at its pace.
+/// The rate limiter's state. For each address and for the total, it holds the time until which admitted
+/// requests have used up the quota.
 #[derive(Default)]
 struct Debts {
     all: Option<Instant>,
     addresses: HashMap<IpAddr, Instant>,
 }
 
-/// The debt with one more request; `Err`: how long until there may be one.
+/// Charges one request against a limit. Returns the new time until which the quota is used up, or `Err` with
+/// the time to wait.
 fn charged(debt: Option<Instant>, (each, burst): Pace, now: Instant) -> Result<Instant, Duration> {
     let next = debt.map_or(now, |debt| debt.max(now)) + each;
     let most = now + each * burst;
@@ -34,9 +37,9 @@ fn charged(debt: Option<Instant>, (each, burst): Pace, now: Instant) -> Result<I
 }
 
 impl Limit {
-    /// `Err`: how long to wait.
+    /// Admits a request from `address`, or returns `Err` with the time to wait.
     pub fn admit(&self, address: IpAddr, now: Instant) -> Result<(), Duration> {
-        // A household has a whole network of IPv6.
+        // Limit IPv6 clients by /64 network, because a household has a whole one.
         let address = match address.to_canonical() {
             IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
             address @ IpAddr::V4(_) => address,

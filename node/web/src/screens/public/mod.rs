@@ -1,9 +1,11 @@
-//! What is published for anybody (R-I15, `docs/administrator/publication.md`): offices, services and the numbers of a month, as pages and as JSON.
+//! Public data (R-I15, `docs/administrator/publication.md`): offices, services and monthly statistics, as
+//! HTML pages and as JSON.
 //!
-//! - `shelf`: the cluster's answers, kept for a while · `limit`: how often one may ask · `pages` and `data`: the two forms
+//! `shelf` caches the cluster's responses, `limit` is the rate limiter, and `pages` and `data` render the two
+//! formats.
 //!
-//! An answer follows from its address alone: no cookie is read or set, and the language stands in the address. So any cache
-//! on the way may keep it.
+//! A response depends only on its URL: no cookie is read or set, and the language is a query parameter. Any
+//! intermediate cache may therefore store it.
 
 mod data;
 mod limit;
@@ -29,11 +31,12 @@ use serde::Deserialize;
 use shelf::{Part, Shelf};
 use std::{sync::Arc, time::Instant};
 
-/// Months of which numbers are published, the running one included.
+/// The number of months for which statistics are published, including the current one.
 const MONTHS: i32 = 24;
-/// Kamchatka's offset to UTC in minutes: a month is there when it has begun anywhere in the country.
+/// Kamchatka's UTC offset, in minutes. A month becomes available once it has begun anywhere in the country.
 const EARLIEST_CLOCK: i32 = 12 * 60;
-/// Kaliningrad's: without a month, the one that has begun everywhere is shown.
+/// Kaliningrad's UTC offset, in minutes. The default month is the latest one that has begun everywhere in the
+/// country.
 const LATEST_CLOCK: i32 = 2 * 60;
 const HTML: &str = "text/html; charset=utf-8";
 const JSON: &str = "application/json; charset=utf-8";
@@ -61,13 +64,13 @@ struct Ask {
     month: String,
 }
 
-/// A request that is within the limit.
+/// An extractor for a public request that has passed the rate limit.
 struct Reader {
     app: Arc<App>,
     shared: Arc<Shared>,
     l: Language,
     month: String,
-    /// `If-None-Match`.
+    /// The value of the `If-None-Match` header.
     has: String,
 }
 
@@ -100,7 +103,7 @@ impl FromRequestParts<Arc<App>> for Reader {
     }
 }
 
-/// First days of the months that are published, the newest first.
+/// Returns the first day of each published month, newest first.
 fn months() -> impl Iterator<Item = Date> {
     let newest = time::today(EARLIEST_CLOCK).first_of_month();
     (0..MONTHS).map(move |back| newest.saturating_sub(back.months()))
@@ -123,7 +126,9 @@ impl Reader {
         months().find(|month| month_name(*month) == self.month).ok_or_else(unknown)
     }
 
-    /// `name` tells this form of the part from its others. `write` gives `None` for what is not there, which is not kept.
+    /// Responds with a cached rendering of `part`, calling `write` to create it if needed. `name`
+    /// distinguishes this rendering from others of the same part. If `write` returns `None`, the response is
+    /// a 404 and nothing is cached.
     async fn answer(
         &self,
         part: Part,
@@ -137,7 +142,7 @@ impl Reader {
         let edition = edition.ok_or_else(away)?;
         let sheet = edition.sheet(format!("{name} {}", self.l.tag()), write);
         let sheet = sheet.ok_or_else(|| Trouble::not_found(self.l))?;
-        // Weak, because the same content leaves compressed and not.
+        // The ETag is weak because the same content is sent both compressed and uncompressed.
         let headers = [
             (header::ETAG, format!("W/{}", sheet.tag)),
             (header::CACHE_CONTROL, format!("public, max-age={}", edition.fresh_for().as_secs())),
@@ -153,7 +158,7 @@ impl Reader {
             (headers, [(header::CONTENT_TYPE, kind)], sheet.bytes).into_response()
         };
         if kind == JSON {
-            // Scripts of other sites may read it: it is nobody's.
+            // Allow scripts on other sites to read the JSON, since it is public.
             response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
         }
         Ok(response)

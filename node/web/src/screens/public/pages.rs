@@ -1,4 +1,4 @@
-//! What is published, as pages. Made for telephones first.
+//! Renders the public data as HTML pages, designed primarily for phones.
 
 use super::{month_name, months};
 use crate::{
@@ -13,10 +13,10 @@ use jiff::{ToSpan, civil::Date};
 use maud::{Markup, html};
 use okno_client::v1::{self, DayKind, DocumentNeed, DocumentPresentation};
 
-/// Days of which an office's hours are shown.
+/// The number of days for which an office's opening hours are displayed.
 const DAYS: i32 = 7;
 
-/// Minutes from midnight as `09:30`.
+/// Formats minutes since midnight as `09:30`.
 pub fn clock(minute: u32) -> String {
     format!("{:02}:{:02}", minute / 60, minute % 60)
 }
@@ -29,7 +29,8 @@ fn text(l: Language, text: Option<&v1::Text>) -> &str {
     text.map_or("", |text| if l == Language::English && !text.en.is_empty() { &text.en } else { &text.ru })
 }
 
-/// `(path, month)` is the page's own address, `file` has the same as JSON.
+/// Wraps content in the layout of the public pages. `(path, month)` is the page's own address, and `file`
+/// names the JSON file with the same data.
 fn frame(l: Language, (path, month): (&str, &str), title: &str, file: &str, content: Markup) -> Markup {
     let places = [
         ("/public", l.t("Офисы", "Offices")),

@@ -1,6 +1,7 @@
-//! The cluster's answers, and what was written from them, kept for a while.
+//! A cache of the cluster's public data and of the responses rendered from it.
 //!
-//! Invariant: however many read, and whether they wait for their answers or not, the node is asked for a part once in its time.
+//! Invariant: the node is queried at most once per part and lifetime, however many clients are reading and
+//! whether or not they wait for the response.
 
 use super::month_name;
 use axum::body::Bytes;
@@ -13,34 +14,37 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Waits change by the minute; services and numbers hardly by the hour.
+/// The cache lifetime of office data, whose waiting times change by the minute. Services and statistics
+/// rarely change within an hour, so they get the longer one below.
 const OFFICES_FOR: Duration = Duration::from_secs(30);
 const OTHERS_FOR: Duration = Duration::from_secs(300);
-/// A node that did not answer is left alone so long.
+/// The delay before a node that failed to respond is queried again.
 const AFTER_FAILURE: Duration = Duration::from_secs(3);
-/// Parts that are kept: the months that are published, two more, and some room for the months to move on.
+/// The maximum number of cached parts: the published months, offices and services, plus room for the months
+/// to roll over.
 const PARTS_MAX: usize = 32;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
-    /// By the month's first day. It sorts first, so that the oldest month is what makes room.
+    /// The statistics of the month that starts on this day. This variant sorts first, so the oldest month is
+    /// evicted first.
     Figures(Date),
     Offices,
     Services,
 }
 
-/// One answer of the cluster.
+/// One cached response of the cluster, with the renderings made from it.
 pub struct Edition {
     content: v1::GetPublicationResponse,
     until: Instant,
-    /// By name. Bounded by the content: a few forms of it, and two for each service.
+    /// The renderings by name. The content bounds their number: a few formats, plus two per service.
     sheets: Mutex<BTreeMap<String, Sheet>>,
 }
 
 #[derive(Clone)]
 pub struct Sheet {
     pub bytes: Bytes,
-    /// Follows from the bytes alone, so that all nodes give the same; with its quotation marks.
+    /// The ETag, including its quotation marks. It is a hash of the bytes, so all nodes produce the same one.
     pub tag: String,
 }
 
@@ -66,9 +70,9 @@ impl Edition {
 
 #[derive(Default)]
 struct Place {
-    /// `None`: the node did not answer.
+    /// The cached response, or `None` if the last query failed.
     edition: Option<Arc<Edition>>,
-    /// When it is asked again.
+    /// The time at which the entry expires and the node is queried again.
     until: Option<Instant>,
 }
 
@@ -76,7 +80,8 @@ struct Place {
 pub struct Shelf(Mutex<BTreeMap<Part, Arc<tokio::sync::Mutex<Place>>>>);
 
 impl Shelf {
-    /// `None`: the node does not answer now.
+    /// Returns the cached data of a part, querying the node if it has expired. Returns `None` if the node is
+    /// not responding.
     pub async fn edition(&self, client: &Client, part: Part) -> Option<Arc<Edition>> {
         let place = {
             let mut places = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -95,7 +100,7 @@ impl Shelf {
             Part::Figures(month) => (v1::PublicationPart::Figures, month_name(month), OTHERS_FOR),
         };
         let client = client.clone();
-        // A task of its own, so that a reader who hangs up does not undo it.
+        // Run the query in its own task, so that a client who disconnects does not cancel it.
         let asking = tokio::spawn(async move {
             let answer = client.call(v1::GetPublicationRequest { part: asked.into(), month }).await;
             let answer = answer.inspect_err(|error| tracing::warn!(%error, ?part, "nothing to publish")).ok();

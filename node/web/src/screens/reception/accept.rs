@@ -1,7 +1,9 @@
-//! What the last button does: one case, with its documents, accepted or refused. The cluster takes it in several calls, any of which may be cut off.
+//! Handles a reception's final button, which creates one case with its documents and accepts or refuses it.
+//! This takes several cluster calls, any of which may be interrupted.
 //!
-//! The draft is sealed first. From then on every try makes the same calls with the same ids, so that two tabs, a repeated form and another
-//! node come to one case. A colleague who takes over has ids of their own, and looks for the case that was begun.
+//! The draft is sealed first. After that every attempt makes the same calls with the same request ids, so two
+//! tabs, a resubmitted form or another node all produce a single case. A colleague who takes over has
+//! different ids, and therefore searches for the case that was already opened.
 
 use super::{
     documents,
@@ -28,13 +30,14 @@ use okno_client::v1::{
     review_application_request::{Refuse, Verdict},
 };
 
-/// Number of the acceptance among the calls of a form: behind all documents that a case may have.
+/// The call number of the acceptance within a form. It comes after all documents that a case may have.
 const ACCEPTANCE: u32 = 1_000;
 
-/// Characters of the reason of a refusal, as the cluster takes it.
+/// The maximum length of a refusal's reason that the cluster accepts, in characters.
 const GROUND_MAX: usize = 4_000;
 
-/// Why the documents are not taken, if that was the button.
+/// Returns the validated reason for refusing the application, or `None` if the officer pressed the accept
+/// button.
 fn ground(l: Language, sent: &Sent) -> Shown<Option<&str>> {
     let ground = sent.fields.get("ground").trim();
     let wrong = |words| Err(Trouble::new(l, "").at("ground", words));
@@ -60,7 +63,7 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
     reception.expect(&sent.base)?;
     ground(reception.l, &sent)?;
     if !reception.is_sent() {
-        // Nothing is taken in that was not on the page.
+        // Accept only the data that the officer saw on the page.
         if sent.fields.get("revision") != reception.revision() {
             return Err(reception.changed());
         }
@@ -79,7 +82,7 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
     let removal = scans::removal(&reception);
     reception.finish(&case).await?;
     if scans != Scans::default() {
-        // Left behind, it goes by itself as every draft does.
+        // If this fails, the scans draft expires like any other draft.
         let _ = reception.signed.call(removal).await;
     }
     Ok(match lost {
@@ -92,7 +95,7 @@ struct Contents {
     service: v1::Service,
     applicant: v1::Applicant,
     documents: Vec<v1::AddDocumentRequest>,
-    /// The lines of the list that they stood in.
+    /// The field prefixes of the checklist rows that `documents` came from, in the same order.
     rows: Vec<String>,
 }
 
@@ -116,14 +119,14 @@ async fn contents(reception: &Reception) -> Shown<Contents> {
     Ok(Contents { service, applicant, documents, rows })
 }
 
-/// The id of the case, opened now or by an earlier try.
+/// Returns the id of the case, opening it unless an earlier attempt already did.
 async fn open(reception: &mut Reception, contents: &Contents) -> Shown<String> {
     let sent = reception.fields.get("sent").to_owned();
     if reception.fields.get("by") != reception.signed.me.id {
         if let Some(begun) = begun(reception, contents).await? {
             return Ok(begun);
         }
-        // The colleague got no further than the button: from now on this is the caller's.
+        // The colleague sealed the draft but opened no case, so the caller takes it over.
         reception.seal(&sent).await?;
     }
     let request = v1::OpenCaseRequest {
@@ -137,7 +140,7 @@ async fn open(reception: &mut Reception, contents: &Contents) -> Shown<String> {
     Ok(reception.signed.call(request).await?.case_id)
 }
 
-/// The case that a colleague has opened from this draft.
+/// Finds the case that a colleague has already opened from this draft.
 async fn begun(reception: &Reception, contents: &Contents) -> Shown<Option<String>> {
     let fields = people::write(&contents.applicant);
     let number = visits::NUMBERS.map(|name| fields.get(name)).into_iter().find(|number| !number.is_empty());
@@ -153,8 +156,9 @@ async fn begun(reception: &Reception, contents: &Contents) -> Shown<Option<Strin
     Ok(None)
 }
 
-/// Adds the documents that the case has not and their scans, and accepts or refuses it. Returns the document whose scan was refused, if one was:
-/// then the case waits for it, because acceptance fixes what is there.
+/// Adds the documents that the case still lacks and their scans, then accepts or refuses the case. If a scan
+/// is refused, it returns that document's number and does not accept the case, because acceptance freezes its
+/// contents.
 async fn fill(
     reception: &Reception,
     sent: &Sent,
@@ -170,13 +174,13 @@ async fn fill(
         let meta = forms::meta(reception.fields.get("sent"), n);
         reception.signed.call(v1::AddDocumentRequest { meta, case_id: id.to_owned(), ..document }).await?;
     }
-    // The visitor takes the papers home, and no scan of them stays.
+    // On refusal the visitor takes the documents home, so no scans are attached.
     if let Some(ground) = ground(reception.l, sent)? {
         let meta = forms::meta(&sent.request, ACCEPTANCE);
         let verdict = Some(Verdict::Refuse(Refuse { reason: ground.to_owned() }));
         let request = v1::ReviewApplicationRequest { meta, case_id: id.to_owned(), verdict };
         return match reception.signed.call(request).await {
-            // Another try was faster.
+            // A concurrent attempt has already refused the case.
             Err(trouble) if trouble.is("APPLICATION_NOT_WAITING") => Ok(None),
             done => done.map(|_| None),
         };
@@ -185,17 +189,19 @@ async fn fill(
         return Ok(Some(lost));
     }
     notices::chosen(&reception.signed, &sent.request, id, &sent.fields).await?;
-    // Where the office's calendar was missing, the next try must be heard anew.
+    // Use this submission's id rather than the sealed one, so that a retry is decided afresh after a refusal
+    // such as a missing calendar.
     let meta = forms::meta(&sent.request, ACCEPTANCE);
     let step = Some(Step::Accept(v1::AcceptStep {}));
     match reception.signed.call(v1::AdvanceCaseRequest { meta, case_id: id.to_owned(), step }).await {
-        // Another try was faster.
+        // A concurrent attempt has already accepted the case.
         Err(trouble) if trouble.is("CASE_STEP_IMPOSSIBLE") => Ok(None),
         done => done.map(|_| None),
     }
 }
 
-/// There is no case: what the cluster did not like is shown where it was typed.
+/// Handles the cluster's refusal to open the case: unseals the draft and shows the errors at the fields that
+/// caused them.
 async fn refused(mut reception: Reception, trouble: Trouble) -> Shown {
     let l = reception.l;
     let mut wrong = Fields::default();

@@ -1,7 +1,8 @@
-//! The second step: who asks. The document comes first, because it tells the rest when the person was here before.
+//! The second step of a reception: the applicant. The identity document comes first, because it prefills the
+//! other fields for a returning visitor.
 //!
-//! All kinds of applicants share one form; the style shows what the chosen kind needs (`data-for`), so that nothing typed is lost when
-//! the kind changes.
+//! All kinds of applicant share one form. CSS shows only the fields of the chosen kind (`data-for`), so no
+//! input is lost when the kind changes.
 
 use super::{
     countries,
@@ -24,7 +25,8 @@ use axum::{
 use maud::{Markup, html};
 use okno_client::v1;
 
-/// A field: its name, its words, and the kinds of applicants that have it (`rep`: who acts for somebody else).
+/// A field of the applicant form: its name, its labels, and the kinds of applicant that have it. The kind
+/// `rep` is a representative.
 pub struct Line {
     pub name: &'static str,
     russian: &'static str,
@@ -52,7 +54,7 @@ const NAMED: &str = "person foreign_person sole_trader legal_entity foreign_enti
 const ORGANISATIONS: &str = "legal_entity foreign_entity_representative";
 const TRUSTED: &str = "foreign_entity_representative rep";
 
-/// Rows of the form.
+/// The form's fields, grouped by row.
 pub const ROWS: [&[Line]; 7] = [
     &[
         line("document_kind", "Документ", "Document", BEARERS),
@@ -96,7 +98,7 @@ pub const ROWS: [&[Line]; 7] = [
     ],
 ];
 
-/// Identity documents as the contract names them.
+/// The kinds of identity document: the API code, and the Russian and English labels.
 const DOCUMENTS: [(&str, &str, &str); 6] = [
     ("passport", "Паспорт гражданина России", "Passport of a citizen of Russia"),
     ("foreign_passport", "Паспорт иностранного гражданина", "Foreign passport"),
@@ -106,7 +108,7 @@ const DOCUMENTS: [(&str, &str, &str); 6] = [
     ("other", "Другой документ", "Another document"),
 ];
 
-/// The identity document's kind in words.
+/// Returns the label of a kind of identity document.
 pub fn document_kind(l: Language, kind: &str) -> &str {
     DOCUMENTS
         .iter()
@@ -135,7 +137,8 @@ fn form(reception: &Reception, service: &v1::Service) -> Markup {
     let kind = kind.or_else(|| kinds.first().map(|(kind, ..)| *kind)).unwrap_or("person");
     let wrong = fields.within("wrong.");
     let whole = wrong.is_empty() && people::read(l, fields, today).is_ok();
-    // Where typing begins: at what was refused, at the number that tells the rest, or at the way on.
+    // Choose the initial focus: the first refused field, the Next button if the form is complete, or else the
+    // identifying number.
     let first = match wrong.iter().next() {
         Some((name, _)) => name,
         None if whole => "",
@@ -145,7 +148,7 @@ fn form(reception: &Reception, service: &v1::Service) -> Markup {
     let lines = |prefix: &'static str| lines(reception, kind, prefix, &wrong, first);
     html! {
         form.panel.applicant #applicant method="post" action=(reception.path("applicant")) data-steps data-draft=(reception.path("draft")) {
-            // Without the script, Enter presses the first button of a form.
+            // Without the script, Enter activates the form's first button.
             button.unseen tabindex="-1" aria-hidden="true" { (l.t("Дальше", "Next")) }
             (reception.hidden())
             (choice("kind", l.t("Кто обращается", "Who asks"), kind, kinds.iter().map(|(kind, russian, english, _)| (*kind, l.t(russian, english)))))
@@ -212,7 +215,7 @@ pub async fn next(mut reception: Reception, Form(mut sent): Form<Sent>) -> Shown
     let go = |reception: &Reception, step: &str| -> Response {
         Redirect::to(&reception.path(step)).into_response()
     };
-    // What the cluster refused is being mended.
+    // Clear the cluster's earlier errors, since the officer is resubmitting the fields.
     for (name, _) in reception.fields.within("wrong.").iter() {
         sent.fields.set(format!("wrong.{name}"), "");
     }
@@ -224,7 +227,7 @@ pub async fn next(mut reception: Reception, Form(mut sent): Form<Sent>) -> Shown
         reception.keep(&sent.base, &sent.request, sent.fields).await?;
         return Ok(go(&reception, "applicant"));
     }
-    // The number was typed and sent at once, before the script could fill in the rest.
+    // The number was submitted before the script could prefill the other fields, so prefill them here.
     if sent.go.is_empty() && people::name(&sent.fields).is_empty() {
         for name in visits::NUMBERS {
             let Some(known) = visits::known(&reception.signed, name, sent.fields.get(name)).await? else {
@@ -251,8 +254,8 @@ pub async fn next(mut reception: Reception, Form(mut sent): Form<Sent>) -> Shown
     };
     fields.set("step", next);
     if let Ok(applicant) = &checked {
-        // Numbers in their groups, dates with their years: the way people compare them with a document. What was typed for another
-        // kind of applicant goes.
+        // Normalise the fields with grouped numbers and full years, so that they are easy to compare with a
+        // document. This also drops input for other kinds of applicant.
         let written = people::write(applicant);
         for line in ROWS.iter().copied().flatten() {
             for name in [line.name.to_owned(), format!("{REPRESENTATIVE}{}", line.name)] {

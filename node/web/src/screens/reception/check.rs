@@ -1,4 +1,4 @@
-//! The fourth step: everything at a glance before it counts, with what an officer would want to know first.
+//! The fourth step of a reception: a summary to review before accepting, with warnings at the top.
 
 use super::{
     applicant::{self, ROWS},
@@ -23,7 +23,7 @@ use maud::{Markup, html};
 use okno_client::v1;
 use std::collections::BTreeMap;
 
-/// A passport ends at these ages, and may be used for 90 days more.
+/// The ages at which a Russian passport expires. It remains usable for another 90 days.
 const PASSPORT_ENDS: [i32; 2] = [20, 45];
 
 pub async fn show(reception: Reception) -> Shown {
@@ -35,11 +35,11 @@ pub async fn show(reception: Reception) -> Shown {
         (_, Err(_)) => return Ok(Redirect::to(&reception.path("applicant")).into_response()),
         (code, Ok(applicant)) => (service::of(&reception.signed, code).await?, applicant),
     };
-    // As the case will have it: dates with their years, numbers in their groups.
+    // Display the fields as the case will store them, with full years and grouped numbers.
     let fields = people::write(&applicant);
     let rows = documents::rows(&service, &reception.fields);
     let scans = Scans::of(&reception).await?;
-    // The one that was begun is no other.
+    // Skip the search once the acceptance has begun, because it would find this reception's own case.
     let others = if reception.is_sent() { Vec::new() } else { others(&reception, &service, &fields).await? };
     let offer = notices::offer(&reception.signed, &fields).await?;
     let content = html! {
@@ -120,7 +120,7 @@ fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
     let kind = if prefix.is_empty() { people::kind(fields) } else { "rep" };
     let own = fields.within(prefix);
     let lines = ROWS.iter().copied().flatten().filter(|line| line.is_of(kind) && own.has(line.name));
-    // The head of a legal entity is somebody else than the applicant.
+    // For an organisation, also list the person's name, because its head is not the applicant.
     let organisation = people::name(&own) != people::person(&own);
     let hidden = |name: &str| TITLE.contains(&name) && !(organisation && name.ends_with("_name"));
     html! {
@@ -153,7 +153,7 @@ fn list(reception: &Reception, scans: &Scans, rows: &[documents::Row]) -> Markup
     }
 }
 
-/// Open cases of the same person for the same service: id, number, state.
+/// Returns the id, number and state of the applicant's open cases for the same service.
 async fn others(
     reception: &Reception,
     service: &v1::Service,
@@ -178,7 +178,8 @@ async fn others(
         .collect())
 }
 
-/// What does not hinder, and is better known now.
+/// Returns warnings that do not block acceptance: an expired passport or power of attorney, or a missing
+/// phone number.
 fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
     let day = |name: &str| typed::date(fields.get(name), today);
     let passport = fields.get("document_kind") == "passport";

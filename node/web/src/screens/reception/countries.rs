@@ -1,6 +1,7 @@
-//! Countries by their names: officers read them in a document, and the contract wants three letters (ISO 3166-1).
+//! Converts between country names, which officers read in documents, and the three-letter codes (ISO 3166-1)
+//! that the API requires.
 
-/// Neighbours first, the others by name.
+/// Country codes and names: neighbouring countries first, then the others alphabetically.
 const COUNTRIES: &str = "\
     KAZ Казахстан, UZB Узбекистан, TJK Таджикистан, KGZ Киргизия, BLR Белоруссия, ARM Армения, \
     AZE Азербайджан, MDA Молдавия, UKR Украина, TKM Туркмения, GEO Грузия, ABH Абхазия, AUS Австралия, \
@@ -27,7 +28,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     countries().map(|(_, name)| name)
 }
 
-/// The code of a country that was typed by its name, or by the code itself.
+/// Returns the code of a country that was typed as a name or as a code.
 pub fn code(text: &str) -> Option<String> {
     let text = text.trim();
     let known = countries().find(|(_, name)| name.to_lowercase() == text.to_lowercase());
@@ -35,7 +36,7 @@ pub fn code(text: &str) -> Option<String> {
     (code.len() == 3 && code.bytes().all(|letter| letter.is_ascii_uppercase())).then_some(code)
 }
 
-/// The name of a country; a code that is not known stays.
+/// Returns a country's name, or the code itself if it is unknown.
 pub fn name(code: &str) -> &str {
     countries().find(|(known, _)| *known == code).map_or(code, |(_, name)| name)
 }

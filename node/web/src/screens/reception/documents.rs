@@ -1,4 +1,5 @@
-//! The third step: what the applicant has brought. The catalogue's list comes ticked as the service requires; other papers can be added.
+//! The third step of a reception: the documents that the applicant has submitted. The catalogue's checklist
+//! starts with the required documents ticked, and others can be added.
 
 use super::{
     draft::{Fields, Reception, Sent},
@@ -17,22 +18,22 @@ use axum::{
 use maud::{Markup, html};
 use okno_client::v1::{self, DocumentForm, DocumentNeed, DocumentPresentation};
 
-/// The kind of a paper that the catalogue does not name; its name stands in the note.
+/// The kind of a document that is not in the catalogue. Its name is stored in the note.
 const OTHER: &str = "other";
-/// As the cluster has it: a box of files is a slip of the pen.
+/// The cluster's limit on a document's sheets. A larger number must be a typo.
 const SHEETS_MAX: u32 = 10_000;
-/// As the cluster has it, in characters.
+/// The cluster's limit on a document's name and reference, in characters.
 const LINE_MAX: usize = 300;
-/// Papers that are not in the catalogue's list.
+/// The maximum number of documents added beyond the catalogue's checklist.
 const ADDED_MAX: usize = 100;
 
-/// A line of the list.
+/// One row of the document checklist.
 pub struct Row {
-    /// Beginning of its fields' names.
+    /// The prefix of this row's form field names.
     pub field: String,
-    /// As the catalogue has it; `None`: a paper that the officer has added.
+    /// The document's kind in the catalogue, or `None` for a document that the officer added.
     kind: Option<v1::DocumentKind>,
-    /// Of an added paper.
+    /// The name of a document that the officer added.
     name: String,
     pub taken: bool,
     copy: bool,
@@ -45,7 +46,7 @@ impl Row {
         self.kind.as_ref().map_or(&self.name, |kind| service::document(l, kind))
     }
 
-    /// `оригинал, 2 листа, 4512 123456`.
+    /// Formats the row's details, e.g. `оригинал, 2 листа, 4512 123456`.
     pub fn details(&self, l: Language) -> String {
         let form = if self.copy { DocumentForm::Copy } else { DocumentForm::Original };
         let count = typed::digits(&self.sheets).and_then(|digits| digits.parse().ok()).unwrap_or(1);
@@ -58,7 +59,8 @@ impl Row {
     }
 }
 
-/// The list as it was left, or as the service requires it.
+/// Returns the checklist as saved in the draft, or the service's default if the draft has none for this
+/// service.
 pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
     let left = fields.get("documents_of") == service.code;
     let listed = service.documents.iter().map(|kind| {
@@ -89,7 +91,7 @@ pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
     listed.chain(added).collect()
 }
 
-/// The `n`th paper that the officer has added.
+/// Returns the row of the `n`-th document that the officer added.
 fn added(fields: &Fields, n: usize) -> Row {
     let field = format!("own.{n}.");
     let own = fields.within(&field);
@@ -106,7 +108,8 @@ fn added(fields: &Fields, n: usize) -> Row {
     }
 }
 
-/// What the applicant's step has told of a document already. The passport is that of whoever has come.
+/// Returns a document's number and date if the applicant step already has them. The passport is that of the
+/// person at the window, who may be a representative.
 fn known_reference(code: &str, fields: &Fields) -> String {
     let prefix = if people::is_represented(fields) { REPRESENTATIVE } else { "" };
     let person = fields.within(prefix);
@@ -122,7 +125,7 @@ fn known_reference(code: &str, fields: &Fields) -> String {
     }
 }
 
-/// The papers that were brought, as the case records them, or what is wrong with a field.
+/// Converts the ticked rows into requests that add them to the case, or returns the validation errors.
 pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, Wrong> {
     let mut wrong = Wrong::new();
     let mut all = Vec::new();
@@ -160,7 +163,7 @@ pub fn form_words(l: Language, form: DocumentForm) -> &'static str {
     if form == DocumentForm::Copy { l.t("копия", "copy") } else { l.t("оригинал", "original") }
 }
 
-/// `2 листа`.
+/// Formats a number of sheets, e.g. `2 листа`.
 pub fn sheets(l: Language, count: u32) -> String {
     match l {
         Language::Russian => counted(count.into(), ["лист", "листа", "листов"]),
@@ -185,7 +188,7 @@ fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Markup {
     let mut rows = rows(service, &reception.fields);
     let last = (0..ADDED_MAX).rev().find(|n| added(&reception.fields, *n).taken);
     rows.push(added(&Fields::default(), last.map_or(0, |last| last + 1)));
-    // Who has just added a paper is about to add another.
+    // An officer who has just added a document is likely to add another, so focus the blank row.
     let adding = reception.fields.has("more");
     html! {
         form.panel.documents #documents method="post" action=(reception.path("documents")) data-steps data-draft=(reception.path("draft")) {
@@ -223,7 +226,7 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
             td {
                 @match &row.kind {
                     Some(kind) => {
-                        // An unticked box sends nothing: what stands before it says so.
+                        // An unticked checkbox sends nothing, so this hidden field supplies the empty value.
                         input type="hidden" name=(name("taken")) value="";
                         label {
                             input type="checkbox" name=(name("taken")) value="1" checked[row.taken];

@@ -1,9 +1,12 @@
-//! What a reception has so far: the fields as they were typed, in a draft that the cluster keeps (R-C1).
+//! The state of a reception in progress: the fields as typed, stored in the cluster as a draft (R-C1).
 //!
-//! A draft is named by its ticket, so that whoever takes the ticket over goes on with it. Invariants:
-//! - A form counts only for the reception it was shown for (`base`): after the acceptance, a forgotten tab brings nothing back.
-//! - From the first try of the acceptance on (`sent`), nothing in it changes: every try, at any node and by anybody, is the same.
-//! - After the acceptance, the number of the case is all that is left of it: a repeated try finds its receipt.
+//! A draft is named after its ticket, so an officer who takes over the ticket continues with the same draft.
+//! Invariants:
+//! - A form applies only to the reception for which it was rendered (`base`), so a forgotten tab cannot
+//!   restore data after the acceptance.
+//! - From the first acceptance attempt on (`sent`), the draft is sealed and does not change. Every attempt is
+//!   thus identical, on any node and by any officer.
+//! - After the acceptance only the case id remains, so a repeated attempt finds its receipt.
 
 use crate::{
     forms,
@@ -21,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Fields of forms by their names. An empty one is as good as none.
+/// Form field values by name. An empty value is equivalent to a missing one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Fields(BTreeMap<String, String>);
@@ -51,13 +54,13 @@ impl Fields {
         self.0.retain(|name, text| keep(name, text));
     }
 
-    /// Those whose names begin so, without that beginning.
+    /// Returns the fields whose names start with `prefix`, with the prefix removed.
     pub fn within(&self, prefix: &str) -> Self {
         let inner = self.0.iter().filter_map(|(name, text)| Some((name.strip_prefix(prefix)?, text)));
         Self(inner.map(|(name, text)| (name.to_owned(), text.clone())).collect())
     }
 
-    /// The same under names that begin so.
+    /// Returns the fields with `prefix` added to every name.
     pub fn under(self, prefix: &str) -> Self {
         Self(self.0.into_iter().map(|(name, text)| (format!("{prefix}{name}"), text)).collect())
     }
@@ -76,38 +79,41 @@ impl Fields {
     }
 }
 
-/// Names that the draft keeps for itself, whatever a form says.
+/// The draft's bookkeeping fields, which a form cannot overwrite.
 const OWN: [&str; 5] = ["base", "turn", "sent", "by", "case"];
 
-/// What every form of a reception sends.
+/// The data that every reception form submits.
 #[derive(Debug, Deserialize)]
 pub struct Sent {
     #[serde(default)]
     pub request: String,
-    /// Which reception it was shown for.
+    /// The identifier of the reception for which the form was rendered.
     #[serde(default)]
     pub base: String,
-    /// The step that was sent before it was shown.
+    /// The request id of the last step submitted before the form was rendered. It identifies stale autosaves.
     #[serde(default)]
     pub turn: String,
-    /// A step to go to as things are; empty: the next one, if all is well.
+    /// The step to go to without validating. If empty, the form goes to the next step provided that it is
+    /// valid.
     #[serde(default)]
     pub go: String,
     #[serde(flatten)]
     pub fields: Fields,
 }
 
-/// The reception that a request is about: the one it names with `?of=`, or that of the visitor at this window.
+/// An extractor for the reception that a request refers to: the one named by `?of=`, or else that of the
+/// visitor at this window.
 pub struct Reception {
     pub signed: Signed,
     pub l: Language,
     pub office: v1::Office,
-    /// `2026-12-22:А015`, or `own:lipova` without a ticket.
+    /// The draft's name: the ticket, such as `2026-12-22:А015`, or `own:lipova` for a reception without a
+    /// ticket.
     pub name: String,
     pub fields: Fields,
-    /// As the cluster has them.
+    /// The fields as currently stored in the cluster.
     stored: Fields,
-    /// The case that came of the last reception of this name.
+    /// The base and case id of the last finished reception with this name.
     done: Option<(String, String)>,
     revision: u64,
 }
@@ -132,7 +138,7 @@ where
     }
 }
 
-/// The visitor who is at this browser's window.
+/// Returns the ticket of the visitor who is at this workstation's window.
 pub async fn visitor(signed: &Signed) -> Shown<Option<v1::Ticket>> {
     if signed.window().is_empty() {
         return Ok(None);
@@ -185,18 +191,19 @@ impl Reception {
         Ok(())
     }
 
-    /// The ticket of the visitor, if there is one.
+    /// Returns the visitor's ticket, if the reception has one.
     pub fn ticket(&self) -> Option<v1::TicketRef> {
         desk::reference(&self.name).filter(|ticket| ticket.day != "own")
     }
 
-    /// Address of a step.
+    /// Returns the URL of one of this reception's steps.
     pub fn path(&self, step: &str) -> String {
         let of = serde_urlencoded::to_string([("of", &self.name)]).unwrap_or_default();
         format!("/reception/{step}?{of}")
     }
 
-    /// Which reception this is: it changes when one is over.
+    /// Returns the identifier that distinguishes this reception from earlier ones with the same name. It
+    /// changes when a reception ends.
     pub fn base(&self) -> String {
         match self.fields.get("base") {
             "" => self.revision.to_string(),
@@ -204,7 +211,7 @@ impl Reception {
         }
     }
 
-    /// What every form of a reception has.
+    /// Renders the hidden fields that every reception form carries.
     pub fn hidden(&self) -> Markup {
         html! {
             (request())
@@ -213,24 +220,26 @@ impl Reception {
         }
     }
 
-    /// Changes whenever something in the draft does. Not the draft's own revision, which an office that was alone has counted otherwise.
+    /// Returns a digest of the stored fields, which changes whenever they do. The draft's own revision number
+    /// cannot be used, because an offline office counts it differently.
     pub fn revision(&self) -> String {
         hex::encode(&Sha256::digest(self.stored.text())[..8])
     }
 
-    /// The acceptance was begun, and how it ended is not known here.
+    /// Returns true if an acceptance has begun and its outcome is not yet recorded in the draft.
     pub fn is_sent(&self) -> bool {
         self.fields.has("sent")
     }
 
-    /// The case that this form has become already.
+    /// Returns the id of the case that the reception `base` has already produced.
     pub fn became(&self, base: &str) -> Option<&str> {
         self.done.as_ref().filter(|(done, _)| done == base).map(|(_, case)| case.as_str())
     }
 
-    /// Refuses a form of another reception.
+    /// Fails if a form was rendered for a different reception, which has ended.
     pub fn expect(&self, base: &str) -> Shown<()> {
-        // An office's copy has no drafts that were removed: where none ever was, none is over.
+        // An office's replica does not contain removed drafts. Revision 0 means that none is known, so none
+        // can have ended.
         if self.base() == base || self.revision == 0 {
             return Ok(());
         }
@@ -241,8 +250,11 @@ impl Reception {
         ))
     }
 
-    /// Keeps what a form says. If somebody else has typed meanwhile, this form counts for its own fields, and theirs stay.
-    /// `step` is the request of the step: what was typed before it and comes later, because a node fell silent, is not kept any more.
+    /// Saves a submitted step's fields. After a concurrent change it merges and retries: this form wins for
+    /// its own fields, and the other fields are retained.
+    ///
+    /// `step` is the submission's request id. It is recorded so that an earlier autosave, delayed by an
+    /// unresponsive node, is ignored.
     pub async fn keep(&mut self, base: &str, step: &str, fields: Fields) -> Shown<()> {
         loop {
             self.fields.set("turn", step);
@@ -253,7 +265,8 @@ impl Reception {
         }
     }
 
-    /// The same, unless somebody else has typed meanwhile: refused as `DRAFT_CHANGED`.
+    /// Saves a form's fields in a single attempt. Fails with `DRAFT_CHANGED` if the draft was changed
+    /// concurrently.
     pub async fn keep_once(&mut self, base: &str, mut fields: Fields) -> Shown<()> {
         self.expect(base)?;
         if self.is_sent() {
@@ -261,7 +274,8 @@ impl Reception {
             return Err(Trouble::new(self.l, self.l.t(words, "The documents are being taken in already.")));
         }
         fields.retain(|name, _| !OWN.contains(&name));
-        // Scanners and word processors leave some behind; no field has more than one line.
+        // Strip the control characters that scanners and word processors leave behind. All fields are
+        // single-line.
         fields.0.values_mut().for_each(|text| text.retain(|letter| !letter.is_control()));
         let before = self.stored.clone();
         self.fields.take(fields);
@@ -272,7 +286,8 @@ impl Reception {
         self.put().await
     }
 
-    /// From here on nothing changes: `sent` is the request by which the case is opened, and `by` who has begun it.
+    /// Seals the draft against further changes. It records the request id that opens the case in `sent`, and
+    /// the officer in `by`.
     pub async fn seal(&mut self, request: &str) -> Shown<()> {
         self.fields.set("sent", request);
         self.fields.set("by", self.signed.me.id.clone());
@@ -293,7 +308,8 @@ impl Reception {
         )
     }
 
-    /// The cluster has refused the case: what was typed can be mended and sent as something new.
+    /// Unseals the draft after the cluster has refused the case, so that it can be corrected and submitted as
+    /// a new request.
     pub async fn unseal(&mut self, changes: Fields) -> Shown<()> {
         self.fields.take(changes);
         self.fields.set("sent", "");
@@ -301,7 +317,7 @@ impl Reception {
         self.settle().await
     }
 
-    /// Nothing of it stays.
+    /// Deletes the draft.
     pub async fn remove(&self, request: &str) -> Shown<()> {
         let request = v1::RemoveDraftRequest {
             meta: forms::meta(request, 0),
@@ -311,7 +327,7 @@ impl Reception {
         self.signed.call(request).await.map(drop)
     }
 
-    /// Leaves nothing but the number of the case.
+    /// Replaces the draft's contents with the id of the case that it produced.
     pub async fn finish(&mut self, case: &str) -> Shown<()> {
         let base = self.base();
         self.fields = Fields::default();
@@ -320,7 +336,8 @@ impl Reception {
         self.settle().await
     }
 
-    /// Puts what every try of the same acceptance would put: another one may have been faster.
+    /// Stores a state that every attempt of the same acceptance would also store, so losing to a concurrent
+    /// attempt is not an error.
     async fn settle(&mut self) -> Shown<()> {
         match self.put().await {
             Err(trouble) if trouble.is("DRAFT_CHANGED") => Ok(()),
@@ -328,7 +345,8 @@ impl Reception {
         }
     }
 
-    /// Puts the fields in place of the revision that was read. That alone makes a repeated call harmless.
+    /// Stores the fields if the draft is still at the revision that was read. This condition alone makes a
+    /// repeated call harmless.
     async fn put(&mut self) -> Shown<()> {
         let request = v1::PutDraftRequest {
             meta: None,

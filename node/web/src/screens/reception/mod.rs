@@ -1,10 +1,16 @@
-//! Taking documents in: service, applicant, documents, check, receipt (R-C1, R-C10).
+//! Reception: the steps by which an officer accepts an application. They are service, applicant, documents,
+//! check and receipt (R-C1, R-C10).
 //!
-//! Code map
-//! - `draft` what was typed so far, kept by the cluster · `people` applicants from fields to the contract and back
-//! - `service`, `applicant`, `documents`, `check` the steps, a page each · `accept` what the last button does
-//! - `visits` what earlier cases tell of an applicant · `search` finding a service · `scans` pages before there is a case
-//! - `receipt` what is printed, also later · `typed`, `countries` numbers, dates and countries as people write them
+//! Code map:
+//! - `draft`: the input so far, stored in the cluster.
+//! - `people`: converts applicants between form fields and the API.
+//! - `service`, `applicant`, `documents`, `check`: one page per step.
+//! - `accept`: handles the final button.
+//! - `visits`: prefills an applicant's data from earlier cases.
+//! - `search`: finds a service.
+//! - `scans`: scans made before the case exists.
+//! - `receipt`: prints and reprints the receipt.
+//! - `typed`, `countries`: parse numbers, dates and countries as people write them.
 
 mod accept;
 mod applicant;
@@ -52,7 +58,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/receipt", get(receipt::show))
 }
 
-/// Steps in their order: address, words.
+/// The steps in order: the URL segment, and the Russian and English labels.
 const STEPS: [(&str, &str, &str); 4] = [
     ("service", "Услуга", "Service"),
     ("applicant", "Заявитель", "Applicant"),
@@ -60,15 +66,15 @@ const STEPS: [(&str, &str, &str); 4] = [
     ("check", "Проверка", "Check"),
 ];
 
-/// Goes on where the reception was left.
+/// Redirects to the step at which the reception was left.
 async fn begin(reception: Reception) -> Redirect {
     let left = reception.fields.get("step");
     let step = STEPS.iter().map(|(step, ..)| *step).find(|step| *step == left).unwrap_or("service");
     Redirect::to(&reception.path(step))
 }
 
-/// What was typed so far, while it is being typed. A form of a reception that is over has nothing more to say, nor has one that was
-/// overtaken: its next step says it all again.
+/// Autosaves a form while it is being typed. The save is ignored if the reception is over, or if the draft
+/// has changed since, because submitting the step sends all of its fields again.
 async fn keep(mut reception: Reception, Form(sent): Form<Sent>) -> Shown<StatusCode> {
     let current = reception.fields.get("turn") == sent.turn;
     if current && reception.expect(&sent.base).is_ok() && !reception.is_sent() {
@@ -80,7 +86,7 @@ async fn keep(mut reception: Reception, Form(sent): Form<Sent>) -> Shown<StatusC
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// The visitor has changed their mind: nothing of what was typed stays.
+/// Discards the draft and its scans, because the visitor has changed their mind.
 async fn discard(reception: Reception, Form(sent): Form<Sent>) -> Shown {
     reception.expect(&sent.base)?;
     reception.signed.call(scans::removal(&reception)).await?;
@@ -88,7 +94,8 @@ async fn discard(reception: Reception, Form(sent): Form<Sent>) -> Shown {
     Ok(Redirect::to(&reception.path("service")).into_response())
 }
 
-/// A step's page: where one is, for whom, and the form.
+/// Wraps a step's form in the reception layout, which shows the progress, the ticket, the service and the
+/// applicant.
 fn step(
     reception: &Reception,
     step: &str,
@@ -137,7 +144,7 @@ fn step(
     page::full(&reception.signed, title, content)
 }
 
-/// What is wrong with fields that were sent.
+/// Builds the error for a submitted form with invalid fields.
 fn mend(reception: &Reception, wrong: people::Wrong) -> Trouble {
     let words = reception.l.t("Проверьте отмеченные поля", "Check the marked fields");
     Trouble { fields: wrong, ..Trouble::new(reception.l, words) }
