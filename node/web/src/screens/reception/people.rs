@@ -1,6 +1,7 @@
-//! Applicants, from the fields of a form to the contract and back (R-C10).
+//! Converts applicants between form fields and API messages (R-C10).
 //!
-//! One set of names for all kinds. Somebody who acts for the applicant has the same names with `rep_` before them.
+//! All kinds of applicant share one set of field names. A representative's fields have the same names with
+//! the prefix `rep_`.
 
 use super::{countries, draft::Fields, typed};
 use crate::ui::{Language, time};
@@ -8,15 +9,15 @@ use jiff::{ToSpan, civil::Date};
 use okno_client::v1::{self, ReceiverKind, applicant::Kind};
 use std::collections::BTreeMap;
 
-/// Names of the fields of somebody who acts for the applicant begin so.
+/// The prefix of a representative's field names.
 pub const REPRESENTATIVE: &str = "rep_";
-/// Nobody has a passport before this age.
+/// The minimum age for holding a Russian passport.
 const PASSPORT_YEARS: i32 = 14;
 
-/// Name of a field → what is wrong with it.
+/// Validation messages by form field name.
 pub type Wrong = BTreeMap<String, String>;
 
-/// A kind of applicants as forms name it, in words, and as the catalogue names it.
+/// The kinds of applicant: the name in forms, the Russian and English labels, and the catalogue's kind.
 pub const KINDS: [(&str, &str, &str, ReceiverKind); 5] = [
     ("person", "Гражданин России", "Citizen of Russia", ReceiverKind::Person),
     (
@@ -35,7 +36,7 @@ pub const KINDS: [(&str, &str, &str, ReceiverKind); 5] = [
     ),
 ];
 
-/// Which kind the form is for; a citizen, unless something else was chosen.
+/// Returns the kind of applicant chosen in the form. The default is a Russian citizen.
 pub fn kind(fields: &Fields) -> &str {
     match fields.get("kind") {
         "" => "person",
@@ -43,7 +44,8 @@ pub fn kind(fields: &Fields) -> &str {
     }
 }
 
-/// Does somebody act for the applicant? Then something was typed about them.
+/// Returns true if the applicant has a representative, meaning that any of the representative's fields was
+/// typed in.
 pub fn is_represented(fields: &Fields) -> bool {
     let chosen = ["document_kind", "filled_from"];
     fields
@@ -52,7 +54,7 @@ pub fn is_represented(fields: &Fields) -> bool {
         .any(|(name, text)| !chosen.contains(&name) && !text.trim().is_empty())
 }
 
-/// The name of the applicant.
+/// Returns the applicant's name, whether it is a person or an organisation.
 pub fn name(fields: &Fields) -> String {
     match kind(fields) {
         "legal_entity" | "foreign_entity_representative" => fields.get("organisation").to_owned(),
@@ -60,12 +62,12 @@ pub fn name(fields: &Fields) -> String {
     }
 }
 
-/// The name of a person; of an organisation, who speaks for it.
+/// Returns the full name of the person in the form. For an organisation, this is its head or representative.
 pub fn person(fields: &Fields) -> String {
     ["last_name", "first_name", "middle_name"].map(|name| fields.get(name)).join(" ").trim().to_owned()
 }
 
-/// The applicants of a form, or what is wrong with its fields.
+/// Builds the applicant from a form's fields, or returns the validation errors.
 pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, Wrong> {
     let mut form = Form { l, fields, today, prefix: "", wrong: Wrong::new() };
     let principal = v1::Applicant { kind: Some(form.applicant(kind(fields))) };
@@ -111,7 +113,7 @@ impl Form<'_> {
         text
     }
 
-    /// A number that may be missing, as the check gives it back.
+    /// Reads an optional number, validated and normalised by `check`.
     fn number(&mut self, name: &str, check: fn(&str) -> Option<String>) -> String {
         let text = self.text(name);
         if text.is_empty() {
@@ -123,7 +125,7 @@ impl Form<'_> {
         })
     }
 
-    /// A date that may be missing, not after `latest`, as the contract writes it.
+    /// Reads an optional date that must not be after `latest`, and returns it in ISO format.
     fn date(&mut self, name: &str, latest: Date) -> String {
         let text = self.text(name);
         if text.is_empty() {
@@ -203,7 +205,8 @@ impl Form<'_> {
         }
     }
 
-    /// `needed`: the last name must be there. A whole name that was pasted into its field is taken apart.
+    /// Reads a person's name. If `needed` is set, the last name is required. A full name pasted into the last
+    /// name field is split into its parts.
     fn name(&mut self, needed: bool) -> Option<v1::PersonName> {
         let last_name = if needed { self.needed("last_name") } else { self.text("last_name") };
         let mut names = [last_name, self.text("first_name"), self.text("middle_name")];
@@ -250,7 +253,7 @@ impl Form<'_> {
     }
 }
 
-/// What should stand in a field, for whoever sits before it.
+/// Returns the message that tells the officer what a field should contain.
 pub fn expected(l: Language, name: &str) -> &'static str {
     match name.trim_start_matches(REPRESENTATIVE) {
         "document" => l.t(
@@ -285,7 +288,8 @@ pub fn expected(l: Language, name: &str) -> &'static str {
     }
 }
 
-/// The field of the form that the cluster means by a path such as `applicants[0].principal.identity.series`.
+/// Maps a path in the cluster's refusal, such as `applicants[0].principal.identity.series`, to the name of a
+/// form field.
 pub fn field_of(path: &str, represented: bool) -> String {
     let mut steps = path.rsplit('.');
     let (last, above) = (steps.next().unwrap_or_default(), steps.next().unwrap_or_default());
@@ -296,7 +300,7 @@ pub fn field_of(path: &str, represented: bool) -> String {
         (_, "name") => "organisation".to_owned(),
         (_, "head_position") => "position".to_owned(),
         (_, "registration_number") => "registration".to_owned(),
-        // The applicant as a whole: nothing identifies them.
+        // An error on the applicant as a whole means that nothing identifies them.
         (_, last) if last == "principal" || last.ends_with(']') => "document".to_owned(),
         (_, last) => last.to_owned(),
     };
@@ -304,7 +308,7 @@ pub fn field_of(path: &str, represented: bool) -> String {
     if representative { format!("{REPRESENTATIVE}{name}") } else { name }
 }
 
-/// The fields of an applicant, with numbers and dates as people know them.
+/// Converts an applicant to form fields, with numbers and dates in their familiar formats.
 pub fn write(applicant: &v1::Applicant) -> Fields {
     let mut fields = Fields::default();
     match &applicant.kind {

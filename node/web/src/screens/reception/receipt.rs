@@ -1,4 +1,5 @@
-//! The receipt of what was taken in, as it was signed: printed at the acceptance, and again whenever somebody asks.
+//! The receipt for accepted documents. It is printed at acceptance and can be reprinted at any time, exactly
+//! as it was signed.
 
 use super::{draft::Reception, people, visits};
 use crate::{
@@ -19,11 +20,11 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 pub struct Ask {
-    /// Opens the browser's print dialog.
+    /// If true, the page opens the browser's print dialog.
     print: bool,
 }
 
-/// `GET /cases/{id}/receipt`.
+/// `GET /cases/{id}/receipt`: shows a case's receipt.
 pub async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let l = signed.l;
@@ -40,7 +41,7 @@ pub async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>
     let own = format!("/cases/{id}/receipt");
     let title = l.t("Расписка", "Receipt");
     if case.number.is_empty() {
-        // The queue gives the number, some moments after the case is there.
+        // The queue assigns the number shortly after the case is created, so reload until it has one.
         let words = l.t("Номер дела присваивается…", "The case is getting its number…");
         let content = html! { p data-back=(own) data-after="1" role="status" { (words) } };
         return Ok(page::full(&signed, title, content));
@@ -65,7 +66,7 @@ pub async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>
     Ok(page::full(&signed, title, content))
 }
 
-/// Who is refused gets a notice in place of the receipt.
+/// Renders the refusal notice that replaces the receipt of a refused application.
 async fn turned_away(signed: &Signed, id: &str, title: &str, print: bool) -> Shown<Markup> {
     let l = signed.l;
     let content = html! {
@@ -87,9 +88,9 @@ pub struct Again {
     case: String,
 }
 
-/// The same visitor asks for another service: who they are is known.
+/// Starts a new reception for another service, prefilled with the applicant of an existing case.
 pub async fn again(mut reception: Reception, Form(form): Form<Again>) -> Shown {
-    // A reception that has been begun since goes on as it is.
+    // If a reception has been started in the meantime, leave it unchanged.
     if reception.fields.is_empty() {
         let case = visits::case(&reception.signed, &form.case).await?;
         let fields = case.applicants.first().map(people::write).unwrap_or_default();

@@ -1,5 +1,6 @@
-//! Scans of a visitor's papers before there is a case. They lie in a draft of their own, so that an upload that ends never meets what is
-//! being typed. Nobody holds their files yet: those live for two weeks.
+//! Scans of a visitor's documents, made before the case exists. They are stored in a separate draft, so that
+//! a finishing upload never conflicts with typing. No case references their files yet, so the files expire
+//! after two weeks.
 
 use super::{documents, draft::Reception, service};
 use crate::{
@@ -27,18 +28,19 @@ use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// Tries of a change while other tabs make theirs.
+/// The maximum number of attempts to save a change that conflicts with other tabs.
 const TRIES_MAX: usize = 5;
 
-/// The text of the draft.
+/// The contents of the scans draft.
 #[derive(Clone, PartialEq, Message)]
 pub struct Scans {
-    /// By the lines of the list of documents.
+    /// The scans, keyed by the field prefix of their checklist row.
     #[prost(btree_map = "string, message", tag = "1")]
     of: BTreeMap<String, Scan>,
 }
 
-/// The next reception of the same name has another.
+/// Returns the name of the scans draft. It includes the reception's base, so the next reception with the same
+/// name gets a new draft.
 fn name(reception: &Reception) -> String {
     let digest = Sha256::digest(format!("{}\n{}", reception.name, reception.base()));
     format!("scans:{}", hex::encode(&digest[..16]))
@@ -67,7 +69,7 @@ impl Scans {
         self.of.contains_key(row)
     }
 
-    /// The way to a line's pages, if it has any.
+    /// Renders a link to a row's scanned pages, if it has any.
     pub fn glance(&self, reception: &Reception, row: &str) -> Markup {
         html! {
             span id=(format!("scan-{row}")) data-uploaded {
@@ -76,7 +78,8 @@ impl Scans {
         }
     }
 
-    /// Puts them into the case, whose documents are these lines. Returns the first document whose scan was refused.
+    /// Attaches the scans to a case whose documents correspond to `rows`, in order. Returns the number of the
+    /// first document whose scan was refused.
     pub async fn attach(&self, reception: &Reception, id: &str, rows: &[String]) -> Shown<Option<u32>> {
         let mut refused = None;
         for (document, row) in (1..).zip(rows) {
@@ -92,7 +95,8 @@ impl Scans {
     }
 }
 
-/// The button of a line of the list. It belongs to [`form`], which stands outside the list's own.
+/// Renders the scan button of a checklist row. It submits [`form`], which is placed outside the checklist's
+/// own form.
 pub fn button(reception: &Reception, row: &str, words: &str) -> Markup {
     let form = format!("form-{row}");
     files::button("add", &format!("add-{row}"), reception.l.t("Скан", "Scan"), words, SCANS, Some(&form))
@@ -105,12 +109,13 @@ pub fn form(reception: &Reception, row: &str) -> Markup {
     }
 }
 
-/// What the form of the acceptance waits for: uploads of this reception.
+/// Returns the key of this reception's uploads, which the acceptance form waits for.
 pub fn uploads(reception: &Reception) -> String {
     name(reception)
 }
 
-/// Returns what removes them; it is made while the reception is still this one.
+/// Builds the request that deletes the scans draft. It must be built before the reception finishes, because
+/// the draft's name then changes.
 pub fn removal(reception: &Reception) -> v1::RemoveDraftRequest {
     v1::RemoveDraftRequest { meta: None, office: reception.office.code.clone(), name: name(reception) }
 }

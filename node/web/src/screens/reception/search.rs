@@ -1,8 +1,9 @@
-//! Finding a service by a few letters of its name or of its authority, the best match first.
+//! Searches services by a few letters of their name or authority, best match first.
 
 use okno_client::v1;
 
-/// Services that have all the words. If none has, the keyboard may have been in the other layout.
+/// Returns the services that match all typed words. If none does, it retries as if the text had been typed in
+/// the wrong keyboard layout.
 pub fn search<'a>(services: &'a [v1::Service], text: &str) -> Vec<&'a v1::Service> {
     let found = matching(services, text);
     if found.is_empty() { matching(services, &other_layout(text)) } else { found }
@@ -16,7 +17,7 @@ fn matching<'a>(services: &'a [v1::Service], text: &str) -> Vec<&'a v1::Service>
     found.into_iter().map(|(_, service)| service).collect()
 }
 
-/// How well a service matches; `None`: a word is not in it.
+/// Returns a service's match score, or `None` if any word does not match.
 fn score(service: &v1::Service, wanted: &[String]) -> Option<u32> {
     let text = |text: &Option<v1::Text>| {
         text.as_ref().map(|text| format!("{} {}", text.ru, text.en)).unwrap_or_default()
@@ -36,7 +37,8 @@ fn score(service: &v1::Service, wanted: &[String]) -> Option<u32> {
     (!scores.contains(&0)).then(|| scores.iter().sum())
 }
 
-/// 0: not at all. The end of a Russian word changes with its case, so it counts little.
+/// Scores how well a typed word matches a known one, with 0 for no match. Russian endings vary with
+/// grammatical case, so a differing ending costs little.
 fn alike(known: &str, word: &str) -> u32 {
     let letters = word.chars().count();
     let stem: String = word.chars().take(if letters > 4 { letters - 2 } else { letters }).collect();
@@ -57,7 +59,7 @@ fn words(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// "gfcgjhn" is "паспорт" to whoever forgot to switch.
+/// Converts text typed in the Latin keyboard layout to the Russian one, e.g. "gfcgjhn" → "паспорт".
 fn other_layout(text: &str) -> String {
     const LATIN: &str = "qwertyuiop[]asdfghjkl;'zxcvbnm,.`";
     const RUSSIAN: &str = "йцукенгшщзхъфывапролджэячсмитьбюё";

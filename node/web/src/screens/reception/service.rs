@@ -1,5 +1,6 @@
-//! The first step: which service. One search box; what the visitor came for, and what the office takes most, come first. Advice that was
-//! given without taking documents is recorded here as well (R-C9).
+//! The first step of a reception: choosing the service in a single search box. The service on the visitor's
+//! ticket and the office's most frequent ones come first. A consultation without documents is also recorded
+//! here (R-C9).
 
 use super::{
     draft::{Fields, Reception, Sent},
@@ -28,7 +29,7 @@ use okno_client::v1::{self, DayKind, case_filter::By};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Services shown before anything is typed.
+/// The number of services listed before anything is typed.
 const OFTEN_MAX: usize = 8;
 
 fn text(l: Language, text: Option<&v1::Text>) -> &str {
@@ -48,7 +49,7 @@ pub fn document(l: Language, kind: &v1::DocumentKind) -> &str {
     text(l, kind.name.as_ref())
 }
 
-/// How long the authority has: `5 рабочих дней`.
+/// Formats the time that the authority has for a service, e.g. `5 рабочих дней`.
 pub fn term(l: Language, service: &v1::Service) -> String {
     let Some(term) = service.execution else { return String::new() };
     let working = term.kind() == DayKind::Working;
@@ -60,7 +61,7 @@ pub fn term(l: Language, service: &v1::Service) -> String {
     }
 }
 
-/// All services for which cases are taken.
+/// Fetches all services that accept applications.
 pub async fn services(signed: &Signed) -> Shown<Vec<v1::Service>> {
     let mut all = Vec::new();
     let mut page_token = String::new();
@@ -75,13 +76,13 @@ pub async fn services(signed: &Signed) -> Shown<Vec<v1::Service>> {
     }
 }
 
-/// A service by its code.
+/// Fetches a service by its code.
 pub async fn of(signed: &Signed, code: &str) -> Shown<v1::Service> {
     let request = v1::GetServiceRequest { code: code.to_owned(), ..Default::default() };
     Ok(signed.call(request).await?.service.unwrap_or_default())
 }
 
-/// Services of the office's cases that are due next, the most frequent first.
+/// Returns the office's most frequent services, estimated from the cases that are due next.
 async fn often(signed: &Signed) -> Shown<Vec<String>> {
     let office = signed.office()?;
     let from = time::today(office.utc_offset_minutes).to_string();
@@ -104,10 +105,12 @@ async fn often(signed: &Signed) -> Shown<Vec<String>> {
     Ok(services.into_iter().map(|(service, _)| service).collect())
 }
 
-/// The service that was chosen already, or that the visitor named when taking the ticket.
+/// Returns the service already chosen in the draft, or else the one that the visitor named when taking the
+/// ticket.
 async fn wanted(reception: &Reception) -> Shown<String> {
     let chosen = reception.fields.get("service");
-    // Another service on the same ticket is another one.
+    // A non-empty draft may be for a second service on the same ticket, so do not suggest the ticket's
+    // service.
     if !reception.fields.is_empty() || reception.ticket().is_none() {
         return Ok(chosen.to_owned());
     }
@@ -121,9 +124,9 @@ async fn wanted(reception: &Reception) -> Shown<String> {
 #[serde(default)]
 pub struct Ask {
     q: String,
-    /// Number of the consultation that was just recorded.
+    /// The number of the consultation that was just recorded.
     recorded: String,
-    /// The service that it was about.
+    /// The code of the service that this consultation was about.
     about: String,
 }
 
@@ -145,7 +148,7 @@ pub async fn show(reception: Reception, Query(ask): Query<Ask>) -> Shown<Markup>
         first.iter().copied().chain(rest).take(OFTEN_MAX).collect()
     };
     let chosen = find(&wanted).filter(|_| !typed);
-    // Of the service that the visitor has just asked about, or came for.
+    // Show the guide for the service of the last consultation, or else for the preselected one.
     let about = if ask.about.is_empty() { chosen.map_or("", |service| &service.code) } else { &ask.about };
     let guide = guides::panel(&reception.signed, about, false).await;
     let content = html! {
@@ -179,7 +182,7 @@ pub async fn show(reception: Reception, Query(ask): Query<Ask>) -> Shown<Markup>
     Ok(super::step(&reception, "service", find(&reception.fields.get("service").to_owned()), content))
 }
 
-/// `GET /reception/services?q=…`: the list while somebody types.
+/// `GET /reception/services?q=…`: renders the results while the officer types.
 pub async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(&["officer", "head"])?;
     let all = services(&signed).await?;
@@ -227,7 +230,7 @@ pub async fn choose(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
         return Ok(Redirect::to(&format!("{}&{typed}", reception.path("service"))).into_response());
     }
     let service = of(&reception.signed, &code).await?;
-    // Who asks for another service is known already.
+    // Skip the applicant step if the draft already has a suitable applicant, as it does for a second service.
     let today = time::today(reception.office.utc_offset_minutes);
     let known = people::read(reception.l, &reception.fields, today).is_ok()
         && (service.representative || !people::is_represented(&reception.fields))
@@ -240,7 +243,7 @@ pub async fn choose(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
     Ok(Redirect::to(&reception.path(next)).into_response())
 }
 
-/// May an applicant of this kind ask for the service?
+/// Returns true if an applicant of this kind may apply for the service.
 pub fn receives(service: &v1::Service, kind: &str) -> bool {
     let known = people::KINDS.iter().find(|(one, ..)| *one == kind);
     service.receivers.is_empty()

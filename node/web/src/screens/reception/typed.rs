@@ -1,9 +1,10 @@
-//! Numbers and dates as people type, paste and scan them. The cluster checks them again; here a slip is told before the next step.
+//! Parses numbers and dates as people type, paste and scan them. The cluster validates them again, but
+//! checking here reports a typo before the next step.
 
 use jiff::civil::Date;
 
-/// A text in the characters of a keyboard: without those that nobody sees and that are copied along, and with full-width ones
-/// as plain ones.
+/// Normalises pasted text: removes invisible characters, converts full-width characters to ASCII and trims
+/// it.
 pub fn plain(text: &str) -> String {
     let plain = |letter: char| match letter {
         '\u{AD}'
@@ -18,17 +19,18 @@ pub fn plain(text: &str) -> String {
     text.chars().filter_map(plain).collect::<String>().trim().to_owned()
 }
 
-/// Words that are copied along with the number they name.
+/// Labels that are often pasted together with a number.
 const LABELS: [&str; 9] = ["снилс", "инн", "кпп", "огрнип", "огрн", "телефон", "тел", "паспорт", "tel"];
 
-/// A number without the word before it that says what it is.
+/// Strips a leading label, such as "СНИЛС:", from a number.
 fn unlabelled(text: &str) -> &str {
     let word = text.find(|letter: char| !letter.is_alphabetic()).unwrap_or(text.len());
     let named = LABELS.contains(&text[..word].to_lowercase().as_str());
     if named { text[word..].trim_start_matches(['.', ':', '№', '#', ' ', '\u{a0}']) } else { text }
 }
 
-/// Digits with whatever stands between them; `None`: there are letters as well.
+/// Extracts the digits of a number, ignoring a label and separators. Returns `None` if it also contains
+/// letters.
 pub fn digits(text: &str) -> Option<String> {
     let counts = unlabelled(text).chars().filter(|letter| letter.is_alphanumeric());
     counts.map(|letter| letter.is_ascii_digit().then_some(letter)).collect()
@@ -42,7 +44,8 @@ fn weighted(digits: &str, weights: impl IntoIterator<Item = u32>) -> u32 {
     digits.bytes().zip(weights).map(|(digit, weight)| u32::from(digit - b'0') * weight).sum()
 }
 
-/// СНИЛС with its usual separators. Numbers up to 001-001-998 carry no check digits.
+/// Validates a СНИЛС (insurance number) and formats it with its usual separators. Numbers up to 001-001-998
+/// have no check digits.
 pub fn snils(text: &str) -> Option<String> {
     let all = of_length(text, 11)?;
     let (number, check) = all.split_at(9);
@@ -51,41 +54,42 @@ pub fn snils(text: &str) -> Option<String> {
     good.then(|| format!("{}-{}-{} {check}", &number[..3], &number[3..6], &number[6..]))
 }
 
-/// ИНН of a person.
+/// Validates a person's 12-digit ИНН (taxpayer number).
 pub fn inn_of_person(text: &str) -> Option<String> {
     const WEIGHTS: [u32; 11] = [3, 7, 2, 4, 10, 3, 5, 9, 4, 6, 8];
     of_length(text, 12).filter(|all| ends_with(all, 10, &WEIGHTS[1..]) && ends_with(all, 11, &WEIGHTS))
 }
 
-/// ИНН of a legal entity.
+/// Validates a legal entity's 10-digit ИНН (taxpayer number).
 pub fn inn_of_entity(text: &str) -> Option<String> {
     of_length(text, 10).filter(|all| ends_with(all, 9, &[2, 4, 10, 3, 5, 9, 4, 6, 8]))
 }
 
-/// Is the digit at `place` the check digit of those before it?
+/// Returns true if the digit at index `place` is the weighted check digit of those before it.
 fn ends_with(digits: &str, place: usize, weights: &[u32]) -> bool {
     u32::from(digits.as_bytes()[place] - b'0') == weighted(digits, weights.iter().copied()) % 11 % 10
 }
 
-/// ОГРН of a legal entity.
+/// Validates a legal entity's 13-digit ОГРН (registration number).
 pub fn ogrn(text: &str) -> Option<String> {
     of_length(text, 13).filter(|all| remainder(all, 11))
 }
 
-/// ОГРН of a sole trader.
+/// Validates a sole trader's 15-digit ОГРНИП (registration number).
 pub fn ogrnip(text: &str) -> Option<String> {
     of_length(text, 15).filter(|all| remainder(all, 13))
 }
 
-/// Is the last digit the remainder of the number before it?
+/// Returns true if the last digit equals the preceding number modulo `modulus`, modulo 10.
 fn remainder(digits: &str, modulus: u64) -> bool {
     let (number, check) = digits.split_at(digits.len() - 1);
     number.parse().is_ok_and(|number: u64| check.parse() == Ok(number % modulus % 10))
 }
 
-/// КПП: digits, with Latin capitals at the fifth and sixth place at most.
+/// Validates a КПП (tax registration reason code): nine digits, of which the fifth and sixth may instead be
+/// Latin capitals.
 pub fn kpp(text: &str) -> Option<String> {
-    // Letters at the fifth and sixth place are Latin capitals, however they were typed.
+    // Convert lowercase and Cyrillic lookalike letters to Latin capitals.
     let latin = |letter: char| match letter.to_uppercase().next().unwrap_or(letter) {
         'А' => 'A',
         'В' => 'B',
@@ -108,7 +112,7 @@ pub fn kpp(text: &str) -> Option<String> {
     (all.chars().count() == 9 && all.chars().enumerate().all(right)).then_some(all)
 }
 
-/// A name with its capitals, if it was typed without any; else as it was typed.
+/// Capitalises a name that was typed entirely in lowercase. Any other name is returned unchanged.
 pub fn name(text: &str) -> String {
     const SMALL: [&str; 6] = ["оглы", "кызы", "заде", "фон", "де", "ван"];
     if text.chars().any(char::is_uppercase) {
@@ -122,7 +126,7 @@ pub fn name(text: &str) -> String {
     text.split_inclusive([' ', '-']).map(capital).collect()
 }
 
-/// A telephone number, as it was typed, perhaps with an extension behind it.
+/// Validates a phone number, which may be followed by an extension, and returns it as typed.
 pub fn phone(text: &str) -> Option<String> {
     let lower = text.to_lowercase();
     let number = lower.split("доб").next().unwrap_or_default();
@@ -130,7 +134,7 @@ pub fn phone(text: &str) -> Option<String> {
     enough.then(|| text.to_owned())
 }
 
-/// `+7 900 000-00-00`; numbers of other countries stay as they were typed.
+/// Formats a Russian phone number as `+7 900 000-00-00`. Other numbers are returned unchanged.
 pub fn grouped_phone(text: &str) -> String {
     let digits = digits(text).unwrap_or_default();
     let local = match digits.len() {
@@ -142,7 +146,7 @@ pub fn grouped_phone(text: &str) -> String {
 }
 
 pub fn email(text: &str) -> Option<String> {
-    // Mail programs copy "Анна <anna@example.ru>".
+    // E-mail clients copy addresses as "Анна <anna@example.ru>".
     let within = text.rsplit_once('<').and_then(|(_, address)| address.split_once('>'));
     let text = within.map_or(text, |(address, _)| address).trim_end_matches(['.', ',', ';']);
     let (name, host) = text.split_once('@')?;
@@ -151,7 +155,7 @@ pub fn email(text: &str) -> Option<String> {
     good.then(|| text.to_owned())
 }
 
-/// What months' names have in all their cases.
+/// The stems of the Russian month names, which are shared by their grammatical cases.
 const MONTHS: [&str; 12] = [
     "январ",
     "феврал",
@@ -167,14 +171,14 @@ const MONTHS: [&str; 12] = [
     "декабр",
 ];
 
-/// `01.02.2026`, `1.2.26`, `010226`, `1 февраля 2026` and what looks like them. A year of two digits is the last one that is not
-/// after `latest`.
+/// Parses a date such as `01.02.2026`, `1.2.26`, `010226` or `1 февраля 2026`. A two-digit year resolves to
+/// the latest date that is not after `latest`.
 pub fn date(text: &str, latest: Date) -> Option<Date> {
     let mut text = text.to_lowercase();
     if let Some((month, name)) = (1..).zip(MONTHS).find(|(_, name)| text.contains(name)) {
         text = text.replacen(name, &format!(" {month} "), 1);
     }
-    // A spreadsheet writes the beginning of the day behind it.
+    // Spreadsheets append a midnight time to dates.
     let text = text.trim();
     let text = text.strip_suffix("00:00:00").or_else(|| text.strip_suffix("0:00:00")).unwrap_or(text);
     let numbers: Vec<&str> =
@@ -195,13 +199,14 @@ pub fn date(text: &str, latest: Date) -> Option<Date> {
     years.into_iter().filter_map(|year| Date::new(year, month, day).ok()).find(|date| *date <= latest)
 }
 
-/// Series and number of an identity document that were typed as one; `None`: it cannot be whole.
+/// Splits an identity document typed as one string into its series and number. Returns `None` if it is
+/// incomplete.
 pub fn document(kind: &str, text: &str) -> Option<(String, String)> {
     if kind == "passport" {
         let all = of_length(text, 10)?;
         return Some((all[..4].to_owned(), all[4..].to_owned()));
     }
-    // The number is what ends the text: "IV-АИ № 123456", "N12345678".
+    // The number is the trailing digits: "IV-АИ № 123456", "N12345678".
     let text = text.trim();
     let number =
         text.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == ' ' || letter == '-').len();
@@ -211,7 +216,8 @@ pub fn document(kind: &str, text: &str) -> Option<(String, String)> {
     digits(number).filter(|number| !number.is_empty()).map(|number| (series, number))
 }
 
-/// The series of a birth certificate is a Roman numeral and two Russian letters; either is typed with whatever looks like it.
+/// Normalises the series of a birth certificate, which is a Roman numeral and two Russian letters. People
+/// type both with lookalike characters.
 fn certificate(series: &str) -> String {
     let series = series.to_uppercase();
     let Some((roman, letters)) = series.split_once(|letter: char| !letter.is_alphanumeric()) else {

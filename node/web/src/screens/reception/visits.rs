@@ -1,4 +1,4 @@
-//! Earlier visits of an applicant: they fill in what the officer would type again, and tell of another open case.
+//! Looks up an applicant's earlier cases, to prefill the form and to warn about another open case.
 
 use super::{
     draft::Fields,
@@ -18,15 +18,16 @@ use http::StatusCode;
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState, case_filter::By};
 
-/// Fields by which somebody is known.
+/// The form fields that identify a person.
 pub const NUMBERS: [&str; 3] = ["document", "snils", "inn"];
-/// Authority is given for one errand, and may be over.
+/// The prefixes of fields that are never prefilled. A power of attorney is issued for one purpose and may
+/// have expired.
 const NEVER_FILLED: [&str; 2] = ["kind", "poa_"];
 
-/// Earlier visits that are looked at.
+/// The maximum number of earlier cases examined.
 const VISITS_MAX: usize = 5;
 
-/// Cases of whoever has this number, the oldest first.
+/// Fetches all cases of the applicant with this identifying number, oldest first.
 pub async fn cases_of(signed: &Signed, number: &str) -> Shown<Vec<v1::CaseSummary>> {
     let mut all = Vec::new();
     let mut page_token = String::new();
@@ -48,17 +49,19 @@ pub async fn case(signed: &Signed, id: &str) -> Shown<v1::Case> {
     Ok(signed.call(request).await?.case.unwrap_or_default())
 }
 
-/// May another case of the same person be a mistake?
+/// Returns true if a case in this state is still open, so that a second case for the same person may be a
+/// mistake.
 pub fn is_open(state: CaseState) -> bool {
     !matches!(state, CaseState::Issued | CaseState::Withdrawn | CaseState::Unclaimed | CaseState::Archived)
 }
 
-/// A number as it is looked for; `None`: it is not whole yet.
+/// Normalises an identifying number for a lookup. Returns `None` if it is not complete yet.
 fn whole(name: &str, text: &str) -> Option<String> {
     match name {
         "snils" => typed::snils(text),
         "inn" => typed::inn_of_person(text).or_else(|| typed::inn_of_entity(text)),
-        // Digits alone are a citizen's passport; others have letters, and no length of their own.
+        // Digits alone must be a Russian passport, which has ten. Other documents have letters and no fixed
+        // length.
         _ => match typed::digits(text) {
             Some(digits) => (digits.len() == 10).then_some(digits),
             None => typed::document("other", text).map(|(series, number)| format!("{series}{number}")),
@@ -66,15 +69,15 @@ fn whole(name: &str, text: &str) -> Option<String> {
     }
 }
 
-/// What earlier visits tell of somebody.
+/// A person's data, collected from earlier cases.
 pub struct Known {
     pub fields: Fields,
-    /// The latest one.
+    /// The most recent case in which the person appears.
     pub case: v1::Case,
 }
 
-/// What is known of whoever has the number in this field, as applicant or for somebody else. The latest visit counts; those before it
-/// tell what it left out, as a representative's birthday.
+/// Looks up the person whose number is in the field `name`, as an applicant or as a representative. The
+/// latest case takes precedence, and earlier ones fill its gaps, such as a representative's date of birth.
 pub async fn known(signed: &Signed, name: &str, text: &str) -> Shown<Option<Known>> {
     let Some(number) = whole(name, text) else { return Ok(None) };
     let mut known: Option<Known> = None;
@@ -96,7 +99,7 @@ pub async fn known(signed: &Signed, name: &str, text: &str) -> Shown<Option<Know
     Ok(known)
 }
 
-/// Separators and case do not count.
+/// Compares two numbers, ignoring separators and case.
 fn is_same(one: &str, other: &str) -> bool {
     let counts = |text: &str| {
         text.to_uppercase().chars().filter(|letter| letter.is_alphanumeric()).collect::<String>()
@@ -104,7 +107,8 @@ fn is_same(one: &str, other: &str) -> bool {
     counts(one) == counts(other)
 }
 
-/// `GET /reception/known?snils=…`: what the script fills in, with where it comes from.
+/// `GET /reception/known?snils=…`: returns the values that the script prefills, and the case that they come
+/// from.
 pub async fn show(signed: Signed, Query(ask): Query<Fields>) -> Shown {
     signed.needs(&["officer", "head"])?;
     let Some((asked, text)) = ask.iter().next() else { return Ok(StatusCode::NO_CONTENT.into_response()) };
@@ -126,7 +130,8 @@ pub async fn show(signed: Signed, Query(ask): Query<Fields>) -> Shown {
             );
             html! { p { small { (words) } } }.into_response()
         }
-        // Only the document says who it is: a new one may belong to somebody who is known by СНИЛС.
+        // Report only that the document is unknown, because a new document may belong to a person who is
+        // known by СНИЛС.
         None if name == "document" => {
             let words =
                 signed.l.t("С этим документом ещё не приходили", "Nobody has come with this document before");
@@ -137,7 +142,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Fields>) -> Shown {
     Ok(answer)
 }
 
-/// The case that an earlier visit left: `100 0000 0018 от 22.12.2026`.
+/// Describes the earlier case that supplied the data, e.g. `100 0000 0018 от 22.12.2026`.
 pub fn source(signed: &Signed, case: &v1::Case) -> String {
     let offset = signed.office().map(|office| office.utc_offset_minutes).unwrap_or_default();
     let moment = time::moment(case.opened_at.as_ref(), offset);
@@ -145,7 +150,8 @@ pub fn source(signed: &Signed, case: &v1::Case) -> String {
     format!("{} {} {day}", words::number(&case.number), signed.l.t("от", "of")).trim().to_owned()
 }
 
-/// Fields that were filled in and not changed since, of the applicant (prefix empty) or of whoever acts for them.
+/// Returns the prefilled fields that have not been edited since. An empty `prefix` selects the applicant's
+/// fields, and any other the representative's.
 pub fn filled(fields: &Fields, prefix: &str) -> Fields {
     let mut filled = fields.within("filled.");
     filled.retain(|name, text| {
@@ -154,7 +160,8 @@ pub fn filled(fields: &Fields, prefix: &str) -> Fields {
     filled
 }
 
-/// Says that fields were filled in, and takes it back. The script puts the values into fields that are empty.
+/// Renders the notice that fields were prefilled, with an Undo button. The script copies the values into the
+/// fields that are empty.
 pub fn notice<'a>(
     l: Language,
     prefix: &str,

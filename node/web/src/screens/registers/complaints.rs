@@ -1,4 +1,5 @@
-//! Complaints of an office: those that are open, recording one, the head's decision, and the counts of a period.
+//! An office's complaints: the open ones, recording a new one, the head's decision, and the counts for a
+//! period.
 
 use super::{Sent, WORKERS, area, beside, further};
 use crate::{
@@ -64,7 +65,7 @@ fn said<T: PartialEq>(l: Language, all: &[(T, &'static str, &'static str)], valu
     all.iter().find(|(one, ..)| one == value).map_or("", |(_, russian, english)| l.t(russian, english))
 }
 
-/// One of these; nothing is chosen beforehand.
+/// Renders a drop-down list of the given values, with nothing preselected.
 fn chosen<T: Copy + Into<i32>>(
     l: Language,
     name: &str,
@@ -307,7 +308,7 @@ async fn end(signed: Signed, Path(id): Path<uuid::Uuid>, Form(sent): Form<Sent>)
         answer: sent.get("answer"),
         reference: sent.get("reference"),
         ended_on: sent.get("ended_on"),
-        // The field is hidden otherwise, whatever was typed into it.
+        // For other outcomes the field is hidden, so ignore whatever was typed into it.
         forwarded_to: if outcome == i32::from(Outcome::Forwarded) {
             sent.get("forwarded_to")
         } else {

@@ -1,4 +1,5 @@
-//! Registers for administrators: their columns, who reads them, and which services feed them.
+//! The administrator's pages for defining registers: their columns, who may read them and which services add
+//! entries to them.
 
 use super::{KEEPERS, Sent, beside, registers};
 use crate::{
@@ -24,11 +25,11 @@ use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
 const PATH: &str = "/admin/registers";
-/// No code begins so.
+/// The placeholder code in the URL of a new register. No real code starts with a hyphen.
 const NEW: &str = "-new";
-/// As the cluster has it.
+/// The cluster's limit on a register's columns.
 const COLUMNS_MAX: usize = 20;
-/// Empty lines for new columns; saving brings as many again.
+/// The number of blank rows for new columns. Saving the form provides as many again.
 const SPARE: usize = 5;
 
 const SOURCES: [(ColumnSource, &str, &str); 11] = [
@@ -156,12 +157,13 @@ async fn save(signed: Signed, Form(sent): Form<Sent>) -> Shown<Redirect> {
     let column = |place: usize| {
         let name = |field: &str| format!("column.{place}.{field}");
         let (code, source) = (sent.get(&name("code")), sent.number(&name("source")));
-        // A new column must not get the code of one that was removed, whose values entries still hold.
+        // Derive the code from the revision, so that a new column never reuses the code of a removed one
+        // whose values entries still hold.
         let fresh = || format!("c{}", hex::encode(&Sha256::digest(format!("{revision} {place}"))[..4]));
         v1::RegisterColumn {
             code: if code.is_empty() { fresh() } else { code },
             name: sent.get(&name("name")),
-            // What comes from a case has its own kind.
+            // A column filled from a case takes its kind from the source.
             kind: if source == 0 { sent.number(&name("kind")) } else { 0 },
             source,
             required: sent.has(&name("required")),
@@ -180,7 +182,7 @@ async fn save(signed: Signed, Form(sent): Form<Sent>) -> Shown<Redirect> {
     };
     if revision == 0 {
         let known = signed.call(v1::ListRegistersRequest::default()).await?.registers;
-        // The same form may be sent twice.
+        // An identical, still empty register means that this form was resubmitted.
         let same = |other: &v1::Register| {
             other.revision == 1 && other.name == register.name.trim() && other.entries == 0
         };

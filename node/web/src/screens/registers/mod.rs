@@ -1,5 +1,5 @@
-//! The books of a centre: registers (R-C12), complaints (R-C16), requests that wait for a letter or a call (R-C19), and guides to
-//! services (R-C15).
+//! A centre's records: registers (R-C12), complaints (R-C16), requests handled by letter or phone (R-C19),
+//! and guides to services (R-C15).
 
 mod complaints;
 mod define;
@@ -33,16 +33,16 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(requests::routes())
 }
 
-/// What the address of a list asks for.
+/// The query parameters of a list: the search text and the page.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Ask {
     q: String,
-    /// Token of the page.
+    /// The page token.
     page: String,
 }
 
-/// A form whose fields are not known beforehand, in their order.
+/// The names and values of a form whose fields are not known in advance, in form order.
 #[derive(Debug, Deserialize)]
 #[serde(transparent)]
 struct Sent(Vec<(String, String)>);
@@ -65,7 +65,7 @@ impl Sent {
     }
 }
 
-/// Puts a refusal beside the field that it names: the fields of these forms are called as the contract calls them.
+/// Attaches a validation refusal to the field that it names. These forms use the same field names as the API.
 fn beside(mut trouble: Trouble) -> Trouble {
     if trouble.is("FIELD_INVALID") || trouble.is("FIELD_TOO_LONG") {
         let field = trouble.details.keys().next().cloned().unwrap_or_default();
@@ -76,7 +76,7 @@ fn beside(mut trouble: Trouble) -> Trouble {
     trouble
 }
 
-/// Several lines of text that must be there.
+/// Renders a required multi-line text field.
 fn area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
     html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) rows=(rows) required { (value) } } }
 }
@@ -94,13 +94,13 @@ fn search(l: Language, action: &str, asked: &str, hint: &str) -> Markup {
     }
 }
 
-/// The way to the next page of a list, if there is one.
+/// Renders the link to a list's next page, if there is one.
 fn further(l: Language, path: &str, asks: &[(&str, &str)], token: &str) -> Markup {
     let next = address(path, &[asks, &[("page", token)]].concat());
     html! { @if !token.is_empty() { p.onward { a.button.second #further href=(next) { (l.t("Дальше", "Further")) } } } }
 }
 
-/// A value as people write it.
+/// Formats a register value for display, according to its column's kind.
 fn shown(l: Language, column: &v1::RegisterColumn, text: Option<&String>) -> String {
     let text = text.map_or("", String::as_str);
     match column.kind() {
@@ -110,7 +110,8 @@ fn shown(l: Language, column: &v1::RegisterColumn, text: Option<&String>) -> Str
     }
 }
 
-/// One page of a register with its search. `linked`: every entry has a page below `path`.
+/// Renders one page of a register's entries with its search box. If `linked` is set, each entry links to its
+/// own page below `path`.
 fn listing(
     l: Language,
     (path, linked): (&str, bool),
@@ -143,7 +144,7 @@ fn listing(
     }
 }
 
-/// Registers with the way to each below `path`.
+/// Renders a table of registers, each linking to its page below `path`.
 fn registers(l: Language, path: &str, registers: &[v1::Register]) -> Markup {
     html! {
         @if registers.is_empty() { (nothing(l.t("Реестров пока нет.", "There are no registers yet."))) } @else {
