@@ -1,9 +1,10 @@
-//! How many commits a second three nodes in one process order, write and apply, without clients and actors: what
-//! the cluster part alone costs.
+//! Measures the throughput of the cluster layer alone: the commits per second that three nodes in one process
+//! order, write and apply, without clients or actors.
 //!
-//! `cargo run --release -p okno-cluster --features rocksdb --example throughput -- [SECONDS] [IN_FLIGHT] [BYTES] [DIR]`
+//! `cargo run --release -p okno-cluster --features rocksdb --example throughput -- [SECONDS] [IN_FLIGHT]
+//! [BYTES] [DIR]`
 //!
-//! With a directory the stores are RocksDB's, else in memory.
+//! With a directory the nodes use RocksDB; otherwise they use the in-memory engine.
 
 #![allow(clippy::disallowed_methods, reason = "it measures")]
 

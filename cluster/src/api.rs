@@ -1,8 +1,8 @@
-//! What the rest of the node may ask of the cluster, and what it is told. The runtime depends on these traits
-//! only; production implements them over the raft thread, the simulator over virtual nodes.
+//! The cluster's interface to the rest of the node. The runtime depends only on these traits. Production
+//! implements them on the raft thread, and the simulator on virtual nodes.
 //!
-//! Vocabulary: a *lane* takes the proposals of one activation of one entity to the raft thread, in order. A proposal
-//! is answered exactly once by a [`Settled`] notice to the shard that made it.
+//! A *lane* is the ordered stream of proposals from one activation of one entity to the raft thread. Each
+//! proposal gets exactly one [`Settled`] notice, sent to the shard that made it.
 
 use bytes::Bytes;
 use okno_storage::commit::{FenceReason, Record};
@@ -11,46 +11,49 @@ use std::sync::Arc;
 
 pub type NodeId = u64;
 
-/// One activation of one entity; `activation` is never reused within a process.
+/// Identifies the ordered stream of proposals from one activation of one entity. `activation` is never reused
+/// within a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Lane {
     pub shard: u16,
     pub activation: u64,
 }
 
-/// An encoded commit on its way into the log.
+/// An encoded commit submitted for appending to the log.
 #[derive(Debug, Clone)]
 pub struct Proposal {
     pub lane: Lane,
-    /// Counts the lane's proposals, from 1.
+    /// The proposal's sequence number within its lane, starting at 1.
     pub seq: u64,
     /// The term the commit was decided in; the raft thread drops a proposal of another term.
     pub term: u64,
     pub data: Bytes,
 }
 
-/// Nothing happened and nothing will: safe to retry (three honest outcomes).
+/// The reason why a proposal did not and will not take effect. It is safe to retry (rule "three honest
+/// outcomes").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum NotApplied {
     /// This node does not lead, or leads in another term.
     NotLeader { leader: Option<NodeId> },
-    /// The lane was closed before.
+    /// The lane was already closed.
     LaneClosed,
-    /// Another entry stands at the index.
+    /// A different entry was committed at the proposal's index.
     Replaced,
-    /// Apply is too far behind for the leader to admit more.
+    /// Apply lags too far for the leader to admit more proposals.
     Overloaded,
-    /// Leadership is being handed over for longer than proposals are parked.
+    /// A leadership transfer has lasted longer than proposals may be parked.
     Transferring,
-    /// The node is going down, or closed by a quarantine.
+    /// The node is shutting down or is quarantined.
     Closed,
 }
 
-/// The proposal may or may not take effect: retry with the same request id (three honest outcomes).
+/// The reason why a proposal's outcome is unknown. It may or may not take effect, so retry with the same
+/// request id (rule "three honest outcomes").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Unknown {
     LeadershipLost,
-    /// The disk does not answer; the watchdog gave up.
+    /// The disk stopped responding, and the watchdog gave up waiting.
     DiskHung,
     Closed,
 }
@@ -71,26 +74,28 @@ pub struct Settled {
     pub outcome: ProposalOutcome,
 }
 
-/// What a shard is told. Outcomes of one apply batch come as one notice per shard, to save messages.
+/// A notification from the cluster to a shard. The outcomes of one apply batch are combined into one notice
+/// per shard.
 #[derive(Debug, Clone)]
 pub enum ShardNotice {
     Settled(Vec<Settled>),
-    /// Every proposal of the lane that will ever be proposed has an index of at most `last_index` (0: none).
-    /// The entity may be activated again once apply has passed it (one activation at a time).
+    /// The lane is closed, and none of its proposals has or will get an index above `last_index` (0 if there
+    /// were none). The entity may be activated again once apply has passed that index (rule "one activation
+    /// at a time").
     LaneClosed {
         lane: Lane,
         last_index: u64,
     },
-    /// Leadership was confirmed after the ticket was handed in, and apply has reached the index that was then
-    /// committed; or why not.
+    /// The result of a ReadIndex request. `Ok` means that leadership was confirmed after the ticket was
+    /// submitted, and that apply has reached the commit index of that moment.
     ReadDone {
         ticket: u64,
         result: Result<u64, ReadError>,
     },
 }
 
-/// Where a shard is told. `deliver` is called on the raft and apply threads and must neither block nor fail:
-/// its depth is bounded because proposals and tickets are.
+/// Receives a shard's notices. `deliver` is called on the raft and apply threads and must not block or fail.
+/// Its queue is bounded because proposals and tickets are.
 pub trait ShardPort: Send + Sync {
     fn deliver(&self, notice: ShardNotice);
 }
@@ -107,14 +112,15 @@ pub enum ReadError {
     Closed,
 }
 
-/// This node's part in the cluster.
+/// This node's Raft role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     Follower {
         leader: Option<NodeId>,
     },
     Candidate,
-    /// `ready` once an entry of `term` has been applied here: actors may activate.
+    /// `ready` becomes true once an entry of the current term has been applied here. Only then may actors
+    /// activate.
     Leader {
         ready: bool,
     },
@@ -127,62 +133,64 @@ pub struct RoleState {
 }
 
 impl RoleState {
-    /// The term in which entity actors may run here now.
+    /// Returns the current term if this node is a ready leader, on which entity actors may run.
     pub fn leading_term(self) -> Option<u64> {
         matches!(self.role, Role::Leader { ready: true }).then_some(self.term)
     }
 
-    /// This node leads, ready or not.
+    /// Returns true if this node is the leader, ready or not.
     pub fn leads(self) -> bool {
         matches!(self.role, Role::Leader { .. })
     }
 
-    /// This node leads and waits for apply to become ready.
+    /// Returns true if this node is the leader but has not yet applied an entry of its term.
     pub fn waits_for_apply(self) -> bool {
         matches!(self.role, Role::Leader { ready: false })
     }
 }
 
-/// Why a proposal was not taken in; nothing happened.
+/// The reason why a batch of proposals was not accepted. None of them takes effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposeError {
     Full,
     Closed,
 }
 
-/// The proposing trait: how actors reach the log. No call blocks.
+/// The interface through which actors submit commits to the log. No method blocks.
 pub trait Proposer: Send + Sync {
-    /// Registers the port that `lane.shard` is answered through; once per shard, before its first proposal.
+    /// Registers the port that receives a shard's notices. Call it once per shard, before the first proposal.
     fn register(&self, shard: u16, port: Arc<dyn ShardPort>);
-    /// Hands in proposals in lane order. All or none are taken in. A lane's numbers have no gaps: what was not taken
-    /// in is handed in again under the same numbers, or the lane is closed; after a gap or a refusal, all that
-    /// follows in the lane is refused as [`NotApplied::LaneClosed`]. Data are never empty.
+    /// Submits proposals in lane order, accepting all or none. A lane's sequence numbers must have no gaps:
+    /// resubmit rejected proposals with the same numbers, or close the lane. After a gap or a refusal, the
+    /// lane's later proposals fail with [`NotApplied::LaneClosed`]. `data` must not be empty.
     fn propose(&self, proposals: Vec<Proposal>) -> Result<(), ProposeError>;
-    /// Ends a lane, in order with its proposals; answered by [`ShardNotice::LaneClosed`].
+    /// Closes a lane after its earlier proposals. The response is [`ShardNotice::LaneClosed`].
     fn close_lane(&self, lane: Lane);
-    /// Asks for a ReadIndex begun after this call; answered by [`ShardNotice::ReadDone`].
+    /// Requests a ReadIndex that starts after this call. The response is [`ShardNotice::ReadDone`].
     fn confirm_leadership(&self, shard: u16, ticket: u64);
-    /// The current role; follow its changes through [`Proposer::roles`].
+    /// Returns the current role. Use [`Proposer::roles`] to watch for changes.
     fn role(&self) -> RoleState;
     fn roles(&self) -> tokio::sync::watch::Receiver<RoleState>;
-    /// Neither quarantined nor going down: this node may still learn of a leader. The role changes when this ends.
+    /// Returns true unless the node is quarantined or shutting down, in which case it will never learn of a
+    /// leader. Role watchers are notified when it becomes false.
     fn is_open(&self) -> bool;
-    /// The index apply has reached.
+    /// Returns the index of the last applied entry.
     fn applied_index(&self) -> u64;
-    /// Time a leader may stamp now, or why not (replicated time).
+    /// Returns the timestamp that the leader may give a commit now (rule "replicated time").
     fn stamp(&self) -> Result<i64, StampError>;
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StampError {
-    /// A step of more than 10 minutes without a majority of agreeing clocks.
+    /// The clock jumped by more than 10 minutes, and no majority of members' clocks agrees with it.
     #[error("the clock stepped and no majority of members agrees")]
     ClockStep,
 }
 
-/// Told by the apply thread about everything it applied; must neither block nor fail.
+/// Receives every applied slice on the apply thread. Implementations must not block or fail.
 pub trait ApplyListener: Send + Sync {
     fn applied(&self, slice: &Arc<AppliedSlice>);
-    /// The state is a copy of another member's, as of `index`: whatever was built from slices is to be built anew.
+    /// Called when a snapshot as of `index` has replaced the state. Anything derived from earlier slices must
+    /// be rebuilt.
     fn installed(&self, _index: u64) {}
 }

@@ -1,16 +1,19 @@
-//! Raft: orders commits and says when they are durable. Does not know what a case is.
+//! The Raft layer. It orders commits and reports when they are durable, and knows nothing about the domain.
 //!
-//! Code map
-//! - `api` what the runtime may ask and is told (traits only)
-//! - `core` pure state machines: the driver around raft-rs, waiters, clock guard, agreement on hashes, pins.
-//!   No I/O, no clock, no thread; the simulator runs the same code in virtual time
-//! - `shell` the raft thread, the apply thread and the watchdog: they do what the core asks, in its order
-//! - `transport` how nodes reach each other: the trait, and gRPC over connections the node layer makes
-//! - `start` [`Cluster::start`]: opens the stores, starts threads and links
-//! - `handle` [`ClusterHandle`], the one thing others hold
+//! Modules:
+//! - `api`: the traits and types through which the runtime uses the cluster.
+//! - `core`: pure state machines: the driver around raft-rs, pending proposals, the clock guard, hash
+//!   agreement and identity pins. They use no I/O, clocks or threads, so the simulator runs them in virtual
+//!   time.
+//! - `shell`: the raft thread, the apply thread and the watchdog, which execute the core's effects in order.
+//! - `transport`: the peer transport trait, and its gRPC implementation over connections made by the node
+//!   layer.
+//! - `start`: [`Cluster::start`], which opens the stores and starts the threads and peer links.
+//! - `handle`: [`ClusterHandle`], the only object that other layers hold.
 //!
-//! Members change one at a time (`core::change`); the log is cut (`core::retention`), and a member that lacks what was cut
-//! is sent a copy of the database (`core::snapshots`, `shell::copies`, `transport::copy`).
+//! Membership changes one node at a time (`core::change`). The log is truncated (`core::retention`), and a
+//! member that lacks truncated entries is sent a snapshot of the database (`core::snapshots`,
+//! `shell::copies`, `transport::copy`).
 
 #![deny(
     clippy::iter_over_hash_type,

@@ -1,4 +1,5 @@
-//! The courier's core: order, exactly one delivery under way per pair, bounds, burial, walks.
+//! Tests the courier's core: ordering, one delivery in flight per pair, limits, dead letters and outbox
+//! scans.
 
 use okno_runtime::{
     Answer, Cause,
@@ -15,7 +16,7 @@ use std::{
     sync::Arc,
 };
 
-/// The outbox as applied.
+/// An in-memory stand-in for the applied outbox.
 #[derive(Default)]
 struct Outbox(BTreeMap<MessageKey, Message>);
 
@@ -134,13 +135,13 @@ fn a_backlog_is_rows_not_memory() {
 fn rows_read_before_the_stream_tells_of_them_are_taken_in_once() {
     let mut bench = Bench::new();
     bench.lead();
-    // One more than memory holds, so that the rest is read from rows.
+    // Send one more than fits in memory, so that the rest is read from the outbox.
     let told = PAIR_MAX as u64 + 1;
     let mut next = delivered(&bench.send(&message(1, 2, 1)));
     for counter in 2..=told {
         bench.send(&message(1, 2, counter));
     }
-    // Applied already, but the stream is behind.
+    // These are already applied, but their notification is late.
     let ahead: Vec<Message> = (told + 1..told + 4).map(|counter| message(1, 2, counter)).collect();
     for message in &ahead {
         bench.outbox.0.insert(message.key.clone(), message.clone());
@@ -215,18 +216,19 @@ fn what_is_not_the_messages_fault_is_not_counted() {
         bench.now = bench.courier.next_wake(bench.now).expect("it is tried again");
         fx = bench.on(Event::Tick);
     }
-    // A quarantined target parks it, until something about quarantines changes.
+    // A quarantined target parks the message until some quarantine changes.
     assert_eq!(bench.on(Event::Delivered(waiting.key.clone(), Answer::Quarantined("why".into()))), []);
     assert_eq!(bench.courier.next_wake(bench.now), None);
     assert_eq!(bench.courier.figures().parked, 1);
     assert_eq!(delivered(&bench.on(Event::QuarantineMoved)), [("case/e2".into(), 1)]);
-    // The end of leadership forgets everything; the next one finds it again.
+    // Losing leadership drops all state. The next term finds the message again.
     assert_eq!(bench.on(Event::Role(None)), []);
     assert_eq!(bench.on(Event::Delivered(waiting.key.clone(), Answer::NotApplied(Cause::NoLeader))), []);
     assert_eq!(delivered(&bench.lead()), [("case/e2".into(), 1)]);
 }
 
-/// The end of a quarantine can be heard of before the answer it made out of date: nobody would tell of it again.
+/// The end of a quarantine can be announced before a stale "quarantined" response arrives. The pair must not
+/// be parked then, because no further announcement would follow.
 #[test]
 fn a_quarantine_that_ended_before_its_answer_came_parks_nothing() {
     let mut bench = Bench::new();
@@ -239,10 +241,10 @@ fn a_quarantine_that_ended_before_its_answer_came_parks_nothing() {
     assert_eq!(bench.courier.figures().parked, 0);
     bench.now = bench.courier.next_wake(bench.now).expect("it is tried again");
     assert_eq!(delivered(&bench.on(Event::Tick)), [("case/e2".into(), 1)]);
-    // Nothing moved since it was sent again: now it waits for the end.
+    // No quarantine has changed since the resend, so the pair is parked now.
     assert_eq!(bench.on(quarantined()), []);
     assert_eq!(bench.courier.figures().parked, 1);
-    // What was under way when the outbox was walked again may have been sent before something moved.
+    // A message in flight during a rescan may have been sent before a quarantine changed.
     assert_eq!(delivered(&bench.on(Event::QuarantineMoved)), [("case/e2".into(), 1)]);
     assert_eq!(bench.on(Event::QuarantineMoved), []);
     assert_eq!(bench.on(Event::Missed), []);
@@ -265,8 +267,8 @@ fn deliveries_under_way_are_bounded() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Whatever order things happen in — walks begun over, answers lost to a change of term, streams running over —
-    /// each message is delivered at least once, per pair in order, and never two of a pair at a time.
+    /// Under any order of rescans, responses lost to a term change, and stream overflows, each message is
+    /// delivered at least once. Each pair's messages arrive in order, and never two at a time.
     #[test]
     fn every_message_arrives_in_order(steps in proptest::collection::vec((0..10_u8, 0..3_u64, 0..3_u64), 1..300)) {
         let mut bench = Bench::new();

@@ -1,4 +1,5 @@
-//! Entries of the directory for those who read them earlier: the journal tells whether somebody has changed them since, and who.
+//! Tests that the journal reveals whether a directory entry has changed since a client read it, and who
+//! changed it.
 
 use crate::world::{World, admin};
 use okno_domain::{
@@ -31,7 +32,7 @@ async fn the_journal_tells_who_changed_an_entry_since_a_version() {
     };
     let root = Principal { kind: "admin".into(), id: "other".into() };
     put(&root, person("anna", "Вымыслова Анна Примеровна")).await;
-    // More than one page of changes of others.
+    // Add more than one page of changes to other entries.
     for n in 0..300 {
         put(&admin(), person(&format!("officer-{n}"), "Примеров")).await;
     }

@@ -1,4 +1,4 @@
-//! Panics, quarantine and release; commits that fail; leadership that comes and goes.
+//! Tests panics, quarantine and release, failed commits, and leadership changes.
 
 use crate::{
     probe::{Probe, script},
@@ -23,7 +23,8 @@ fn not_applied(result: CallResult) -> String {
     }
 }
 
-/// Siblings in the same shard answer on; the entity is rebuilt from storage (a panic stays in its entity).
+/// After a panic, other entities of the shard keep responding and the entity is rebuilt from storage (rule "a
+/// panic stays in its entity").
 #[tokio::test(flavor = "multi_thread")]
 async fn a_panic_is_one_entitys_trouble() {
     let world = World::with(quick());
@@ -31,18 +32,18 @@ async fn a_panic_is_one_entitys_trouble() {
     assert!(matches!(world.run(&probe("-b"), "put kept 1").await, CallResult::Done { .. }));
     assert_eq!(not_applied(world.run(&probe("-a"), "panic").await), "ENTITY_FAILED");
     assert!(matches!(world.run(&probe("-b"), "put more 1").await, CallResult::Done { .. }));
-    // What cannot be folded never leaves either.
+    // An event that panics in `evolve` is not proposed either.
     let before = world.log.applied_events();
     assert_eq!(not_applied(world.run(&probe("-a"), "put lost 1; break").await), "ENTITY_FAILED");
     assert_eq!(world.log.applied_events(), before);
-    // Rebuilt: it has what was committed and nothing else.
+    // The rebuilt entity has exactly the committed state.
     assert!(matches!(world.run(&probe("-a"), "put after 1").await, CallResult::Done { .. }));
     let state = applied::<Probe>(&world.log.reader, "probe-a");
     assert_eq!(state.parts.keys().collect::<Vec<_>>(), ["after", "kept"]);
     world.stop().await;
 }
 
-/// Only the entity that failed pauses. Its pause is longer than any call here waits.
+/// Only the failed entity backs off. Its backoff is longer than any call's deadline in this test.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_entitys_pause_is_its_own() {
     let pause = 600_000;
@@ -57,8 +58,8 @@ async fn a_failed_entitys_pause_is_its_own() {
     world.stop().await;
 }
 
-/// After a change of leadership everybody comes at once, and no actor is loaded: what waits for the load is all delivered when
-/// the actor starts.
+/// After a leader change, many calls arrive at once while no actor is loaded. All buffered calls must be
+/// delivered when the actor starts.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cold_entity_takes_as_many_calls_at_once_as_it_may() {
     let world = World::new();
@@ -71,8 +72,8 @@ async fn a_cold_entity_takes_as_many_calls_at_once_as_it_may() {
     world.stop().await;
 }
 
-/// After repeated panics a replicated row closes the entity, its messages and timers park, and an
-/// administrator's release opens it again.
+/// Repeated panics quarantine the entity and park its messages and timers, until an administrator releases
+/// it.
 #[tokio::test(flavor = "multi_thread")]
 async fn quarantine_and_release() {
     let world = World::with(quick());
@@ -88,7 +89,7 @@ async fn quarantine_and_release() {
     assert_eq!(refusal.reason, "ENTITY_QUARANTINED");
     assert!(refusal.details["quarantine"].contains("asked to panic"), "{refusal:?}");
 
-    // A message to it waits.
+    // A message to the quarantined entity is parked.
     assert!(matches!(
         world.run(&probe("-sender"), "put s 1; send directory/probe-bad").await,
         CallResult::Done { .. }
@@ -114,8 +115,8 @@ async fn quarantine_and_release() {
     );
     let released = world.system(&admin(), release()).await;
     assert!(matches!(released, SystemResult::Done { .. }), "{released:?}");
-    // Twice there is nothing to release; nor is there of a neighbour that never failed. A second attempt is refused
-    // by what the first may have left behind, as any other.
+    // Releasing twice is refused, and so is releasing an entity that never failed. A second attempt gets the
+    // same refusal.
     let never = SystemOp::Release { entity: EntityKey::parse("directory/probe-sender").expect("a good key") };
     for (op, attempt) in [(release(), 1), (never.clone(), 1), (never, 2)] {
         let again = world.system_attempt(&admin(), op, attempt).await;
@@ -138,7 +139,7 @@ async fn quarantine_and_release() {
     world.stop().await;
 }
 
-/// Notes are written from their level on, by the node itself alone; the journal gives them newest first.
+/// Power notes need their feature level, and only a node may write them. The history lists them newest first.
 #[tokio::test(flavor = "multi_thread")]
 async fn notes_on_power_are_the_nodes_own_and_kept() {
     let world = World::with(quick());
@@ -166,7 +167,7 @@ async fn notes_on_power_are_the_nodes_own_and_kept() {
     world.stop().await;
 }
 
-/// After a failed commit nothing of the activation holds; its callers are served all the same.
+/// A failed commit invalidates the whole activation, but its callers are still served.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_commit_rebuilds_the_entity() {
     let world = World::with(quick());
@@ -192,7 +193,7 @@ async fn a_failed_commit_rebuilds_the_entity() {
     world.stop().await;
 }
 
-/// A refusal that rests on a commit which then fails is decided again.
+/// A refusal that depends on a commit which then fails is decided again.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refusal_on_lost_ground_is_decided_again() {
     let world = World::with(quick());
@@ -208,7 +209,7 @@ async fn a_refusal_on_lost_ground_is_decided_again() {
     let refused = tokio::spawn(async move { gateway.call(refused).await });
     eventually("the refusal is decided", || (world.runtime.figures().shards[0].refusals == 1).then_some(()))
         .await;
-    // The put finds another entry in its place and is decided again; so is the refusal, which rested on it.
+    // Another entry replaces the put, so it is decided again. So is the refusal that depended on it.
     assert!(!refused.is_finished(), "a refusal does not leave before what it rests on has applied");
     world.log.replace_next(1);
     world.log.go_on();
@@ -216,9 +217,9 @@ async fn a_refusal_on_lost_ground_is_decided_again() {
     assert!(matches!(put, CallResult::Done { .. }), "{put:?}");
     let state = applied::<Probe>(&world.log.reader, "probe-g");
     match refused {
-        // Decided again before the put was: accepted.
+        // If it was decided again before the put, it is accepted.
         CallResult::Done { .. } => assert!(state.parts.contains_key("y")),
-        // Decided again after it: refused on firm ground.
+        // If it was decided again after the put, it is refused on committed state.
         CallResult::Refused(_) => assert!(!state.parts.contains_key("y")),
         other => panic!("{other:?}"),
     }
@@ -227,8 +228,8 @@ async fn a_refusal_on_lost_ground_is_decided_again() {
     world.stop().await;
 }
 
-/// Leadership lost under way. What had committed is found again, what had not is done once; the gateway's
-/// own retries see to it within the deadline.
+/// Leadership is lost with calls in flight. The gateway's retries find the committed ones and execute the
+/// others exactly once, within the deadline.
 #[tokio::test(flavor = "multi_thread")]
 async fn leadership_comes_and_goes() {
     for committed in [false, true] {
@@ -260,7 +261,7 @@ async fn leadership_comes_and_goes() {
     }
 }
 
-/// No leader at all: not applied, after a bounded wait; and unknown once an attempt was.
+/// Without a leader, a call is "not applied" after a bounded wait, or "unknown" if an earlier attempt was.
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_leader() {
     let world = World::with(quick());
@@ -283,7 +284,7 @@ async fn without_a_leader() {
     world.stop().await;
 }
 
-/// Found by measuring replacements: calls under way at a member that was taken out waited for a leader that it would never hear of.
+/// Calls in flight on a removed member must not wait for a leader, because the node will never learn of one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_closes_lets_waiting_calls_go() {
     let world = World::with(quick());
@@ -294,7 +295,7 @@ async fn a_node_that_closes_lets_waiting_calls_go() {
         let gateway = world.runtime.gateway.clone();
         tokio::spawn(async move { gateway.call(call).await })
     };
-    // Nothing but the node's end can end the waiting while the test runs.
+    // The deadline is so long that only closing the node can end the wait.
     let sent = start(Duration::from_secs(3_600));
     eventually("it is proposed", || (world.log.waiting() == 1).then_some(())).await;
     world.log.quarantine();
@@ -305,7 +306,7 @@ async fn a_node_that_closes_lets_waiting_calls_go() {
     world.stop().await;
 }
 
-/// Timers of an entity that panics on them park with it.
+/// A timer that makes its entity panic is parked when the entity is quarantined.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_poisoned_timer_parks() {
     let shard =

@@ -1,4 +1,4 @@
-//! Samples of what feeds write, for the golden records. Nothing here is a history; each form stands once.
+//! Samples of feed records for the golden files. They do not form a history; each format appears once.
 
 use okno_domain::{
     entity::Kind,
@@ -19,7 +19,7 @@ fn records<T: Serialize>(what: What, level: u32, values: impl IntoIterator<Item 
         .collect()
 }
 
-/// As they are written at a level that has them.
+/// Returns all samples encoded at `level`, which must support them.
 pub fn all(level: u32) -> Vec<Record> {
     let settings = Settings {
         on: true,

@@ -1,4 +1,5 @@
-//! Whole flows through the gateway: cases, queue, catalogue, messages, timers, reads, request memory.
+//! End-to-end flows through the gateway: cases, the queue, the catalogue, messages, timers, reads and request
+//! deduplication.
 
 use crate::{
     node::START_MS,
@@ -33,7 +34,7 @@ fn reason(result: &CallResult) -> &str {
     }
 }
 
-/// R-C1, R-Q4: from the ticket to the linked case, through the outbox both ways.
+/// R-C1, R-Q4: a ticket and the case opened from it are linked by messages in both directions.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_and_its_case_learn_of_each_other() {
     let world = World::new();
@@ -74,7 +75,8 @@ async fn a_ticket_and_its_case_learn_of_each_other() {
     world.stop().await;
 }
 
-/// A case from a ticket nobody took: the queue's refusal comes back as a message and marks the case.
+/// A case is opened from a ticket that does not exist. The queue's refusal returns as a message and is
+/// recorded on the case.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_targets_refusal_answers_the_source() {
     let world = World::new();
@@ -91,7 +93,7 @@ async fn a_targets_refusal_answers_the_source() {
     world.stop().await;
 }
 
-/// R-C2: the deadline's timers fire by replicated time, which a time commit carries on when nothing else does.
+/// R-C2: deadline timers fire by replicated time, which time commits advance in an idle cluster.
 #[tokio::test(flavor = "multi_thread")]
 async fn timers_mark_the_case_when_replicated_time_passes() {
     let world = World::new();
@@ -128,25 +130,26 @@ async fn timers_mark_the_case_when_replicated_time_passes() {
     world.stop().await;
 }
 
-/// The same answer for the same request, refused for another body, and one event whatever happens.
+/// A repeated request gets the same response and produces one event. The same id with a different body is
+/// refused.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_takes_effect_once() {
     let world = World::new();
     let (request, target) = (world.request(), probe("-once"));
     let call = || world.call_with(&admin(), &target, script("put a 1"), request);
-    // Together: they join.
+    // Concurrent attempts are joined.
     let calls = (0..20).map(|_| world.runtime.gateway.call(call()));
     let answers = futures::future::join_all(calls).await;
     let CallResult::Done { index, .. } = answers[0] else { panic!("{:?}", answers[0]) };
     for answer in &answers {
         assert_eq!(answer, &answers[0]);
     }
-    // Later: remembered, with the index of the first time.
+    // A later attempt gets the stored reply, with the original index.
     let again = world.runtime.gateway.call(call()).await;
     assert_eq!(again, answers[0]);
     assert_eq!(applied::<Probe>(&world.log.reader, "probe-once").events(), 1);
     assert!(index > 1);
-    // Another body.
+    // The same id with a different body is refused.
     let other = world.call_with(&admin(), &target, script("put a 2"), request);
     assert_eq!(reason(&world.runtime.gateway.call(other).await), "REQUEST_ID_REUSED");
     // Another principal may use the same id.
@@ -155,8 +158,8 @@ async fn a_request_takes_effect_once() {
     world.stop().await;
 }
 
-/// Request ids too far ahead of replicated time are refused, and so are those older than 7 days: both name
-/// the two clocks.
+/// A request id is refused if it is too far ahead of replicated time or older than 7 days. Both refusals name
+/// the id's time and the cluster's.
 #[tokio::test(flavor = "multi_thread")]
 async fn request_ids_have_a_window() {
     let world = World::new();
@@ -169,7 +172,7 @@ async fn request_ids_have_a_window() {
         assert_eq!(reason(&result(other).await), "REQUEST_ID_MALFORMED", "{other}");
     }
     assert_eq!(reason(&result(request_at(START_MS + 299_000, 2)).await), "DONE");
-    // The farthest time that an id holds is behind the last one that can be written.
+    // The largest time in an id is beyond the largest that can be formatted.
     let (farthest, week) = ((1 << 48) - 1, 7 * 86_400_000);
     for (made_ms, expected) in [
         (START_MS + 301_000, "REQUEST_ID_AHEAD"),
@@ -177,8 +180,8 @@ async fn request_ids_have_a_window() {
         (START_MS - week - 1_000, "REQUEST_ID_EXPIRED"),
         (0, "REQUEST_ID_EXPIRED"),
     ] {
-        // What lies ahead comes into the window one day, so only a first attempt is refused for good; what is
-        // too old stays so.
+        // A future id enters the window eventually, so only its first attempt gets a final refusal. An
+        // expired id stays expired.
         let attempts = if expected == "REQUEST_ID_AHEAD" { 1..=1 } else { 1..=2 };
         for attempt in attempts {
             let mut call = world.call_with(&admin(), &target, script("put a 1"), request_at(made_ms, 3));
@@ -195,14 +198,15 @@ async fn request_ids_have_a_window() {
         }
     }
     assert_eq!(applied::<Probe>(&world.log.reader, "probe-window").events(), 1, "nothing of these was done");
-    // After a long stop replicated time is behind the clocks; a time commit puts that right, and nobody is refused.
+    // After a long shutdown, replicated time lags the clocks. A time commit catches up, and no call is
+    // refused.
     world.log.pass_ms(3_600_000);
     let late = world.run(&target, "put late 1").await;
     assert_eq!(reason(&late), "DONE");
     world.stop().await;
 }
 
-/// A refusal of a later attempt is remembered; of a first attempt it is not.
+/// A refusal is stored as the reply for a later attempt, but not for a first attempt.
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals_of_later_attempts_are_remembered() {
     let world = World::new();
@@ -226,7 +230,7 @@ async fn refusals_of_later_attempts_are_remembered() {
     world.stop().await;
 }
 
-/// Refusals that need no state, and one that a decision makes.
+/// Invalid input is refused without a proposal, whether or not the refusal depends on state.
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_input_changes_nothing() {
     let world = World::new();
@@ -250,7 +254,7 @@ async fn bad_input_changes_nothing() {
     assert_eq!(reason(&impossible), "CASE_STEP_IMPOSSIBLE");
     let large = world.run(&probe("-large"), "big 300000").await;
     assert_eq!(reason(&large), "COMMIT_TOO_LARGE");
-    // Events alone would fit; with the part written beside the event it does not, unless the body is shared.
+    // The event alone fits in a commit. With its part it fits only because the body is deduplicated.
     assert_eq!(reason(&world.run(&probe("-large"), "big 200000").await), "DONE");
     let denied = gateway.call(world.call_as(
         &okno_domain::entity::Principal { kind: "board".into(), id: "b".into() },
@@ -262,7 +266,8 @@ async fn bad_input_changes_nothing() {
     world.stop().await;
 }
 
-/// Lists go on behind a cursor; filters that the index does not decide give short pages, not wrong ones.
+/// Lists continue after a cursor. A filter that the index cannot evaluate gives short pages, never wrong
+/// ones.
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_have_pages() {
     let world = World::new();
@@ -294,7 +299,7 @@ async fn lists_have_pages() {
     }
     let none = CaseFilter::State { state: State::Issued, office: None };
     assert_eq!(query.list_cases(&none, None, 3).expect("readable").cases.len(), 0);
-    // Numbers of cases are still being given meanwhile.
+    // Case numbers are still being assigned in the background.
     let before = query.applied().0;
     let changes = query.changes(0, 1_000).expect("readable");
     let changed: BTreeSet<_> = changes.changes.iter().map(|change| &change.key).collect();
@@ -306,11 +311,11 @@ async fn lists_have_pages() {
         | rows::Table::CaseByState
         | rows::Table::CaseByDeadline
         | rows::Table::CaseByNumber
-        // Their lists: `case_lists`.
+        // These lists are tested in `case_lists`.
         | rows::Table::CaseByName
         | rows::Table::CaseByPhone
         | rows::Table::CaseByOfficer => true,
-        // Of other kinds, or read by their own entity.
+        // These tables belong to other kinds or are read by their own entity.
         _ => false,
     });
     assert_eq!(of_cases.count(), 8, "a new table of cases wants a filter here");
@@ -347,7 +352,7 @@ async fn passivation_loses_nothing() {
     world.stop().await;
 }
 
-/// An entity takes a bounded number of calls at a time, and says so beyond.
+/// An entity accepts a limited number of concurrent calls and rejects the rest with `ENTITY_BUSY`.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_entity_says_so() {
     let world = World::new();
@@ -385,8 +390,7 @@ async fn a_full_entity_says_so() {
     world.stop().await;
 }
 
-/// A decision on a case whose catalogue was loaded a moment ago sees it: the world is never behind what was
-/// acknowledged.
+/// A decision sees every catalogue or directory change that has been acknowledged, however recently.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_world_is_never_behind() {
     let world = World::new();

@@ -1,5 +1,5 @@
-//! State through the codec: what is loaded from the rows that commits wrote is what the cell folded, whatever the
-//! history; and a body stands in a commit only once.
+//! Tests that, for any history, the state loaded from storage equals the state that the cell folded, and that
+//! a commit contains each body only once.
 
 use crate::{
     bench::{Bench, origin},
@@ -44,13 +44,14 @@ proptest! {
             }
             bench.check();
         }
-        // The timers a rebuilt cell knows are the rows that are there.
+        // A rebuilt cell knows exactly the stored timer rows.
         let view = bench.store.reader().view();
         let rows = view.timers(None, i64::MAX, 100).expect("readable");
         let loaded = load_state::<Probe>(&view, &bench.this).expect("readable");
         if let Some(loaded) = loaded {
             let mut known = loaded.timers;
-            // A timer cleared by a decision without events leaves its line in the stored list until the next one.
+            // A timer cleared by a decision without events stays in the stored list until the list is next
+            // written.
             known.retain(|timer| rows.contains(timer));
             known.sort();
             prop_assert_eq!(known, rows);
@@ -58,7 +59,7 @@ proptest! {
     }
 }
 
-/// The real case, through its life: as stored, as folded.
+/// A real case loads from storage in the same state that the cell folded.
 #[test]
 fn a_case_loads_as_it_was_folded() {
     let anna = origin("operator", "anna");
@@ -80,7 +81,7 @@ fn a_case_loads_as_it_was_folded() {
     assert_eq!(bench.cell.state().documents().len(), 3);
 }
 
-/// A body stands in a commit once; a document of about 1 KB makes a commit little larger than itself.
+/// A commit contains each body once, so a 1 KB document makes a commit only slightly larger than that.
 #[test]
 fn a_body_stands_in_a_commit_once() {
     let anna = origin("operator", "anna");

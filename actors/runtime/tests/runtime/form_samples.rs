@@ -1,4 +1,4 @@
-//! One of everything that templates and a case's prints store, for the golden records.
+//! A sample of each record stored for templates and a case's printed forms, for the golden files.
 
 use crate::{bench::origin, node::START_MS};
 use okno_domain::{

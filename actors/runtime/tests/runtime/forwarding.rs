@@ -1,4 +1,5 @@
-//! A node that follows sends calls to the leader with the caller's identity, and tells its caller what came back.
+//! Tests that a follower forwards calls to the leader with the caller's identity and returns the leader's
+//! result.
 
 use crate::{
     node::Node,
@@ -17,12 +18,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A wire to the leader that can lose what it carries.
+/// A forwarder to the leader that can drop requests and responses.
 struct Wire {
     leader: Arc<dyn ForwardHandler>,
-    /// So many calls do not leave.
+    /// The number of upcoming calls that fail to be sent.
     unsent: AtomicUsize,
-    /// Of so many calls the answer is lost.
+    /// The number of upcoming calls whose response is lost.
     unanswered: AtomicUsize,
 }
 
@@ -68,18 +69,18 @@ async fn calls_reach_the_leader() {
     assert!(matches!(done, CallResult::Done { .. }), "{done:?}");
     assert_eq!(leader.runtime.gateway.call(call).await, done, "the same request, whichever way it came");
 
-    // Lost on the way out: tried again, done once.
+    // A lost request is retried and executed once.
     wire.unsent.store(2, Ordering::SeqCst);
     let call = leader.call_as(&admin(), &probe("-f"), script("put b 1"));
     assert!(matches!(follower.gateway.call(call).await, CallResult::Done { .. }));
-    // Lost on the way back: tried again with a larger attempt number, found in the request memory.
+    // After a lost response, the retry has a larger attempt number and gets the stored reply.
     wire.unanswered.store(1, Ordering::SeqCst);
     let call = leader.call_as(&admin(), &probe("-f"), script("put c 1"));
     assert!(matches!(follower.gateway.call(call).await, CallResult::Done { .. }));
     let state = applied::<Probe>(&leader.log.reader, "probe-f");
     assert_eq!((state.parts.len(), state.events()), (3, 3));
 
-    // The caller's identity goes along: the leader refuses a board.
+    // The caller's identity is forwarded, so the leader refuses a display board.
     let board = Principal { kind: "board".into(), id: "b".into() };
     let refused = follower.gateway.call(leader.call_as(&board, &probe("-f"), script("put d 1"))).await;
     assert!(
@@ -87,7 +88,7 @@ async fn calls_reach_the_leader() {
         "{refused:?}"
     );
 
-    // Never anything but unknown after an answer was lost and no later one came.
+    // If a response is lost and no later one arrives, the outcome must be unknown.
     wire.unanswered.store(usize::MAX, Ordering::SeqCst);
     let mut call =
         leader.call_with(&admin(), &probe("-f"), script("put e 1"), request_at(crate::node::START_MS, 99));
@@ -98,14 +99,14 @@ async fn calls_reach_the_leader() {
 
     let figures = follower.gateway.figures();
     assert!(figures.forwarded >= 6 && figures.local == 0, "{figures:?}");
-    // A forward that comes to a follower goes no further.
+    // A follower does not forward a forwarded call again.
     let answer = follower.forward_handler().handle(1, Bytes::from_static(b"\x02garbage")).await;
     assert!(!answer.is_empty());
     follower.shutdown().await;
     leader.stop().await;
 }
 
-/// The first leader takes calls and never answers; the next one answers.
+/// A forwarder for which the first leader never responds, while the next one does.
 struct Hangs {
     next: Arc<dyn ForwardHandler>,
     asked: tokio::sync::mpsc::UnboundedSender<NodeId>,
@@ -138,7 +139,7 @@ async fn a_leader_that_hangs_is_not_waited_for_once_another_leads() {
     let follower = start(&log, settings(2), Arc::clone(&log), forwarder);
 
     let mut call = next.call_as(&admin(), &probe("-h"), script("put a 1"));
-    // Nothing but the change of leader can end the wait while the test runs.
+    // The deadline is so long that only the leader change can end the wait.
     call.deadline = Instant::now() + Duration::from_secs(3_600);
     let gateway = follower.gateway.clone();
     let waiting = tokio::spawn(async move { gateway.call(call).await });

@@ -1,4 +1,4 @@
-//! One of everything that the catalogue stores of kinds of data, for the golden records.
+//! A sample of each catalogue record about data kinds, for the golden files.
 
 use crate::channel_samples::{Sample, Samples};
 use okno_domain::{

@@ -1,4 +1,5 @@
-//! Samples of what channels and cases write about outside systems that answer later, for the golden records. Each form stands once.
+//! Samples of the channel and case records for external systems that respond asynchronously, for the golden
+//! files. Each format appears once.
 
 use okno_domain::{
     case,

@@ -1,5 +1,5 @@
-//! Tests of the runtime: golden scripts for the pure cores, properties, golden records, and the whole of it in
-//! one process over the real apply step and a log of one node.
+//! Tests of the runtime: golden scripts for the pure cores, property tests, golden records, and in-process
+//! tests of the whole runtime on the real apply step and a single-node log.
 
 mod allocations;
 mod bench;

@@ -1,4 +1,5 @@
-//! One of everything that quality marks and calls to applicants store, for the golden records.
+//! A sample of each record stored for quality ratings and telephone calls to applicants, for the golden
+//! files.
 
 use crate::node::START_MS;
 use okno_domain::{
@@ -27,7 +28,7 @@ fn record(what: What, level: u32, value: &impl Serialize) -> Record {
     codec::encode_at(what, level, value).expect("small, and of this level")
 }
 
-/// As they are written at a level that has them.
+/// Returns all samples encoded at `level`, which must support them.
 pub fn all(level: u32) -> Vec<Record> {
     let by = Principal { kind: "kiosk".into(), id: "hall".into() };
     let about = About {

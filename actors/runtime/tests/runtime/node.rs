@@ -1,5 +1,5 @@
-//! A log of one node: what is proposed is "committed" at once and applied by the real apply step over the
-//! in-memory engine, on a thread of its own. Tests can hold it, make it lose what waits, and take leadership away.
+//! A fake single-node log. It commits proposals at once and applies them on its own thread, with the real
+//! apply step and the in-memory engine. Tests can pause it, drop queued proposals and revoke leadership.
 
 use okno_cluster::api::{
     ApplyListener, Lane, NotApplied, Proposal, ProposalOutcome, ProposeError, Proposer, ReadError, Role,
@@ -43,7 +43,7 @@ struct Inner {
     last_of_lane: BTreeMap<Lane, u64>,
     held: bool,
     stopped: bool,
-    /// Proposals to drop as replaced by another entry.
+    /// The number of upcoming proposals to fail as replaced by another entry.
     replace: usize,
     applied_events: usize,
 }
@@ -58,7 +58,7 @@ pub struct Node {
     open: AtomicBool,
 }
 
-/// The node and its thread; stops with the test.
+/// A running fake node. Dropping it stops its thread.
 pub struct Running {
     pub node: Arc<Node>,
     thread: Option<JoinHandle<()>>,
@@ -87,7 +87,7 @@ pub fn store() -> StateStore {
     StateStore::open(engine, genesis).expect("an empty store opens")
 }
 
-/// A commit that carries time alone.
+/// Builds a commit that only advances replicated time.
 pub fn time_commit(term: u64, counter: u64, time_ms: i64) -> Commit {
     let entity = EntityKey::parse("sys/time").expect("a good key");
     Commit {
@@ -101,18 +101,18 @@ pub fn entry(index: u64, term: u64, data: bytes::Bytes) -> LogEntry {
     LogEntry { index, term, kind: EntryKind::Normal, data }
 }
 
-/// True for what is not the cluster's own.
+/// Returns true if the proposal belongs to a domain entity rather than a system entity.
 fn of_domain(proposal: &Proposal) -> bool {
     !Commit::decode(&proposal.data).expect("what cells encode can be decoded").entity.is_system()
 }
 
 impl Node {
-    /// A leader in term 1 whose replicated time is [`START_MS`], in a cluster at the level of this release.
+    /// Starts a leader in term 1, with replicated time [`START_MS`] and this release's feature level.
     pub fn start() -> Running {
         Self::start_at(FEATURE_LEVEL)
     }
 
-    /// The same at an earlier level.
+    /// Starts a leader like [`Node::start`], at the given feature level.
     pub fn start_at(level: u32) -> Running {
         let mut store = store();
         let raised = SystemOp::Level { level };
@@ -121,7 +121,7 @@ impl Node {
         Self::start_on(store)
     }
 
-    /// A leader in term 1 over a store something was applied to.
+    /// Starts a leader in term 1 on a store that already has applied entries.
     pub fn start_on(store: StateStore) -> Running {
         let reader = store.reader();
         let role = RoleState { term: 1, role: Role::Leader { ready: true } };
@@ -160,7 +160,7 @@ impl Node {
         self.lock().listeners.push(listener);
     }
 
-    /// Nothing is committed until [`Node::go_on`].
+    /// Pauses commits until [`Node::go_on`] is called.
     pub fn hold(&self) {
         self.lock().held = true;
     }
@@ -170,12 +170,12 @@ impl Node {
         self.changed.notify_all();
     }
 
-    /// The next `count` proposals of the domain's entities find another entry in their place.
+    /// Makes the next `count` proposals of domain entities fail as replaced by another entry.
     pub fn replace_next(&self, count: usize) {
         self.lock().replace = count;
     }
 
-    /// Proposals of the domain's entities waiting while held.
+    /// Returns the number of queued proposals of domain entities.
     pub fn waiting(&self) -> usize {
         self.lock().queue.iter().filter(|step| matches!(step, Step::Propose(one) if of_domain(one))).count()
     }
@@ -184,7 +184,7 @@ impl Node {
         self.proposals.load(Ordering::SeqCst)
     }
 
-    /// Applied entries that had events.
+    /// Returns the number of applied entries that had events.
     pub fn applied_events(&self) -> usize {
         self.lock().applied_events
     }
@@ -193,7 +193,8 @@ impl Node {
         self.clock_ms.fetch_add(ms, Ordering::SeqCst);
     }
 
-    /// Leadership ends. What waits was proposed and nobody knows; with `apply_first`, it had committed.
+    /// Ends leadership. Queued proposals get an unknown outcome. With `apply_first` they are applied first,
+    /// as if they had committed.
     pub fn lose_leadership(&self, apply_first: bool) {
         let mut inner = self.lock();
         inner.leading = false;
@@ -223,13 +224,13 @@ impl Node {
         self.roles.send_replace(RoleState { term, role: Role::Follower { leader: None } });
     }
 
-    /// Quarantined, as a member is that was taken out.
+    /// Quarantines the node, as happens to a member that was removed.
     pub fn quarantine(&self) {
         self.open.store(false, Ordering::SeqCst);
         self.lose_leadership(false);
     }
 
-    /// Leader again, in the next term.
+    /// Makes the node leader again, in the next term.
     pub fn win_leadership(&self) {
         let mut inner = self.lock();
         inner.term += 1;
@@ -241,7 +242,7 @@ impl Node {
         self.roles.send_replace(RoleState { term, role: Role::Leader { ready: true } });
     }
 
-    /// Follows another node.
+    /// Makes the node a follower of `leader`.
     pub fn follow(&self, leader: u64) {
         let mut inner = self.lock();
         inner.leading = false;

@@ -1,4 +1,4 @@
-//! One of everything that notices to applicants store, for the golden records.
+//! A sample of each record stored for notices to applicants, for the golden files.
 
 use crate::{
     channel_samples::{Sample, Samples},
@@ -71,7 +71,7 @@ pub fn add(to: &mut impl Samples) {
     });
     let notices: Vec<_> = notices.map(Arc::new).collect();
     to.add(Sample::CasePart, &Part::Notice(notices[0].clone()));
-    // Orders take no bytes in the journal.
+    // The contents of `orders` are not written to the journal.
     let orders = vec![(4, Some(Content(b"{}".to_vec())))];
     to.add(Sample::CaseEvent, &Event::Noticed(Box::new(Noticed { notices, orders })));
 }

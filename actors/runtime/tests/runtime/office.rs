@@ -1,4 +1,4 @@
-//! An office's machine over the real runtime: its copy, its journal, and the reunion.
+//! Tests an office server against the real runtime: its replica, its offline journal and reconnection.
 
 use crate::world::{World, admin, anna, applied, document, eventually, open_command};
 use okno_domain::{
@@ -29,7 +29,7 @@ fn of(kind: Kind) -> EntityRef {
     EntityRef { kind, id: OFFICE.into() }
 }
 
-/// A cluster, and an office's machine whose line the test carries by hand.
+/// A cluster and an office server. The test passes the messages of the link between them by hand.
 struct Scene {
     world: World,
     disk: MemoryEngine,
@@ -39,7 +39,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// With a machine that has joined and has its copy.
+    /// Creates a scene whose office server has joined and has a complete replica.
     async fn new() -> Self {
         let mut settings = crate::world::settings(1);
         settings.generation = Arc::new(|| 1);
@@ -113,7 +113,8 @@ impl Scene {
         assert_eq!(self.office.route(self.now()), Route::Here);
     }
 
-    /// The power goes: what was not synced is lost.
+    /// Restarts the office server after a simulated power failure, which loses writes that were not synced to
+    /// disk.
     fn restart(&mut self) {
         self.disk = self.disk.crash(0);
         self.pass = Pass { starts: self.pass.starts + 1, ..self.pass.clone() };
@@ -133,7 +134,7 @@ impl Scene {
         self.here(&call)
     }
 
-    /// A ticket, a call, a case with a document, accepted.
+    /// Serves a visitor offline: takes and calls a ticket, then opens a case, adds a document and accepts it.
     fn receive(&mut self) -> EntityRef {
         let take = queue::Command::TakeTicket {
             purpose: Purpose::Apply,
@@ -215,7 +216,8 @@ async fn what_was_accepted_alone_arrives_as_it_stands_on_paper() {
     scene.world.stop().await;
 }
 
-/// The cluster does it and its answer is lost: before the copy has it, after that, and longer ago than requests are remembered.
+/// The cluster executes a request but its response is lost. The request must take effect once in three
+/// situations: the replica lacks the result, the replica has it, and the request record has expired.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_that_crossed_the_breaking_line_is_done_once() {
     for (copied, days) in [(false, 0), (true, 0), (false, 9)] {

@@ -1,4 +1,5 @@
-//! One of everything that an outpost stores, for the golden records. Entries hold commands, so those are stored forms too.
+//! A sample of each record of an office's sync state, for the golden files. Journal entries contain commands,
+//! so those are stored formats too.
 
 use crate::{
     bench::origin,

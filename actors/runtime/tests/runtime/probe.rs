@@ -1,9 +1,9 @@
-//! An entity for tests whose commands are little scripts. It wears the directory's types, because kinds are
-//! registered in the domain; its id tells it from the directory.
+//! A test entity whose commands are small scripts. It reuses the directory's types, because only the domain
+//! crate can register kinds. Its id distinguishes it from the real directory.
 //!
-//! A command is `PutPerson` whose `name` is the script, `;` between its words:
-//! `put PART TEXT` · `drop PART` · `quiet` (no event) · `timer NAME DUE` · `clear NAME` · `send KIND/ID` ·
-//! `panic` (in decide) · `break` (panic in evolve) · `refuse` · `big N` (bytes).
+//! A command is a `PutPerson` whose `name` is the script, with `;` between the steps: `put PART TEXT`, `drop
+//! PART`, `quiet` (no event), `timer NAME DUE`, `clear NAME`, `send KIND/ID`, `panic` (in decide), `break`
+//! (panic in evolve), `refuse`, and `big N` (bytes).
 
 use okno_domain::{
     directory::{Command, Event, Person, Reply, Role},
@@ -37,7 +37,7 @@ impl Probe {
     }
 }
 
-/// The command that runs a script.
+/// Builds the command that runs a probe script.
 pub fn script(text: &str) -> AnyCommand {
     AnyCommand::Directory(Command::PutPerson(person("script", text)))
 }

@@ -1,5 +1,5 @@
-//! Samples of what registers, complaints, requests by hand and guides write, for the golden records. Nothing here is a history;
-//! each form stands once.
+//! Samples of the records of registers, complaints, manual requests and guides, for the golden files. They do
+//! not form a history; each format appears once.
 
 use okno_domain::{
     case::{
@@ -34,7 +34,7 @@ impl Samples {
     }
 }
 
-/// As they are written at a level that has them.
+/// Returns all samples encoded at `level`, which must support them.
 pub fn all(level: u32) -> Vec<Record> {
     let mut samples = Samples { level, records: Vec::new() };
     for write in [registers, complaints, others] {

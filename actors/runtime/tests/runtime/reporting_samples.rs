@@ -1,4 +1,5 @@
-//! Samples of what a region's files about reports and their letters write, for the golden records. Each form stands once.
+//! Samples of the records for a region's report settings and report e-mails, for the golden files. Each
+//! format appears once.
 
 use okno_domain::{
     entity::Kind,

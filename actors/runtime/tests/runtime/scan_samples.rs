@@ -1,4 +1,4 @@
-//! One of everything that files and a case's scans store, for the golden records.
+//! A sample of each record stored for files and a case's scans, for the golden files.
 
 use crate::{bench::origin, form_samples::encoded, node::START_MS};
 use okno_domain::{

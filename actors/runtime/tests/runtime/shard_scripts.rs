@@ -1,10 +1,13 @@
-//! Golden scripts of a shard's core: inputs by hand, effects as they come. Nothing here is concurrent.
+//! Golden scripts for a shard's core. A script supplies inputs and records the resulting effects, without
+//! concurrency. `ACT` is an activation number.
 //!
-//! Inputs: `role TERM|none` · `call NAME ENTITY [id=N] [attempt=N] [hash=N] [ahead=MS]` · `own NAME` (a system
-//! operation) · `message ENTITY N` · `timer ENTITY` · `loaded ACT [quarantined|unusable]` · `propose ACT SEQ` ·
-//! `refuse ACT ON [at_once] [spoiled]` · `notnow ACT` · `fail ACT` · `applied ACT SEQ INDEX` · `duplicate …` ·
-//! `fenced ACT SEQ REASON` · `dropped ACT SEQ REASON` · `unknown ACT SEQ` · `closed ACT INDEX` ·
-//! `read TICKET ok|failed` · `gone ACT` · `full` · `tick`. Environment: `reach INDEX` (apply), `pass MS`.
+//! Inputs: `role TERM|none`, `call NAME ENTITY [id=N] [attempt=N] [hash=N] [ahead=MS]`, `own NAME` (a system
+//! operation), `message ENTITY N`, `timer ENTITY`, `loaded ACT [quarantined|unusable]`, `propose ACT SEQ`,
+//! `refuse ACT ON [at_once] [spoiled]`, `notnow ACT`, `fail ACT`, `applied ACT SEQ INDEX`, `duplicate …`,
+//! `fenced ACT SEQ REASON`, `dropped ACT SEQ REASON`, `unknown ACT SEQ`, `closed ACT INDEX`, `read TICKET
+//! ok|failed`, `gone ACT`, `full`, `tick`.
+//!
+//! Environment: `reach INDEX` sets the applied index, and `pass MS` advances time.
 
 use crate::{node::START_MS, probe::script, world::request_at};
 use goldenscript::{Command, Runner};

@@ -1,4 +1,4 @@
-//! One of everything that checked signatures store, for the golden records.
+//! A sample of each record stored for verified signatures, for the golden files.
 
 use crate::{bench::origin, form_samples::encoded, node::START_MS};
 use okno_domain::{

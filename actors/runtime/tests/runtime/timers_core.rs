@@ -1,4 +1,5 @@
-//! The timer scanner's core: what is due fires once, whatever is inserted where; time and purges are kept going.
+//! Tests the timer scanner's core: each due timer fires once wherever it was inserted, and time commits and
+//! purges keep running.
 
 use okno_runtime::{
     Answer, Cause,
@@ -82,7 +83,7 @@ impl Bench {
         self.on(Event::Fired(key.clone(), Answer::Done { reply: None, index: 1 }))
     }
 
-    /// Time goes on and is replicated at once.
+    /// Advances the clock and replicated time together.
     fn pass(&mut self, ms: i64) -> Vec<Effect> {
         self.now += ms as u64;
         self.rows.clock += ms;
@@ -140,7 +141,8 @@ fn failures_are_tried_again_and_quarantines_park() {
     assert_eq!(bench.on(Event::QuarantineMoved), [fires(&parked)]);
 }
 
-/// The end of a quarantine applies with the commit it fenced, and is heard of first.
+/// The end of a quarantine can be applied together with the commit that it fenced, and be announced first.
+/// The stale response must not park the timer.
 #[test]
 fn an_answer_older_than_the_end_of_a_quarantine_does_not_park() {
     let mut bench = Bench::new();
@@ -200,11 +202,11 @@ fn markers_are_placed_by_what_stands_in_the_rows() {
     assert_eq!(bench.on(Event::MarkerDone(true)), []);
     assert_eq!(bench.scanner.figures(&bench.rows).markers, 1);
 
-    // Another leader goes on with the same schedule.
+    // A new leader keeps the same schedule.
     bench.pass(MARKER_EVERY_MS / 2);
     assert_eq!(bench.on(Event::Role(None)), []);
     assert_eq!(bench.on(Event::Role(Some(2))), []);
-    // One placed by hand counts.
+    // A marker placed by an operator resets the schedule.
     bench.rows.marked = bench.rows.replicated;
     assert_eq!(bench.pass(MARKER_EVERY_MS / 2), []);
     assert_eq!(bench.pass(MARKER_EVERY_MS / 2), [Effect::Marker]);
@@ -213,8 +215,8 @@ fn markers_are_placed_by_what_stands_in_the_rows() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Timers set in any order, before and behind the cursor, with failures and missed streams: all that are due
-    /// fire, and none is under way twice.
+    /// Timers are set in any order, before and after the cursor, with failures and missed notifications.
+    /// Every due timer fires, and none is in flight twice.
     #[test]
     fn all_that_is_due_fires(steps in proptest::collection::vec((0..8_u8, 0..2_000_i64), 1..200)) {
         let mut bench = Bench::new();

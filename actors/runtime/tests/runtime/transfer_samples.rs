@@ -1,4 +1,4 @@
-//! One of everything that transfer registers, sets and the inbox store, for the golden records.
+//! A sample of each record stored for transfer registers, document sets and the inbox, for the golden files.
 
 use crate::{bench::origin, node::START_MS, world::fixture};
 use okno_domain::{

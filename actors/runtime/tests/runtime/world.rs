@@ -1,4 +1,4 @@
-//! Callers, calls and a runtime for tests.
+//! Test fixtures: principals, calls and a running runtime.
 
 use crate::{
     node::{Node, Running},
@@ -36,7 +36,7 @@ use std::{
 };
 use uuid::Uuid;
 
-/// Cells as in production, except that `directory/probe…` are probes.
+/// A cell factory like production's, except that `directory/probe…` entities are probes.
 pub struct ProbeCells {
     pub reader: StateReader,
     pub storage: StorageCells,
@@ -59,7 +59,7 @@ impl CellFactory for ProbeCells {
     }
 }
 
-/// Nobody to forward to.
+/// A forwarder that fails every call as not sent.
 pub struct Nowhere;
 
 impl Forwarder for Nowhere {
@@ -124,7 +124,7 @@ impl World {
         Self { log, runtime, requests: AtomicU64::new(0) }
     }
 
-    /// A request id made now by the test's clock.
+    /// Creates a request id at the test clock's current time.
     pub fn request(&self) -> Uuid {
         let n = self.requests.fetch_add(1, Ordering::SeqCst);
         let ms = self.log.clock_ms.load(Ordering::SeqCst);
@@ -186,7 +186,7 @@ impl World {
         self.runtime.gateway.system(call).await
     }
 
-    /// A catalogue, an office with a window, an officer.
+    /// Loads the fixture data: a catalogue, an office with a window, and an officer.
     pub async fn furnish(&self) {
         let load = files::read(&[fixture()], &Catalogue::empty("region")).expect("the fixture is right");
         let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.into() };
@@ -220,7 +220,7 @@ impl World {
         }
     }
 
-    /// Opens a case from a ticket, if one is given. Returns its id.
+    /// Opens a case, linked to `ticket` if one is given, and returns its reference.
     pub async fn open(&self, ticket: Option<queue::TicketRef>) -> EntityRef {
         let request = self.request();
         let target = EntityRef { kind: Kind::Case, id: ids::case_id(&anna(), request) };
@@ -237,7 +237,7 @@ impl World {
     }
 }
 
-/// The catalogue of the domain's tests: nothing in it is real.
+/// Returns the fictional catalogue of the domain's tests.
 pub fn fixture() -> SourceFile {
     SourceFile::new("catalogue.toml", include_str!("../../../domain/tests/fixtures/catalogue.toml"))
 }
@@ -265,14 +265,14 @@ pub fn document(note: &str) -> AnyCommand {
     })
 }
 
-/// The `n`-th request id of a moment.
+/// Builds the `n`-th request id with the timestamp `ms`.
 pub fn request_at(ms: i64, n: u64) -> Uuid {
     let mut random = [0; 10];
     random[2..].copy_from_slice(&n.to_be_bytes());
     uuid::Builder::from_unix_timestamp_millis(u64::try_from(ms).expect("after 1970"), &random).into_uuid()
 }
 
-/// Waits until something holds; 10 s is far beyond what anything here takes.
+/// Polls until the closure returns a value. Panics after 10 s, which is far longer than anything here takes.
 pub async fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + Duration::from_secs(10);
     loop {
@@ -284,7 +284,7 @@ pub async fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T
     }
 }
 
-/// An entity's state as applied.
+/// Loads an entity's applied state.
 pub fn applied<E: okno_domain::registry::Registered>(reader: &StateReader, id: &str) -> E {
     let this = EntityRef { kind: E::KIND, id: id.to_owned() };
     let loaded = okno_runtime::load::load_state::<E>(&reader.view(), &this).expect("readable");
