@@ -1,11 +1,13 @@
-//! The electronic form of a case's documents (R-C3): files, the order and turn of their pages, signatures beside them, and
-//! the officer's word that a scan matches its paper.
+//! The electronic form of a case's documents (R-C3): their files, the order and rotation of their pages,
+//! detached signatures, and the officer's certification that a scan matches the paper.
 //!
 //! Invariants:
-//! - files and pages can be changed until the case takes its next step: what was accepted or handed over stays as it was;
-//! - a signature lies beside the very bytes that it signs, and goes when they go;
-//! - the officer certifies one file, [`Scan::whole`]; other pages end the certification;
-//! - a scan holds each file that it names once ([`crate::file::held`]).
+//!
+//! - Files and pages can be changed only until the case's next step, so what was accepted or handed over
+//!   never changes.
+//! - A signature refers to the exact file that it signs, and is removed with that file.
+//! - The officer certifies a single file, [`Scan::whole`]. Changing the pages removes the certification.
+//! - A scan holds each file that it refers to once ([`crate::file::held`]).
 
 pub use super::signatures::Check;
 use super::{
@@ -29,31 +31,31 @@ use std::{
     sync::Arc,
 };
 
-/// Files of one document. With their names and their messages they fit one commit.
+/// The maximum number of files per document. Their names and messages then fit in one commit.
 pub const FILES_MAX: usize = 100;
-/// Pages of one document: as many as a node composes.
+/// The maximum number of pages per document, which is the most a node can compose into one PDF.
 pub const PAGES_MAX: usize = 1_000;
-/// Signatures of one document: a contract of many owners fits.
+/// The maximum number of signatures per document, enough for a contract with many owners.
 pub const SIGNATURES_MAX: usize = 32;
 
-/// A page of a document, as it is shown.
+/// A page of a document, as displayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
-    /// Place in [`Scan::files`], from 0.
+    /// The index into [`Scan::files`], from 0.
     pub file: u16,
-    /// Within the file, from 1.
+    /// The page number within the file, from 1.
     pub page: u32,
-    /// Quarters of a turn, clockwise: 0 to 3.
+    /// The rotation in clockwise quarter turns, 0 to 3.
     pub turn: u8,
 }
 
-/// A detached signature beside what it signs.
+/// A detached signature of one of a scan's files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signature {
     pub file: FileRef,
     pub signs: FileId,
     pub check: Check,
-    /// Who put it there.
+    /// Records who attached the signature, and when.
     pub stamp: Stamp,
 }
 
@@ -62,48 +64,48 @@ pub struct Signature {
 pub struct Scan {
     /// The document's number.
     pub document: u32,
-    /// Counts the changes of files and pages, from 1.
+    /// The number of changes to files and pages, from 1.
     pub revision: u32,
-    /// The last step of the case when it got its first file. Once there is a later one, it is fixed.
+    /// The number of the case's latest step when the scan got its first file. A later step freezes the scan.
     pub after_step: u32,
-    /// Empty: all were taken out.
+    /// The scan's files. Empty if all were removed.
     pub files: Vec<FileRef>,
     pub pages: Vec<Page>,
-    /// The pages as one PDF.
+    /// The pages composed into one PDF, if that was done.
     pub composed: Option<FileRef>,
     pub signatures: Vec<Signature>,
-    /// "This scan matches the paper", with the officer's signature of [`Scan::whole`].
+    /// The officer's signature of [`Scan::whole`], which certifies that the scan matches the paper.
     pub certified: Option<Signature>,
-    /// The last change of files or pages.
+    /// The stamp of the latest change to files or pages.
     pub changed: Stamp,
 }
 
-/// What is done to the scan of a document.
+/// A requested change to a document's scan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub document: u32,
-    /// The revision that the caller saw; `None`: whatever is there.
+    /// The revision that the caller saw, or `None` to skip the check for concurrent changes.
     pub revision: Option<u32>,
-    /// Bytes that all files of a case may have together, by the settings of the node that was called.
+    /// The maximum total size of the case's files, from the settings of the node that received the call.
     pub case_bytes_max: u64,
     pub act: Act,
-    /// What the node's signer has said of the signature that the act brings.
+    /// The signer's verification result for the signature in `act`, if it has one.
     #[serde(with = "Since::<7>")]
     pub check: Check,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Act {
-    /// All pages of these files follow those that are there.
+    /// Appends all pages of these files.
     Add(Vec<FileRef>),
-    /// These pages take the place of those that are there; they may be of the scan's own files or of `more`. A file of which no
-    /// page is left goes, and so do those in `without`.
+    /// Replaces the page list. Pages may come from the scan's own files or from `more`. Files with no
+    /// remaining page are removed, as are those in `without`.
     Arrange {
         pages: Vec<(FileId, u32, u8)>,
         more: Vec<FileRef>,
         without: Vec<FileId>,
     },
-    /// A node has put the pages into one PDF.
+    /// Records the single PDF that a node composed from the pages.
     Composed(FileRef),
     Sign {
         signs: FileId,
@@ -115,26 +117,26 @@ pub enum Act {
     },
 }
 
-/// What an event says was done.
+/// The kind of change that a scan event records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Done {
     Pages,
     Composed,
     Signed,
     Certified,
-    /// One of its signatures was checked again.
+    /// One of the scan's signatures was verified again.
     Checked,
 }
 
 impl Scan {
-    /// The pages as one file: the one that they are of if it is shown as it came, otherwise the composed one if there is one. Of
-    /// a document without pages, its first file.
+    /// Returns the document as a single file: the original file if all its pages are displayed unchanged,
+    /// otherwise the composed PDF, if any. For a document without pages, returns its first file.
     pub fn whole(&self) -> Option<&FileRef> {
         let as_it_came = |first: &&FileRef| self.pages.iter().copied().eq(all_pages(first));
         self.files.first().filter(as_it_came).or(self.composed.as_ref())
     }
 
-    /// Every file that it names, signatures too. One may come more than once.
+    /// Returns every file that the scan refers to, including signatures. A file may appear more than once.
     pub fn named(&self) -> impl Iterator<Item = &FileRef> {
         let signatures = self.signatures.iter().chain(&self.certified).map(|signature| &signature.file);
         self.files.iter().chain(&self.composed).chain(signatures)
@@ -148,13 +150,13 @@ impl Scan {
         self.files.iter().chain(&self.composed).any(|file| file.id == id)
     }
 
-    /// The pages with the ids of their files.
+    /// Returns the displayed pages as (file id, page number, rotation).
     pub fn shown(&self) -> impl Iterator<Item = (FileId, u32, u8)> {
         let id = |page: &Page| self.files.get(usize::from(page.file)).map(|file| file.id);
         self.pages.iter().filter_map(move |page| Some((id(page)?, page.page, page.turn)))
     }
 
-    /// Files stand in the order of their first pages, those without pages last.
+    /// Replaces the pages. Files are ordered by their first page, and files without pages come last.
     fn arrange(
         &mut self,
         pages: &[(FileId, u32, u8)],
@@ -212,7 +214,7 @@ impl Scan {
         Ok(())
     }
 
-    /// A file that is there already is not added again: scanners and people send things twice.
+    /// Appends files, skipping those already present, since scanners and people often send a file twice.
     fn add(&mut self, more: &[FileRef]) -> Result<(), Refusal> {
         let mut pages: Vec<_> = self.shown().collect();
         let mut known: BTreeSet<_> = self.files.iter().map(|file| file.id).collect();
@@ -224,7 +226,7 @@ impl Scan {
     }
 }
 
-/// As pages of a scan's first file.
+/// Returns all pages of `file`, unrotated, assuming that it is the scan's first file.
 fn all_pages(file: &FileRef) -> impl Iterator<Item = Page> {
     (1..=file.pages).map(|page| Page { file: 0, page, turn: 0 })
 }
@@ -241,22 +243,23 @@ fn ids(scan: Option<&Scan>) -> BTreeSet<FileId> {
 }
 
 impl Case {
-    /// The scans that have files, by the numbers of their documents.
+    /// Returns the scans that have files, ordered by document number.
     pub fn scans(&self) -> impl Iterator<Item = &Scan> {
         self.scans.iter().map(|(_, scan)| scan.as_ref()).filter(|scan| !scan.files.is_empty())
     }
 
-    /// `None`: the document has no files.
+    /// Returns a document's scan, or `None` if it has no files.
     pub fn scan(&self, document: u32) -> Option<&Scan> {
         get(&self.scans, document).map(Arc::as_ref).filter(|scan| !scan.files.is_empty())
     }
 
-    /// Its files and pages can no longer be changed.
+    /// Returns true if the scan's files and pages can no longer be changed.
     pub fn is_fixed(&self, scan: &Scan) -> bool {
         !scan.files.is_empty() && scan.after_step != self.root.steps_last
     }
 
-    /// Systems change what they have brought themselves, and certify nothing.
+    /// Authorises an external system's change. It may change only the documents that it added, and may not
+    /// certify.
     pub(super) fn may_change_scan(&self, change: &Change, context: &Context<'_>) -> Result<(), Refusal> {
         let brought = get(&self.documents, change.document).map(|document| &document.added_by);
         let certifies = matches!(change.act, Act::Certify { .. });
@@ -276,7 +279,7 @@ impl Case {
         if get(&self.documents, document).is_none() {
             return Err(refuse(DOCUMENT_UNKNOWN).with("document", document.to_string()));
         }
-        // One PDF of pages that stay as they are says nothing new.
+        // Composing a PDF from unchanged pages adds no information, so it is allowed on a closed case.
         if !self.state().takes_documents() && !matches!(change.act, Act::Composed(_)) {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
@@ -319,7 +322,8 @@ impl Case {
         Ok(decision)
     }
 
-    /// Counts what people brought. What nodes compose of it is no larger by much, and must not fail for it.
+    /// Checks the total size of the case's uploaded files. Composed PDFs are not counted: they are not much
+    /// larger, and composing must not fail on this limit.
     fn within(&self, bytes_max: u64, changed: &Scan) -> Result<(), Refusal> {
         let scans = self.scans().filter(|scan| scan.document != changed.document).chain([changed]);
         let files = scans.flat_map(|scan| &scan.files);
@@ -333,7 +337,7 @@ impl Case {
         Ok(())
     }
 
-    /// What a document that is removed tells its files.
+    /// Returns the messages that release the files of a removed document.
     pub(super) fn release_scan(&self, document: u32) -> Vec<Send> {
         ids(self.scan(document)).into_iter().map(file::released).collect()
     }
@@ -352,7 +356,7 @@ fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<Don
         Act::Add(more) => scan.add(more).map(|()| Done::Pages),
         Act::Arrange { pages, more, without } => scan.arrange(pages, more, without).map(|()| Done::Pages),
         Act::Composed(file) => {
-            // The first stays: somebody may be signing it.
+            // Retain the first composed file, because somebody may be signing it.
             if scan.whole().is_none() {
                 scan.composed = Some(file.clone());
             }
@@ -373,7 +377,7 @@ fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<Don
             let new = signature(file, *signs, check, now.clone())?;
             check.expect_not_bad()?;
             let same = |known: &Signature| known.file.id == file.id && known.stamp.by == now.by;
-            // An earlier one may have gone out with the set: it stays among the signatures.
+            // An earlier certification may have been sent with the set, so retain it among the signatures.
             if !scan.certified.as_ref().is_some_and(same)
                 && let Some(earlier) = scan.certified.replace(new).filter(|_| fixed)
             {

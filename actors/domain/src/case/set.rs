@@ -1,4 +1,5 @@
-//! The set of a case (R-C4): the documents that go to the authority, and what the catalogue finds lacking in them.
+//! A case's document set (R-C4): the documents that go to the authority, and what is missing according to the
+//! catalogue.
 
 use super::{Case, DocumentForm, get, scans::Scan};
 use crate::{
@@ -8,25 +9,25 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// How a set travels.
+/// The means by which a document set is delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
     Paper,
-    /// Only files travel: a document without one is as good as missing.
+    /// Only files are delivered, so a document without a file counts as missing.
     Channel,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Set {
-    /// By number.
+    /// The set's documents, ordered by number.
     pub documents: Vec<SetDocument>,
-    /// In the catalogue's order; empty: it is complete.
+    /// The missing items, in catalogue order. Empty if the set is complete.
     pub gaps: Vec<Gap>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetDocument {
-    /// Within the case.
+    /// The document's number within the case.
     pub number: u32,
     pub kind: String,
     pub form: DocumentForm,
@@ -35,17 +36,17 @@ pub struct SetDocument {
     pub files: Vec<SetFile>,
 }
 
-/// A scan with the detached signatures that lie beside it.
+/// A scanned file with its detached signatures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetFile {
     pub file: FileRef,
     pub signatures: Vec<FileRef>,
 }
 
-/// A document that the set must hold, and does not as it must.
+/// A required document that is missing from the set, or is not in the required form.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gap {
-    /// Code in the service's list.
+    /// The document's code in the service's document list.
     pub kind: String,
     pub lack: Lack,
 }
@@ -53,7 +54,7 @@ pub struct Gap {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lack {
     Document,
-    /// There is a copy only.
+    /// The original is required, but the case has only a copy.
     Original,
     Scan,
 }
@@ -69,7 +70,7 @@ impl Lack {
 }
 
 impl Set {
-    /// Every file that it names, each once.
+    /// Returns the ids of all files in the set, without duplicates.
     pub fn files(&self) -> Vec<FileId> {
         let files = self.documents.iter().flat_map(|document| &document.files);
         let all = files.flat_map(|one| std::iter::once(&one.file).chain(&one.signatures));
@@ -78,7 +79,7 @@ impl Set {
 }
 
 impl Case {
-    /// Every document but those that the catalogue keeps in the office.
+    /// Builds the case's set from all documents except those that the catalogue says stay in the office.
     pub fn set(&self, service: &Service, way: Way) -> Set {
         let goes = |kind: &str| service.document(kind).is_none_or(|listed| listed.set != InSet::Never);
         let documents: Vec<_> = self
@@ -100,8 +101,9 @@ impl Case {
     }
 }
 
-/// The document as one file where there is one, and beside it what is signed or has no pages. Files from which pages were
-/// taken out do not go as they came: the pages must be composed first.
+/// Returns the files to send for a scan: the whole document as one file if there is one, plus any files that
+/// are signed or have no pages. A file with removed pages is never sent as uploaded, so its pages must be
+/// composed first.
 fn files_of(scan: &Scan) -> Vec<SetFile> {
     let signatures = |file: &FileRef| -> Vec<FileRef> {
         let all = scan.signatures.iter().chain(&scan.certified);

@@ -1,10 +1,15 @@
-//! Who signed what in a case (R-C14): officers' signatures of decisions and requests, and what is known of every signature.
+//! The electronic signatures in a case (R-C14): officers' signatures of decisions and requests, and the
+//! verification result of every signature.
 //!
-//! The domain computes no signature. A node has asked its signer before it gives the command; no client can name a [`Check`].
+//! The domain does no cryptography. A node has its signer verify a signature before it issues the command,
+//! and no client can supply a [`Check`].
 //!
 //! Invariants:
-//! - a signed statement is never removed, and only its check ever changes; the case holds its text and its signature as files;
-//! - an officer's own signature that is known to be bad is refused; one that came beside a document is kept with its fault.
+//!
+//! - A signed statement is never removed, and only its verification result changes. The case holds its text
+//!   and signature as files.
+//! - An officer's own signature is refused if it is known to be invalid. An invalid signature that came with
+//!   a document is stored together with the reason.
 
 use super::{
     Case, Event, Reply, Stamp, Step, StepRecord,
@@ -23,36 +28,36 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Signed statements of one case: two for each request and decision of a long one.
+/// The maximum number of signed statements per case: two for each request and decision of a long case.
 pub const SIGNED_MAX: usize = 200;
 
-/// What is known of a signature.
+/// The verification result of a signature.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Check {
-    /// It has the form of a signature; no signer has held it against the file and a certificate.
+    /// The file looks like a signature, but no signer has verified it against the content and a certificate.
     #[default]
     Unchecked,
-    /// It was good at the moment at which it was brought.
+    /// The signature was valid when it was submitted.
     Valid(Box<Holder>),
     Invalid(Fault),
 }
 
-/// Whose certificate made a good signature. Texts have at most 200 characters.
+/// The certificate behind a valid signature. Each text has at most 200 characters.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Holder {
     pub name: String,
     pub issuer: String,
-    /// Hexadecimal.
+    /// The certificate's serial number in hexadecimal.
     pub serial: String,
     pub from_ms: i64,
     pub until_ms: i64,
-    /// False: the signer had no revocation list, and is set to go on without.
+    /// False if the signer had no revocation list and is configured to continue without one.
     pub revocation_checked: bool,
-    /// The certificate was revoked after the signature was brought.
+    /// The revocation time, if the certificate was revoked after the signature was submitted.
     pub revoked_ms: Option<i64>,
 }
 
-/// Why a signature is bad.
+/// The reason a signature is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fault {
     Malformed,
@@ -63,14 +68,14 @@ pub enum Fault {
     Expired,
     WrongUsage,
     Revoked,
-    /// Good, but by somebody else than the officer who brought it.
+    /// The signature is valid, but was not made by the officer who submitted it.
     NotOwn,
-    /// Nobody has said which certificates are this officer's.
+    /// No СНИЛС is registered for the officer, so their certificates cannot be identified.
     NoSignatory,
 }
 
 impl Fault {
-    /// Its stable name, and what it means in Russian and English.
+    /// Returns the stable name and the Russian and English descriptions.
     pub const fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Malformed => (
@@ -118,7 +123,7 @@ impl Fault {
 }
 
 impl Check {
-    /// Refuses what an officer must not put their name to.
+    /// Refuses a signature that is known to be invalid. An unchecked one passes.
     pub fn expect_not_bad(&self) -> Result<(), Refusal> {
         let Self::Invalid(fault) = self else { return Ok(()) };
         let (name, russian, english) = fault.words();
@@ -131,19 +136,19 @@ impl Check {
     }
 }
 
-/// What a signature is about, by the number of the step, the interagency request or the document.
+/// The subject of a signature, identified by the number of a step, interagency request or document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Subject {
     Decision(u32),
     Request(u32),
-    /// The scan matches its paper.
+    /// The officer's certification that this document's scan matches the paper.
     Scan(u32),
-    /// Anybody's signature beside a file of the document.
+    /// Any person's signature of one of this document's files.
     Document(u32),
 }
 
 impl Subject {
-    /// Its kind's stable name, and its number.
+    /// Returns the stable name of the subject's kind, and its number.
     pub const fn parts(self) -> (&'static str, u32) {
         match self {
             Self::Decision(number) => ("decision", number),
@@ -160,13 +165,13 @@ impl Subject {
             .find(|subject| subject.parts().0 == kind)
     }
 
-    /// The certificate must be that of the officer who brings the signature.
+    /// Returns true if the certificate must belong to the officer who submits the signature.
     pub const fn is_officers(self) -> bool {
         !matches!(self, Self::Document(_))
     }
 }
 
-/// A signature with the bytes that it signs.
+/// A signature together with the file that it signs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signing {
     pub subject: Subject,
@@ -178,14 +183,14 @@ pub struct Signing {
 /// A signed statement of a decision or a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signed {
-    /// Within the case, from 1.
+    /// The statement's number within the case, from 1.
     pub number: u32,
     pub signing: Signing,
-    /// Who brought it.
+    /// Records who submitted the signature, and when.
     pub stamp: Stamp,
 }
 
-/// One request that leaves with a good signature of its statement.
+/// A single data request that is sent with a valid signature of its statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedAsk {
     pub ask: KindsAsk,
@@ -194,19 +199,20 @@ pub struct SignedAsk {
     pub holder: Holder,
 }
 
-/// What a node has found when it checked a signature again.
+/// The result of a node's repeated verification of a signature.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
     pub subject: Subject,
     pub content: FileId,
     pub signature: FileId,
-    /// Who brought it when: the check holds for that person and moment alone.
+    /// The stamp of the signature's submission. The result is valid only for that person and time.
     pub stamp: Stamp,
     pub check: Check,
 }
 
 impl StepRecord {
-    /// An officer has decided something by it. Requests are signed by their own numbers.
+    /// Returns true if the step is an officer's decision. Requests do not count, because they are signed
+    /// under their own numbers.
     pub fn is_decision(&self) -> bool {
         self.stamp.by.kind == "operator"
             && !matches!(
@@ -235,7 +241,7 @@ fn of_scan(scan: &Scan) -> impl Iterator<Item = (Signing, &Stamp)> {
 }
 
 impl Case {
-    /// Every signature, those of scans too, with who brought it. The oldest first.
+    /// Returns all signatures, including those of scans, each with the stamp of its submission, oldest first.
     pub fn signatures(&self) -> Vec<(Signing, &Stamp)> {
         let statements = self.signed.iter().map(|(_, signed)| (signed.signing.clone(), &signed.stamp));
         let mut all: Vec<_> = statements.chain(self.scans().flat_map(of_scan)).collect();
@@ -311,7 +317,8 @@ impl Case {
         Ok(decision)
     }
 
-    /// Possible in every state: signatures are checked years later.
+    /// Records a repeated verification. It is allowed in every state, because signatures are verified years
+    /// later.
     pub(super) fn note_check(&self, found: &Found) -> Result<Decision<Self>, Refusal> {
         let meant = |content, signature, stamp: &Stamp| {
             (content, signature, stamp) == (found.content, found.signature, &found.stamp)

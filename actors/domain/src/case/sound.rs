@@ -1,5 +1,6 @@
-//! Checks of events and messages that an office's machine has decided. It is trusted with the history of its own cases; so they
-//! keep only the case's invariants and bounds, and everything of other cases and offices out of its reach.
+//! Validates the events and messages that an office server decided offline. The server is trusted with the
+//! history of its own cases, so these checks only enforce the case's invariants and limits, and prevent
+//! access to other cases and offices.
 
 use super::{
     APPLICANTS_MAX, Case, DOCUMENTS_MAX, Dealt, Event, Exchange, INTERAGENCY_MAX, InteragencyRequest,
@@ -20,7 +21,8 @@ use crate::{
 };
 
 impl Case {
-    /// Refuses events that cannot follow from the case as it is. `forced`: a step may leave the table of [`leads_to`].
+    /// Refuses events that cannot follow from the case's current state. With `forced`, a step need not be
+    /// allowed by [`leads_to`].
     pub(super) fn expect_sound(
         &self,
         events: &[Event],
@@ -52,7 +54,7 @@ impl Case {
             Event::DocumentAdded(document) => {
                 document.number == root.documents_last + 1 && document.number <= DOCUMENTS_MAX
             }
-            // Its scan goes in the same commit.
+            // The document's scan is removed in the same commit.
             Event::DocumentRemoved { number } => get(&self.documents, *number).is_some(),
             Event::ScanRemoved { document } => get(&self.documents, *document).is_none(),
             Event::Stepped(stepped) => {
@@ -80,7 +82,7 @@ impl Case {
                     && scan.pages.len() <= PAGES_MAX
                     && scan.signatures.len() <= SIGNATURES_MAX
             }
-            // Only a register takes a case on.
+            // Only a transfer register's order can put a case on that register.
             Event::Handover(event) => match &**event {
                 HandoverEvent::Placed(new) => {
                     self.placement().is_some_and(|own| own.transfer == new.transfer)
@@ -93,7 +95,7 @@ impl Case {
             }
             Event::Signed(signed) => up_to(signed.number, self.signed.len(), signatures::SIGNED_MAX),
             Event::OfficerSet(_) => true,
-            // The cluster's own doing, or taken in by rules of their own.
+            // Only the cluster produces these events, or they are replayed by their own rules.
             Event::Marked { .. }
             | Event::TicketAnswered { .. }
             | Event::LetterTaken(_)
@@ -106,21 +108,22 @@ impl Case {
         }
     }
 
-    /// Is it the `nth` step from now?
+    /// Returns true if `record` is valid as the `nth` step after the case's latest one.
     fn is_next(&self, record: &StepRecord, nth: u32) -> bool {
         record.number == self.root.steps_last + nth
             && record.number <= STEPS_MAX
             && is_moment(record.stamp.at_ms)
     }
 
-    /// Is it one that the case has, or one of `new` more?
+    /// Returns true if the request is one of the case's existing requests or one of the next `new`.
     fn is_request(&self, request: &InteragencyRequest, new: usize) -> bool {
         let last = (self.root.requests_last as usize + new).min(INTERAGENCY_MAX as usize);
         (1..=last).contains(&(request.number as usize))
     }
 
     fn may_deal(&self, dealt: &Dealt, context: &Context<'_>) -> bool {
-        // Bodies and files that an exchange names can be read through the case.
+        // Bodies and files that an exchange refers to can be read through the case, so an office must not add
+        // references.
         let own = |exchange: &Exchange| {
             let brought = (&exchange.answer, &exchange.others[..], &exchange.files[..]);
             let known = self.exchange_of(exchange.number);
@@ -143,7 +146,7 @@ impl Case {
             })
     }
 
-    /// Refuses a message that speaks for another case or office.
+    /// Refuses a message sent on behalf of another case or office.
     pub(super) fn expect_own(&self, send: &Send, office: &str, context: &Context<'_>) -> Result<(), Refusal> {
         let target = &send.target;
         let within = |id: &str| id.strip_prefix(&*self.id).is_some_and(|rest| rest.starts_with('.'));

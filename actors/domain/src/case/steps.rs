@@ -1,4 +1,5 @@
-//! The steps of a case's life: may it be taken, what does it change, what follows.
+//! Decides the steps of a case's life cycle: whether a step is allowed, what it changes, and which timers and
+//! messages follow.
 
 use super::{
     Advanced, Case, DueDates, Event, INTERAGENCY_MAX, InteragencyRequest, Life, Outcome, Reply, Root,
@@ -18,14 +19,14 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// What a step makes of the case.
+/// The effect of a step on the case.
 #[derive(Default)]
 struct Change {
     life: Life,
     due: Option<DueDates>,
     request: Option<InteragencyRequest>,
     warnings: Vec<String>,
-    /// The step with what was worked out for it; `None`: as it was given.
+    /// The step to record, with its calculated values filled in. If `None`, the step is recorded as given.
     recorded: Option<Step>,
 }
 
@@ -84,7 +85,7 @@ impl Case {
         Ok(decision)
     }
 
-    /// The step is possible by the table: what does it make of the case, unless its data say no?
+    /// Validates the data of a step that the transition table allows, and returns its effect.
     fn change(&self, step: &Step, place: &Place<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
         let now_ms = context.now_ms;
         let today = place.date(now_ms);
@@ -164,13 +165,13 @@ impl Case {
                 keep(Life::Unclaimed { since_ms: now_ms, outcome: self.outcome() })
             }
             Step::Archive => keep(Life::Archived { after: self.state() }),
-            // The table leads nowhere by it.
+            // Unreachable: the transition table never allows this step.
             Step::Recount { .. } => keep(self.root.life.clone()),
         })
     }
 
-    /// The documents are in: the term starts tomorrow (Civil Code 191). What is missing does not hinder — the
-    /// applicant may insist, and some documents are asked for between authorities — but is recorded.
+    /// Accepts the application. The term starts tomorrow (Civil Code 191). Missing documents only produce
+    /// warnings, because the applicant may insist and some documents are obtained by interagency request.
     fn accept(&self, place: &Place<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
         let today = place.date(context.now_ms);
         let deadlines = place.catalogue.service_deadlines(place.service, today, &place.office.region)?;
@@ -211,7 +212,7 @@ impl Case {
             ..request.as_ref().clone()
         };
         let life = match &self.root.life {
-            // A pause goes on whatever arrives.
+            // An answer never ends a suspension.
             paused @ Life::Suspended(_) => paused.clone(),
             _ if self.blocking() > 1 => Life::Interagency,
             _ => Life::Accepted,
@@ -219,7 +220,7 @@ impl Case {
         Ok(Change { life, due: self.root.due.clone(), request: Some(request), ..Change::default() })
     }
 
-    /// The term with the pauses left out, if the present one ends now.
+    /// Returns the due dates, excluding all suspensions, if the current one ends now.
     fn due_resumed(&self, place: &Place<'_>, now_ms: i64) -> Result<Option<DueDates>, Refusal> {
         let (Some(due), Life::Suspended(_)) = (&self.root.due, &self.root.life) else {
             return Ok(self.root.due.clone());
@@ -250,7 +251,8 @@ impl Case {
             match place.last_day(&storage.term, place.date(context.now_ms)) {
                 Ok(last) => Some(last),
                 Err(error) => {
-                    // Handing out must not wait for next year's calendar; only the storage term stays open.
+                    // A missing calendar for next year must not block the hand-out. The storage term is left
+                    // open instead.
                     warnings.push(format!("{} keep_until", Refusal::from(error).reason));
                     None
                 }

@@ -1,7 +1,8 @@
-//! Deadlines and the timers that watch them (R-C2).
+//! The timers that watch a case's deadlines (R-C2).
 //!
-//! Which timers a case has follows from its root alone ([`wanted`]); a step compares what was wanted before and
-//! after it and changes the difference. A timer that fires sets its mark, and what is marked is not wanted again.
+//! A case's timers are derived from its root alone ([`wanted`]). A step compares the timers before and after
+//! it, and changes only the difference. When a timer fires, it sets a marker on the case, and a marker that
+//! is set needs no timer.
 
 use super::{Case, Event, Life, Mark, Reply, Root, ask::BODIES_TIMER, days::Place, decide::done};
 use crate::{
@@ -12,13 +13,13 @@ use crate::{
 use jiff::civil::Date;
 use std::collections::BTreeMap;
 
-/// Calendar days before the deadline at which it counts as near. If the office is closed then, it is the last working
-/// day before: there is always one left to act.
+/// The number of calendar days before the deadline at which it is marked as near. If that is a day off, the
+/// previous working day is used, so there is always a working day left to act.
 const NEAR_DAYS: i32 = 3;
-/// Local hour of the near mark: the office opens.
+/// The local hour at which a deadline is marked as near: when the office opens.
 const NEAR_HOUR: i8 = 8;
 
-/// The last day that a mark speaks of, if the case has one.
+/// Returns the last day of the term that a marker refers to, if the case has that term.
 fn last_day(root: &Root, mark: Mark) -> Option<Date> {
     match (mark, &root.life) {
         (Mark::DeadlineNear | Mark::DeadlinePassed, _) => {
@@ -30,12 +31,12 @@ fn last_day(root: &Root, mark: Mark) -> Option<Date> {
     }
 }
 
-/// When a mark is set that speaks of this last day.
+/// Returns when a marker is due for a term that ends on `last`.
 fn moment(mark: Mark, last: Date, place: &Place<'_>) -> i64 {
     let (day, hour) = match mark {
         Mark::DeadlineNear => {
             let day = plus_days(last, -NEAR_DAYS);
-            // Without that year's calendar nobody knows better.
+            // Without that year's calendar, use the unadjusted day.
             (place.catalogue.last_working_day(day, &place.office.region).unwrap_or(day), NEAR_HOUR)
         }
         Mark::DeadlinePassed | Mark::SuspensionOver | Mark::StorageOver => (plus_days(last, 1), 0),
@@ -43,19 +44,20 @@ fn moment(mark: Mark, last: Date, place: &Place<'_>) -> i64 {
     local_hour_ms(day, hour, place.office.utc_offset_minutes)
 }
 
-/// The last day that a timer watches now: a mark that is set needs none, nor does a deadline that rests or is over.
+/// Returns the last day that a marker's timer must watch. Returns `None` if the marker is already set, or its
+/// term is suspended or finished.
 fn watched(root: &Root, mark: Mark) -> Option<Date> {
     let runs = !matches!(mark, Mark::DeadlineNear | Mark::DeadlinePassed) || root.life.state().term_runs();
     last_day(root, mark).filter(|_| runs && root.marks.get(mark).is_none())
 }
 
-/// The timers a case in this condition has, and when they are due.
+/// Returns the timers that a case with this root needs, with their due times.
 pub(super) fn wanted(root: &Root, place: &Place<'_>) -> BTreeMap<Mark, i64> {
     let watched = Mark::ALL.into_iter().filter_map(|mark| Some((mark, watched(root, mark)?)));
     watched.map(|(mark, last)| (mark, moment(mark, last, place))).collect()
 }
 
-/// What turns the timers of one condition into those of another.
+/// Returns the timer changes that turn `before` into `after`.
 pub(super) fn changes(before: &BTreeMap<Mark, i64>, after: &BTreeMap<Mark, i64>) -> Vec<TimerChange> {
     let mut changes = Vec::new();
     for mark in Mark::ALL {
@@ -71,7 +73,7 @@ pub(super) fn changes(before: &BTreeMap<Mark, i64>, after: &BTreeMap<Mark, i64>)
     changes
 }
 
-/// Takes away and tells the marks that do not hold in the condition after a step.
+/// Clears and returns the markers that no longer apply after a step.
 pub(super) fn clear_outdated(root: &mut Root, now_ms: i64, place: &Place<'_>) -> Vec<Mark> {
     let holds = |mark| match last_day(root, mark) {
         Some(last) => now_ms >= moment(mark, last, place),
@@ -93,7 +95,7 @@ impl Case {
         }
         let mark = Mark::ALL.into_iter().find(|mark| mark.timer() == timer);
         let mark = mark.ok_or_else(|| refuse(TIMER_UNKNOWN).with("timer", timer))?;
-        // A step that was decided first may have made the timer pointless.
+        // A step decided just before may have made the timer obsolete.
         let event = watched(&self.root, mark).map(|_| Event::Marked { mark });
         Ok(done(event.into_iter().collect(), Reply::None))
     }

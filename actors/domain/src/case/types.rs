@@ -1,9 +1,9 @@
-//! What a case is told, what happened to it, what it answers, and what it is made of.
+//! The commands, events, replies and state of a case.
 //!
-//! Layout: the root is small and written with every commit; applicants, documents, interagency requests
-//! and steps are parts, written when they change. The order of the variants of [`Event`] and [`Part`] is part of
-//! the encoding, and `Event::DocumentAdded` and `Part::Document` share their place in it, so that the bytes of a
-//! document's part stand within the bytes of its event, and a commit holds them once.
+//! The root is small and written with every commit. Applicants, documents, interagency requests and steps are
+//! parts, written only when they change. The variant order of [`Event`] and [`Part`] is part of the encoding.
+//! `Event::DocumentAdded` and `Part::Document` have the same index, so a document part's bytes are contained
+//! in its event's bytes and a commit stores them once.
 
 use super::{
     exchanges::{AskBody, Asking, CaseLetter, Dealt, Exchange},
@@ -30,95 +30,102 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Documents a case may have had, removed ones included: far above the largest real set; bounds memory.
+/// The maximum number of documents per case, including removed ones. It bounds memory and is far above the
+/// largest real set.
 pub const DOCUMENTS_MAX: u32 = 500;
-/// Applicants of one case: joint applications of a family fit.
+/// The maximum number of applicants per case, enough for a family's joint application.
 pub const APPLICANTS_MAX: usize = 8;
-/// Keys one case is listed by under applicants; with the other rows this stays within 9 (entity.rs).
+/// The maximum number of applicant index keys per case. With the other rows, the root stays within the limit
+/// of 9 (entity.rs).
 pub const APPLICANT_KEYS_MAX: usize = 5;
-/// Interagency requests of one case.
+/// The maximum number of interagency requests per case.
 pub const INTERAGENCY_MAX: u32 = 64;
-/// Steps of one case: suspending and resuming can repeat, not for ever.
+/// The maximum number of steps per case, which bounds repeated suspending and resuming.
 pub const STEPS_MAX: u32 = 1_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens a draft. The case's id derives from the request: `crate::ids::case_id`.
+    /// Opens a draft case. Its id is derived from the request by `crate::ids::case_id`.
     Open(Arc<Opening>),
     AddDocument {
-        /// As the catalogue names it, or a free name.
+        /// The document kind: a code from the catalogue, or free text.
         kind: String,
         form: DocumentForm,
         sheets: u32,
-        /// Series, number, date, or another reference.
+        /// The document's series, number, date or other reference.
         reference: String,
         note: String,
     },
-    /// Only from a draft: what was taken in stands on the receipt.
+    /// Removes a document. This is allowed only in a draft, because accepted documents are listed on the
+    /// receipt.
     RemoveDocument {
         document: u32,
     },
     Advance {
         step: Step,
     },
-    /// Another officer of the office goes on with it: its officer is away, or their workstation is lost (R-R1).
+    /// Assigns the case to the calling officer, e.g. because its officer is away or their workstation is lost
+    /// (R-R1).
     TakeOver,
-    /// Asks channels what the process of the service provides for under this code: one body for each of its requests, in
-    /// their order (R-C11).
+    /// Sends the request group that the service's process defines under `code`, with one body per request, in
+    /// order (R-C11).
     Ask {
         code: String,
         bodies: Vec<AskBody>,
     },
-    /// Waits no longer for an ask.
+    /// Stops waiting for a request group, which then fails.
     GiveUpAsk {
         asking: u32,
     },
-    /// Gets what came with a later feature level than the one it was opened at. Given by nodes.
+    /// Adds the data introduced by feature levels after the case was opened. Issued by nodes.
     BringUpToDate,
-    /// Puts right what was written down wrongly: all applicants as they should be, in their order.
+    /// Corrects the applicants' details. `applicants` lists all of them with the correct values, in their
+    /// existing order.
     CorrectApplicants {
         applicants: Vec<Arc<Applicant>>,
         reason: String,
     },
-    /// Works out its days by the production calendars of now. Given by nodes.
+    /// Recalculates the case's dates under the current production calendars. Issued by nodes.
     Recount,
     /// Changes the files of a document.
     Scan(Box<scans::Change>),
-    /// An interagency request or its answer, with the way that it went (R-C19).
+    /// Records an interagency request or its answer, with how it was delivered (R-C19).
     Correspond {
         step: Step,
         way: Box<super::ways::Way>,
     },
-    /// Sends its set to the authority through a channel.
+    /// Sends the case's document set to the authority through a channel.
     SendSet(Box<Dispatch>),
-    /// Answers an application in the office's inbox otherwise than by accepting it.
+    /// Responds to an application in the office's inbox without accepting it.
     Review(Verdict),
-    /// A node has filled a form and keeps its bytes. With `once`, a form that was printed before is not recorded again.
+    /// Records a form that a node has rendered and stored. With `once`, a form that was printed before is not
+    /// recorded again.
     RecordPrint {
         sheet: Box<Sheet>,
         once: bool,
     },
-    /// The scan of the signed paper of a print.
+    /// Attaches a scan of the signed paper to a print.
     AttachSigned {
         print: u32,
         scan: Box<FileRef>,
     },
-    /// Where the applicant wants word of the case (R-C18).
+    /// Sets the addresses at which the applicant is notified about the case (R-C18).
     ChooseNotices(Box<Addresses>),
-    /// Asks for kinds of data that modules have brought (R-C5).
+    /// Requests data of the kinds that installed modules provide (R-C5).
     AskKinds(Box<super::kinds::KindsAsk>),
-    /// An officer's signature of a decision or a request (R-C14).
+    /// Records an officer's signature of a decision or a request (R-C14).
     SignStatement(Box<super::signatures::Signing>),
-    /// A signature was checked again. Given by nodes.
+    /// Records the repeated verification of a signature. Issued by nodes.
     NoteCheck(Box<super::signatures::Found>),
-    /// Asks for one kind of data, with the officer's signature of what is asked.
+    /// Requests one kind of data, with the officer's signature of the request.
     AskSigned(Box<super::signatures::SignedAsk>),
 }
 
-// Which documents and steps are a portal's or a connector's to change, the case decides.
+// The case itself decides which documents and steps a portal or connector may change.
 rows! { Command {
     Self::Open(_) => begins(&["/okno.v1.CaseService/OpenCase"], APPLICANT),
-    // An applicant whose papers are being taken in is not sent away, and a case that was accepted has a term.
+    // These count as completion: an applicant whose documents are being taken is not turned away, and an
+    // accepted case has a deadline.
     Self::AddDocument { .. } => completes(&["/okno.v1.CaseService/AddDocument"], APPLICANT),
     Self::RemoveDocument { .. } => completes(&["/okno.v1.CaseService/RemoveDocument"], APPLICANT),
     Self::Advance { .. } => completes(&["/okno.v1.CaseService/AdvanceCase"], APPLICANT),
@@ -126,9 +133,9 @@ rows! { Command {
     Self::Ask { .. } => completes(&["/okno.v1.ExchangeService/AskChannels"], OPERATOR),
     Self::AskKinds(_) => completes(&["/okno.v1.DeskService/AskKinds"], OPERATOR).since(level::STATE),
     Self::GiveUpAsk { .. } => completes(&["/okno.v1.ExchangeService/GiveUpAsk"], OPERATOR),
-    // What was opened before can wait a little longer for what is new.
+    // Upgrading older cases can wait while new work is blocked.
     Self::BringUpToDate => begins(&[], NODE).since(level::NUMBERS),
-    // A result is not handed out in a wrong name.
+    // This counts as completion, so that a result need not be handed out under a wrong name.
     Self::CorrectApplicants { .. } =>
         completes(&["/okno.v1.CaseService/CorrectApplicants"], OPERATOR).since(level::NUMBERS),
     Self::Correspond { .. } => completes(
@@ -138,9 +145,9 @@ rows! { Command {
     .since(level::PAPERS),
     Self::SendSet(_) => completes(&["/okno.v1.HandoverService/SendDocumentSet"], OPERATOR).since(level::PAPERS),
     Self::Review(_) => completes(&["/okno.v1.HandoverService/ReviewApplication"], OPERATOR).since(level::PAPERS),
-    // There may be a hundred thousand of them.
+    // This counts as new work, because a hundred thousand cases may need it at once.
     Self::Recount => begins(&[], NODE).since(level::CALENDARS),
-    // The bytes are there already.
+    // These count as completion, because the files are already stored.
     Self::Scan(_) => completes(
         &[
             "/okno.v1.ScanService/AddScan",
@@ -165,7 +172,7 @@ rows! { Command {
     Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::PAPERS),
 } }
 
-/// What whoever opens a case says: the command and its event hold the same.
+/// The data with which a case is opened. The command and its event share it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Opening {
     pub office: String,
@@ -176,15 +183,15 @@ pub struct Opening {
     pub details: Details,
 }
 
-/// What is said once, when a case is opened, and shown with it ever after. A new field of a case goes here, marked with
-/// its level (`Since`): command, event and root have it then.
+/// Details that are entered once at opening and displayed with the case from then on. Add new case fields
+/// here, marked with their feature level (`Since`): the command, event and root then all have them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Details {
     pub note: String,
 }
 
 impl Opening {
-    /// Without a ticket and without details.
+    /// Creates an opening without a ticket or details.
     pub fn new(office: &str, service: &str, applicants: impl IntoIterator<Item = Applicant>) -> Self {
         Self {
             office: office.to_owned(),
@@ -217,10 +224,10 @@ impl DocumentForm {
     }
 }
 
-/// An entry for a document (R-C3).
+/// The record of a document in a case (R-C3).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Document {
-    /// Within the case, from 1; never used again.
+    /// The document's number within the case, from 1. It is never reused.
     pub number: u32,
     pub kind: String,
     pub form: DocumentForm,
@@ -231,18 +238,18 @@ pub struct Document {
     pub added_by: Principal,
 }
 
-/// Who, where and when (R-C2).
+/// Records who performed an action, where and when (R-C2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamp {
     pub at_ms: i64,
     pub by: Principal,
-    /// Empty: none was named.
+    /// The workstation id. Empty if the caller gave none.
     pub workstation: String,
-    /// Number of the window the workstation stands at; empty: none.
+    /// The number of the workstation's window. Empty if it has none.
     pub window: String,
 }
 
-/// A request to another authority for a document the applicant need not bring (R-C5).
+/// A request to another authority for a document that the applicant need not supply (R-C5).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InteragencyRequest {
     pub number: u32,
@@ -255,44 +262,47 @@ pub struct InteragencyRequest {
     pub ways: super::ways::Ways,
 }
 
-/// A step as it was taken. The opening is not among them: it is [`Root::opened`].
+/// The record of a step that was taken. The opening is not a step; see [`Root::opened`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepRecord {
-    /// Within the case, from 1.
+    /// The step's number within the case, from 1.
     pub number: u32,
     pub step: Step,
     pub from: State,
     pub to: State,
     pub stamp: Stamp,
-    /// What was wrong but did not hinder: reason codes with the field, e.g. `DOCUMENT_MISSING passport`.
+    /// Problems that did not prevent the step, each as a reason code and field, e.g. `DOCUMENT_MISSING
+    /// passport`.
     pub warnings: Vec<String>,
 }
 
-/// The term as computed at acceptance, and moved by suspensions and by other calendars.
+/// A case's deadlines, computed at acceptance and moved by suspensions and calendar changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DueDates {
     pub accepted_ms: i64,
     pub accepted_on: Date,
-    /// The catalogue it was accepted by.
+    /// The catalogue version at acceptance.
     pub catalogue_version: u64,
-    /// Execution by the authority, and the result in the office; each with the mark of a provisional calendar.
+    /// The deadlines for execution by the authority and for the result to reach the office. Each is flagged
+    /// if its calendar is provisional.
     pub deadlines: ServiceDeadlines,
-    /// False: the catalogue could not verify the service's term against its act; shown with a mark.
+    /// False if the service's term was not verified against its legal act. The deadline is then displayed
+    /// with a flag.
     pub verified: bool,
 }
 
-/// What timers have marked a case with. A mark names the moment it was set.
+/// The markers that deadline timers have set on a case. Each holds the time at which it was set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Marks {
     pub deadline_near_ms: Option<i64>,
     pub deadline_passed_ms: Option<i64>,
-    /// A suspension with a term is over and nobody resumed it.
+    /// Set when a suspension's term ended and nobody resumed the case.
     pub suspension_over_ms: Option<i64>,
-    /// The result lies longer than its storage term.
+    /// Set when the result has been stored for longer than its storage term.
     pub storage_over_ms: Option<i64>,
 }
 
-/// One of the [`Marks`].
+/// Identifies one of the deadline markers in [`Marks`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Mark {
     DeadlineNear,
@@ -305,7 +315,7 @@ impl Mark {
     pub const ALL: [Self; 4] =
         [Self::DeadlineNear, Self::DeadlinePassed, Self::SuspensionOver, Self::StorageOver];
 
-    /// The name of the timer that sets it.
+    /// Returns the name of the timer that sets this marker.
     pub const fn timer(self) -> &'static str {
         match self {
             Self::DeadlineNear => "deadline-near",
@@ -316,7 +326,7 @@ impl Mark {
     }
 }
 
-/// The ticket a case was opened from, and what the queue said to it.
+/// The ticket that a case was opened from, and the queue's response to linking them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TicketLink {
     pub ticket: TicketRef,
@@ -331,7 +341,7 @@ pub enum LinkAnswer {
     Refused(String),
 }
 
-/// What happened. `evolve` only copies: everything was worked out when it was decided.
+/// An event of a case. All values are calculated at decision time, so `evolve` only copies them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     DocumentAdded(Arc<Document>),
@@ -347,58 +357,58 @@ pub enum Event {
         answer: LinkAnswer,
     },
     OfficerSet(Arc<Assignment>),
-    /// Channels were asked.
+    /// A request group was created.
     Asked(Box<Dealt>),
-    /// What channels said, or an ask given up.
+    /// A channel reported progress or an answer, or a request group was abandoned.
     Exchanged(Box<Dealt>),
     LetterTaken(Arc<CaseLetter>),
-    /// As they are without their bodies.
+    /// Bodies were deleted. Holds the affected exchanges and inbound messages in their new state.
     BodiesForgotten {
         exchanges: Vec<Arc<Exchange>>,
         letters: Vec<Arc<CaseLetter>>,
     },
     NumberGiven(CaseNumber),
-    /// From now on it is found by names, telephones and its officer; see `listing`.
+    /// The case is indexed by names, telephone numbers and officer from now on; see `listing`.
     Listed {
         applicants: u32,
-        /// Who works on it now.
+        /// The currently assigned officer.
         officer: Option<Arc<Assignment>>,
     },
     ApplicantsCorrected(Box<Corrected>),
-    /// Another production calendar has moved the day of a mark, and no other.
+    /// A new production calendar moved a marker's timer, but none of the case's dates.
     TimersSet,
-    /// The scan of a document as it is now.
+    /// A document's scan changed. Holds its new state.
     Scanned {
         what: scans::Done,
         scan: Arc<Scan>,
     },
-    /// It goes with its document.
+    /// A scan was removed together with its document.
     ScanRemoved {
         document: u32,
     },
-    /// In the inbox, or on its way to the authority.
+    /// The inbox review or handover state changed.
     Handover(Box<HandoverEvent>),
-    /// A print as it is now: new, or with one more scan of its signed paper.
+    /// A print was created, or got another scan of its signed paper. Holds its new state.
     Printed(Arc<Print>),
     NoticesChosen(Arc<Choice>),
     Noticed(Box<Noticed>),
     Signed(Arc<super::signatures::Signed>),
-    /// With what is known of it now.
+    /// A signed statement was verified again. Holds it with the new result.
     SignatureChecked(Arc<super::signatures::Signed>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Corrected {
-    /// Those that changed.
+    /// The applicants that changed.
     pub applicants: Vec<Correction>,
     pub reason: String,
-    /// What is still wrong about the applicants, as in [`Opened::warnings`].
+    /// The remaining validation warnings about the applicants, as in [`Opened::warnings`].
     pub warnings: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Correction {
-    /// The applicant's place, from 1.
+    /// The applicant's position in the case, from 1.
     pub number: u32,
     pub before: Arc<Applicant>,
     pub after: Arc<Applicant>,
@@ -408,26 +418,26 @@ pub struct Correction {
 pub struct Opened {
     pub opening: Arc<Opening>,
     pub stamp: Stamp,
-    /// Faults in what came from outside: reason codes with the field.
+    /// Validation errors in data from an external system, each as a reason code and field.
     pub warnings: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stepped {
     pub record: Arc<StepRecord>,
-    /// The life after the step.
+    /// The life cycle state after the step.
     pub life: Life,
-    /// The term after the step.
+    /// The due dates after the step.
     pub due: Option<DueDates>,
-    /// The interagency request it made or answered.
+    /// The interagency request that the step made or answered.
     pub request: Option<Arc<InteragencyRequest>>,
-    /// Marks that no longer hold.
+    /// The markers that no longer apply.
     pub cleared: Vec<Mark>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// To messages and timers.
+    /// An empty reply, used for messages, timers and commands that return nothing.
     None,
     Opened {
         state: State,
@@ -438,12 +448,12 @@ pub enum Reply {
     },
     DocumentRemoved,
     Advanced(Advanced),
-    /// `before`: who had it; empty: nobody.
+    /// The case was taken over. `before` is the previous officer, or empty if there was none.
     TakenOver {
         officer: String,
         before: String,
     },
-    /// The ask made or given up, and the case after it.
+    /// The number of the request group that was created or abandoned, and the case's resulting state.
     Asked {
         asking: u32,
         state: State,
@@ -451,7 +461,7 @@ pub enum Reply {
     Corrected {
         warnings: Vec<String>,
     },
-    /// Added, though the service knows no document of this kind. From the level of numbers on.
+    /// The document was added, but the service does not list its kind. Used from feature level 5 on.
     DocumentDoubted {
         document: u32,
         warnings: Vec<String>,
@@ -462,16 +472,16 @@ pub enum Reply {
     Printed(Arc<Print>),
 }
 
-/// The case after a step.
+/// The reply to a step, describing the case after it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Advanced {
     pub step: u32,
     pub state: State,
-    /// `None` before acceptance and while suspended.
+    /// The deadline. `None` before acceptance and while suspended.
     pub deadline: Option<Date>,
-    /// Why the deadline may still move.
+    /// The reason the deadline is provisional, if it is.
     pub provisional: Option<String>,
-    /// The interagency request the step made or answered; 0: none.
+    /// The number of the interagency request that the step made or answered, or 0 if none.
     pub request: u32,
     pub warnings: Vec<String>,
 }
@@ -482,7 +492,7 @@ pub struct Root {
     pub office: String,
     pub service: String,
     pub life: Life,
-    /// `None`: not opened.
+    /// The stamp of the opening, or `None` if the case is not opened.
     pub opened: Option<Stamp>,
     pub changed_ms: i64,
     pub applicant_keys: Vec<ApplicantKey>,
@@ -491,30 +501,33 @@ pub struct Root {
     pub marks: Marks,
     pub details: Details,
     pub warnings: Vec<String>,
-    /// The last number given to each; numbers are never used again.
+    /// The last document number assigned. Like request and step numbers, it is never reused.
     pub documents_last: u32,
     pub requests_last: u32,
     pub steps_last: u32,
-    /// Interagency requests without an answer.
+    /// The number of unanswered interagency requests.
     pub requests_open: u32,
-    /// Reserved when it is opened; `None`: on its way, or opened before there were numbers.
+    /// The case number, reserved at opening. `None` until it is assigned, or if the case predates case
+    /// numbers.
     #[serde(with = "Since::<4>")]
     pub number: Option<CaseNumber>,
 }
 
-/// Who works on a case, where that is known. Cases from before feature level 4 have one only if they came without an officer
-/// or were taken over.
+/// The assignment of a case to an officer. Cases from before feature level 4 have one only if they arrived
+/// without an officer or were taken over.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assignment {
-    /// Id in the directory.
+    /// The officer's id in the directory.
     pub officer: String,
     pub since_ms: i64,
-    /// By the office's queue (R-C13); otherwise the officer opened it or took it over.
+    /// True if the office's queue assigned the officer by workload (R-C13). Otherwise the officer opened the
+    /// case or took it over.
     pub by_load: bool,
 }
 
-/// Parts are named `document:0001`, `applicant:0001`, `request:0001`, `step:0001`, and `officer:0001` for the one who
-/// works on it, which every case has once it is listed; `asking:0001`, `exchange:0001` (as its request) and `letter:0001`.
+/// A part of a case. Parts are named by kind and number: `document:0001`, `applicant:0001`, `request:0001`,
+/// `step:0001`, `asking:0001`, `exchange:0001` (numbered like its request) and `letter:0001`. Every indexed
+/// case also has `officer:0001` for its assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Document(Arc<Document>),
@@ -525,18 +538,18 @@ pub enum Part {
     Asking(Arc<Asking>),
     Exchange(Arc<Exchange>),
     Letter(Arc<CaseLetter>),
-    /// The officer of a case that is listed; `None`: not known yet.
+    /// The officer part of an indexed case. It holds `None` until the officer is known.
     Listed(Option<Arc<Assignment>>),
-    /// `scan:0001`, as its document.
+    /// A document's scan, named e.g. `scan:0001` after the document's number.
     Scan(Arc<Scan>),
-    /// `handover:0001`.
+    /// The handover state, named `handover:0001`.
     Handover(Arc<Handover>),
-    /// `print:0001`.
+    /// A printed form, named e.g. `print:0001`.
     Print(Arc<Print>),
-    /// `choice:0001`: where the applicant wants word.
+    /// The applicant's addresses for notices, named `choice:0001`.
     Choice(Arc<Choice>),
-    /// `notice:0001`.
+    /// A notice to the applicant, named e.g. `notice:0001`.
     Notice(Arc<Notice>),
-    /// `signed:0001`.
+    /// A signed statement, named e.g. `signed:0001`.
     Signed(Arc<super::signatures::Signed>),
 }

@@ -1,5 +1,5 @@
-//! Interagency requests and answers that go by letter, telephone or otherwise past the channels (R-C19): the same steps as any
-//! other, with the way that each went.
+//! Interagency requests and answers that bypass the channels and go by post, telephone or other means
+//! (R-C19). They use the same steps as any other, and also record how each was delivered.
 
 use super::{Case, Event, Step, check};
 use crate::{
@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// An authority has so long for its answer, from the day on which the request reaches it (210-ФЗ 7.2, part 3).
+/// The term for an authority's answer, counted from the day the request reaches it (210-ФЗ 7.2, part 3).
 pub const ANSWER_TERM: Term = Term::working(5);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,20 +23,21 @@ pub enum Means {
     Fax,
 }
 
-/// How one request or one answer went.
+/// The delivery details of one request or answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Way {
     pub means: Means,
-    /// Of a request: its outgoing number; of an answer: its incoming one. A call may have none.
+    /// The outgoing number of a request or the incoming number of an answer. A telephone call may have none.
     pub number: String,
-    /// Who spoke for the authority, or signed.
+    /// The person who spoke or signed for the authority.
     pub person: String,
     pub phone: String,
-    /// When it left or came; `None` in a command: today.
+    /// The date sent or received. In a command, `None` means today.
     pub on: Option<Date>,
 }
 
-/// Each is `None` where a channel carried it, or nobody said.
+/// The delivery details of a request and of its answer. Each is `None` if a channel delivered it or no
+/// details were given.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Ways {
     pub sent: Option<Box<Way>>,
@@ -44,7 +45,7 @@ pub struct Ways {
 }
 
 impl Case {
-    /// A request or an answer, with its way.
+    /// Decides a request or answer step and records its delivery details.
     pub(super) fn correspond(
         &self,
         step: &Step,
@@ -77,7 +78,7 @@ impl Way {
         allow_line("way.person", "Кто говорил", &self.person, check::LINE_MAX)?;
         allow_line("way.phone", "Телефон", &self.phone, check::CODE_MAX)?;
         match self.means {
-            // Nothing else proves a call.
+            // These details are the only evidence of a call.
             Means::Telephone => {
                 expect_text("way.person", "Кто говорил", &self.person, check::LINE_MAX)?;
                 expect_text("way.phone", "Телефон", &self.phone, check::CODE_MAX)?;
@@ -85,7 +86,8 @@ impl Way {
             Means::Letter => expect_text("way.number", "Номер", &self.number, check::CODE_MAX)?,
             Means::Courier | Means::Email | Means::Fax => {}
         }
-        // Authorities have short and inner numbers, which no rule for applicants' telephones knows.
+        // Authorities use short and internal numbers, which the validator for applicants' telephones would
+        // reject.
         if !self.phone.is_empty() && !self.phone.contains(|letter: char| letter.is_ascii_digit()) {
             return Err(wrong("way.phone", "В номере телефона нет цифр", "a telephone number"));
         }

@@ -1,12 +1,16 @@
-//! What a case tells its applicant (R-C18): the applicant's choice, and each notice with its fate.
+//! Notices from a case to its applicant (R-C18): the addresses that the applicant chose, and each notice with
+//! its delivery status.
 //!
-//! - `news`: what is true to tell now · `round`: the timer that makes, sends, drops and forgets notices
+//! `news` determines what there is to notify about. `round` handles the timer that creates, sends and drops
+//! notices and deletes their bodies.
 //!
 //! Invariants:
-//! - a step sends nothing: it only sets the timer, so no channel, however full, holds a step up or refuses it;
-//! - a notice leaves only to an address that is chosen, while it is true, and outside quiet hours: the channel is told to
-//!   give it back when they begin;
-//! - its order lies beside the state, is written once and goes a year after the case's end, with what came back (R-I2).
+//!
+//! - A step sends no notice. It only sets the timer, so a full channel cannot delay or refuse a step.
+//! - A notice is sent only to a chosen address, only while it is still true, and outside quiet hours. Its
+//!   request expires in the channel when they begin.
+//! - A notice's order (the request for the connector) is stored once as a body. It is deleted a year after
+//!   the case ends, together with the responses (R-I2).
 
 mod news;
 mod round;
@@ -27,17 +31,18 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Notices of one case; beyond them nothing more is told. A long case by both ways has about twelve.
+/// The maximum number of notices per case, after which no more are sent. A long case with e-mail and SMS has
+/// about twelve.
 pub const NOTICES_MAX: u32 = 64;
 pub(super) const TIMER: &str = "notices";
 
-/// Where the applicant wants word. All empty: nowhere.
+/// The addresses at which the applicant wants to be notified. If all are empty, no notices are sent.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Addresses {
     pub email: String,
-    /// As `crate::notice::mobile` writes it, once it is kept.
+    /// The mobile number for SMS. When stored, it is normalised by `crate::notice::mobile`.
     pub phone: String,
-    /// As `crate::notice::callable` writes it, once it is kept.
+    /// The number for voice calls. When stored, it is normalised by `crate::notice::callable`.
     #[serde(with = "crate::since::Since::<7>")]
     pub call: String,
 }
@@ -53,10 +58,10 @@ impl Addresses {
     }
 }
 
-/// The applicant's latest word on it.
+/// The applicant's latest choice of addresses for notices.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Choice {
-    /// Counts the choices of the case, from 1.
+    /// The choice's number within the case, from 1.
     pub number: u32,
     pub to: Addresses,
     pub at_ms: i64,
@@ -65,53 +70,54 @@ pub struct Choice {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
-    /// Within the case, from 1.
+    /// The notice's number within the case, from 1.
     pub number: u32,
     pub occasion: Occasion,
-    /// Tells apart occasions of one name: the number of the step, or the moment at which papers were asked for.
+    /// Distinguishes repeats of the same occasion. It is the step's number, or the time at which documents
+    /// were requested.
     pub about: i64,
-    /// The choice it was made under.
+    /// The number of the choice under which the notice was created.
     pub choice: u32,
     pub way: Way,
     pub to: String,
     pub made_ms: i64,
     pub fate: Fate,
-    /// Since when it has this fate.
+    /// The time at which the notice got its current status.
     pub since_ms: i64,
-    /// Why its last attempt failed; empty: none did.
+    /// The reason the latest attempt failed. Empty if none failed.
     pub trouble: String,
-    /// Empty, and no order, until it is first handed over.
+    /// The channel that the notice was sent to. Empty, like `order`, until it is first sent.
     pub channel: String,
-    /// A `crate::notice::Order`, kept by the case.
+    /// The serialized `crate::notice::Order`, which the case stores.
     pub order: Option<BodyRef>,
-    /// What the connector says it sent; kept by the channel.
+    /// The connector's report of what it sent, which the channel stores.
     pub answer: Option<BodyRef>,
-    /// What came with attempts that failed.
+    /// The bodies received with failed attempts.
     pub others: Vec<BodyRef>,
-    /// The year is over (R-I2): the bodies are gone, their hashes stay.
+    /// True once the retention year is over (R-I2). The bodies are deleted, but their hashes remain.
     pub forgotten: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fate {
-    /// In the case, for quiet hours to end.
+    /// The case holds the notice until `until_ms`, usually the end of quiet hours.
     Waiting {
         until_ms: i64,
     },
-    /// With the channel.
+    /// The channel is delivering the notice.
     Sending,
-    /// With the channel, which was asked to give it back.
+    /// The channel has the notice, but was asked to withdraw it.
     Recalled(Needless),
-    /// The mail server or the gateway has taken it, or the call was answered.
+    /// The mail server or SMS gateway accepted the notice, or the call was answered.
     Sent,
     Failed(Outcome),
     Dropped(Needless),
 }
 
-/// Why a notice is not to be sent after all.
+/// The reason a notice is dropped without being sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Needless {
-    /// The case has gone on.
+    /// The case has moved on, so the notice is no longer true.
     Outdated,
     ChoiceChanged,
     RulesChanged,
@@ -143,16 +149,18 @@ impl Fate {
     }
 }
 
-/// Notices as they are now. Without any, only the timer was set.
+/// The new state of the notices that changed. If there are none, only the timer was set.
 #[derive(Debug, Clone, Eq, Default, Serialize, Deserialize)]
 pub struct Noticed {
     pub notices: Vec<Arc<Notice>>,
-    /// Bodies by their numbers, on their way from the decision to rows of their own; `None`: it goes. No journal has them.
+    /// Bodies to write (`Some`) or delete (`None`), by number. They only pass from the decision to their own
+    /// rows and are never journaled.
     #[serde(skip)]
     pub orders: Vec<(u64, Option<Content>)>,
 }
 
-/// The notices name their orders by SHA-256: the event is the same with the bytes and without them.
+/// Equality ignores `orders`. The notices identify their orders by SHA-256, so the event is the same with or
+/// without the bytes.
 impl PartialEq for Noticed {
     fn eq(&self, other: &Self) -> bool {
         self.notices == other.notices
@@ -170,7 +178,7 @@ impl Noticed {
     }
 }
 
-/// What a case has of all this, from the first choice on.
+/// A case's choice of addresses and its notices. It exists from the first choice on.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Told {
     choice: Option<Arc<Choice>>,
@@ -178,12 +186,12 @@ pub(super) struct Told {
 }
 
 impl Case {
-    /// `None`: the applicant has not said.
+    /// Returns the applicant's choice of addresses, if one was made.
     pub fn choice(&self) -> Option<&Choice> {
         self.told.as_ref()?.choice.as_deref()
     }
 
-    /// By number.
+    /// Returns the case's notices, ordered by number.
     pub fn notices(&self) -> impl Iterator<Item = &Notice> {
         self.told.iter().flat_map(|told| &told.notices).map(|(_, notice)| notice.as_ref())
     }
@@ -205,7 +213,8 @@ impl Case {
         }
     }
 
-    /// The same choice again is a new one: what failed under the last is tried anew.
+    /// Records a choice of addresses. Repeating the same addresses counts as a new choice, which retries the
+    /// notices that failed under the previous one.
     pub(super) fn choose(&self, to: &Addresses, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         if self.state() == State::Archived {
@@ -244,7 +253,7 @@ impl Case {
         Ok(decision)
     }
 
-    /// Whatever may change what there is to tell is followed by a round.
+    /// Schedules a notice round if the decision may change what there is to notify about.
     pub(super) fn with_notices(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         let wanted = self.choice().is_some_and(|choice| choice.to != Addresses::default());
         if (wanted || self.notices().next().is_some())
@@ -255,7 +264,7 @@ impl Case {
         decision
     }
 
-    /// What a channel says of a notice; `None`: the message is about something else.
+    /// Decides a channel's message about a notice. Returns `None` if the message is about something else.
     pub(super) fn take_word(
         &self,
         source: &EntityRef,
@@ -283,7 +292,8 @@ impl Case {
             }
             _ => return None,
         };
-        // It is to be sent again, or the case is over and its bodies want their year.
+        // Run another round if the notice must be resent, or if the case has ended and the retention of its
+        // bodies must be scheduled.
         let again = matches!(notice.fate, Fate::Waiting { .. }) || self.ended_ms().is_some();
         let noticed = Noticed { notices: vec![Arc::new(notice)], orders: Vec::new() };
         let mut decision = done(vec![Event::Noticed(Box::new(noticed))], Reply::None);
@@ -295,10 +305,10 @@ impl Case {
 fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
     let line = |text: &String| text.chars().take(LINE_MAX).collect();
     notice.fate = match (&answer.outcome, &notice.fate) {
-        // Also one that was recalled too late.
+        // This includes a notice that was recalled too late.
         (Outcome::Answered, _) => Fate::Sent,
         (Outcome::Withdrawn | Outcome::Expired, Fate::Recalled(why)) => Fate::Dropped(*why),
-        // Quiet hours have begun, or its days are over: the next round knows which.
+        // Either quiet hours began or the retry period ended. The next round determines which.
         (Outcome::Expired, _) => Fate::Waiting { until_ms: now_ms },
         (Outcome::Rejected { reason }, _) => Fate::Failed(Outcome::Rejected { reason: line(reason) }),
         (Outcome::Discarded { reason }, _) => Fate::Failed(Outcome::Discarded { reason: line(reason) }),

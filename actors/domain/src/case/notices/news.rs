@@ -1,5 +1,5 @@
-//! What is true to tell of a case now, and the facts that go with it. It follows from the state alone: a notice that has
-//! waited is checked by asking again.
+//! Determines what there currently is to notify an applicant about, and the values for the notice templates.
+//! Both are derived from the case's state alone, so a delayed notice is revalidated by deriving them again.
 
 use crate::{
     case::{
@@ -12,23 +12,25 @@ use crate::{
 use jiff::civil::Date;
 use std::collections::BTreeMap;
 
-/// Local hour of the reminder that storage ends, where no quiet hours say otherwise.
+/// The local hour of the reminder that storage is ending, unless quiet hours delay it.
 const REMIND_HOUR: i8 = 10;
-/// Characters of one fact. With the bound on templates, an order stays far below what a body may be.
+/// The maximum length of a template value, in characters. With the limit on templates, it keeps an order far
+/// below the maximum body size.
 const FACT_MAX: usize = 1_000;
 
-/// Something that is true of the case.
+/// An occasion for a notice that currently applies to the case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct News {
     pub occasion: Occasion,
-    /// See [`super::Notice::about`].
+    /// Distinguishes repeats of the same occasion; see [`super::Notice::about`].
     pub about: i64,
-    /// From when on; the reminder lies ahead.
+    /// The time from which the occasion applies. For the storage reminder, it may be in the future.
     pub since_ms: i64,
 }
 
 impl Case {
-    /// May the event change what there is to tell, or let a notice go that waits for the case's number?
+    /// Returns true if the event may change what there is to notify about, or may release a notice that is
+    /// waiting for the case number.
     pub(super) fn is_news(&self, event: &Event) -> bool {
         match event {
             Event::Stepped(_) | Event::NumberGiven(_) => true,
@@ -38,7 +40,8 @@ impl Case {
         }
     }
 
-    /// What the inbox has asked for, until which day, and when; `None` also once a paper has come.
+    /// Returns the documents requested in the inbox, their deadline and the time of the request. Returns
+    /// `None` if none were requested or one has arrived since.
     fn papers_wanted(&self) -> Option<(&str, Date, i64)> {
         let review = self.review().filter(|_| self.is_in_inbox() && !self.papers_came())?;
         let Verdict::PapersAsked { what, until } = &review.verdict else { return None };
@@ -49,7 +52,8 @@ impl Case {
         self.steps.iter().rev().map(|(_, record)| record.as_ref()).find(|record| record.step.kind() == kind)
     }
 
-    /// The latest first: of those that a region tells by a way, the first makes the others needless.
+    /// Returns the occasions that apply, latest first. For each notice method, only the first one that the
+    /// region enables is sent.
     pub(super) fn news(&self, rules: &Rules, place: &Place<'_>) -> Vec<News> {
         let of = |occasion, kind| {
             let record = self.last_step(kind)?;
@@ -73,13 +77,13 @@ impl Case {
                 let ending = ready.zip(*keep_until).and_then(|(ready, last)| {
                     let day = plus_days(last, -i32::from(rules.remind_days));
                     let since_ms = local_hour_ms(day, REMIND_HOUR, place.office.utc_offset_minutes);
-                    // With so short a term the first notice says it all.
+                    // If the storage term is this short, the first notice is enough.
                     let ending = News { occasion: Occasion::StorageEnding, since_ms, ..ready };
                     (day > place.date(ready.since_ms)).then_some(ending)
                 });
                 vec![ending, ready, refused()]
             }
-            // How it ended stays true in the archive.
+            // Archiving does not change how the case ended.
             Life::Issued { .. } | Life::Archived { after: State::Issued } => {
                 vec![of(Occasion::Issued, StepKind::Issue)]
             }
@@ -93,7 +97,7 @@ impl Case {
         news.into_iter().flatten().collect()
     }
 
-    /// When the day that a notice would name is over: "come until …" is untrue from then on.
+    /// Returns the end of the last day that a notice would state. After that, "come by …" is no longer true.
     pub(super) fn news_end_ms(&self, place: &Place<'_>) -> Option<i64> {
         let last = match &self.root.life {
             Life::ReadyForIssue { keep_until, .. } => *keep_until,
@@ -102,13 +106,13 @@ impl Case {
         Some(local_hour_ms(plus_days(last, 1), 0, place.office.utc_offset_minutes))
     }
 
-    /// When the case was over for the applicant.
+    /// Returns when the case ended for the applicant, if it has.
     pub(super) fn ended_ms(&self) -> Option<i64> {
         let ends = |to: State| matches!(to, State::Issued | State::Withdrawn | State::Unclaimed);
         self.steps.iter().rev().find(|(_, step)| ends(step.to)).map(|(_, step)| step.stamp.at_ms)
     }
 
-    /// All that templates of this way may name.
+    /// Returns all values that templates for this notice method may use.
     pub(super) fn facts(&self, way: Way, place: &Place<'_>) -> BTreeMap<&'static str, String> {
         let day = |day: Option<Date>| day.map(|day| day.strftime("%d.%m.%Y").to_string()).unwrap_or_default();
         let why = |kind| match &self.last_step(kind)?.step {
