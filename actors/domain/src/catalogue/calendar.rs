@@ -1,11 +1,11 @@
 //! Working-day arithmetic on the loaded production calendars.
 //!
-//! - A term in days starts the day after the event (Civil Code 191).
-//! - A last day that is no working day moves to the next working day (Civil Code 193).
-//! - A pause moves the end that the bare term gives. Days off are passed over once, after all pauses.
-//! - A year without a calendar is refused, never guessed; a region that has calendars of its own needs one for
-//!   each year, too.
-//! - What rests on a provisional calendar says so.
+//! - A term in days starts on the day after the triggering event (Civil Code 191).
+//! - A last day that is a day off moves to the next working day (Civil Code 193).
+//! - A pause moves the term's unadjusted end. Days off are skipped once, after all pauses.
+//! - A year without a calendar is an error and is never guessed. A region that has calendars of its own needs
+//!   one for every year.
+//! - A result based on a provisional calendar is flagged as provisional.
 
 use super::{
     CALENDAR_YEAR_MISSING, DATE_OUT_OF_RANGE,
@@ -17,13 +17,14 @@ use jiff::civil::{Date, Weekday};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-/// The longest term that is computed, in days: three years. No service has a longer one; it bounds the walk.
+/// The longest supported term, in days: three years. No service has a longer one, and it bounds the
+/// day-by-day iteration.
 pub const TERM_DAYS_MAX: u16 = 1_096;
 
-/// The longest run of days off that is walked over before the data is called wrong.
+/// The longest run of days off that is skipped before the calendar is considered invalid.
 const DAYS_OFF_RUN_MAX: u16 = 366;
 
-/// Why a day could not be computed.
+/// The reason a date could not be computed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CatalogueError {
     #[error("no production calendar for {}", key(.year, .region))]
@@ -57,46 +58,47 @@ impl From<CatalogueError> for Refusal {
     }
 }
 
-/// A computed last day.
+/// The computed last day of a term.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Deadline {
     pub date: Date,
-    /// The marks of the provisional calendars it rests on, or `None`.
+    /// The notes of the provisional calendars that the date is based on, if any.
     pub provisional: Option<String>,
 }
 
-/// The two last days of a service: the authority's, and the applicant's at the office.
+/// A service's two deadlines: the authority's, and the one by which the result must be at the office.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceDeadlines {
-    /// Execution by the authority.
+    /// The deadline for execution by the authority.
     pub execution: Deadline,
-    /// The result is in the office: execution, then delivery.
+    /// The deadline for the result to reach the office: execution plus delivery.
     pub ready: Deadline,
 }
 
-/// Days that a term does not count.
+/// A period that does not count towards a term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pause {
-    /// The day it began: the last one that counts.
+    /// The day the pause began, which is the last day that counts.
     pub since: Date,
-    /// The day it ended: the next one counts again.
+    /// The day the pause ended. Counting continues on the next day.
     pub resumed: Date,
 }
 
-/// What every deadline rests on besides its case: the calendars, and where and by which clock the offices are. SHA-256.
+/// A SHA-256 of the inputs that all deadlines share: the calendars, and each office's region and UTC offset.
 pub type DaysBasis = [u8; 32];
 
-/// What a day is, by the weekday and one calendar alone.
+/// The type of a day in a production calendar.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DayType {
     Working,
-    /// Works an hour less.
+    /// A working day that is one hour shorter.
     Short,
     Off,
 }
 
 impl Calendar {
-    /// What this calendar makes of a day of its year; a regional one says only what it adds.
+    /// Returns the day's type if this calendar lists it explicitly. A regional calendar lists only its
+    /// additions.
     pub(crate) fn says(&self, date: Date) -> Option<DayType> {
         if self.holidays.iter().any(|holiday| holiday.date == date)
             || self.moved.iter().any(|moved| moved.to == date)
@@ -111,7 +113,8 @@ impl Calendar {
         }
     }
 
-    /// Counts for a year: (working days, of them short ones, days off). Used to compare with the published figures.
+    /// Returns the year's counts of (working days, short days among them, days off), for comparison with the
+    /// published totals.
     pub fn counts(&self) -> (u16, u16, u16) {
         let (mut working, mut short, mut off) = (0, 0, 0);
         let mut day = Date::new(self.year, 1, 1).ok();
@@ -129,7 +132,7 @@ impl Calendar {
         (working, short, off)
     }
 
-    /// Hours of a year by a 40-hour week: eight a day, one less on short days.
+    /// Returns the year's working hours for a 40-hour week: eight a day, and one less on short days.
     pub fn hours_of_40(&self) -> u32 {
         let (working, short, _) = self.counts();
         u32::from(working) * 8 - u32::from(short)
@@ -143,7 +146,7 @@ fn by_weekday(date: Date) -> DayType {
     }
 }
 
-/// Gathers the marks of provisional calendars met on the way.
+/// Collects the notes of the provisional calendars used in a calculation.
 #[derive(Default)]
 struct Marks(Vec<String>);
 
@@ -166,7 +169,8 @@ fn tomorrow(date: Date) -> Result<Date, CatalogueError> {
 }
 
 impl Catalogue {
-    /// What the day is in the region (empty: nowhere in particular). A regional calendar goes before the country's.
+    /// Returns the type of a day in a region, or nationwide if `region` is empty. A regional calendar
+    /// overrides the national one.
     pub fn day_type(&self, date: Date, region: &str) -> Result<DayType, CatalogueError> {
         self.day_marked(date, region, &mut Marks::default())
     }
@@ -175,21 +179,21 @@ impl Catalogue {
         Ok(self.day_type(date, region)? != DayType::Off)
     }
 
-    /// The last day of a term that begins with an event on `start`.
+    /// Returns the last day of a term triggered by an event on `start`.
     pub fn deadline(&self, term: &Term, start: Date, region: &str) -> Result<Deadline, CatalogueError> {
         let mut marks = Marks::default();
         let date = self.term_end(term, start, region, &mut marks)?;
         Ok(Deadline { date, provisional: marks.into_mark() })
     }
 
-    /// `date` itself if it is a working day, else the next one (Civil Code 193).
+    /// Returns `date` if it is a working day, or else the next working day (Civil Code 193).
     pub fn next_working_day(&self, date: Date, region: &str) -> Result<Deadline, CatalogueError> {
         let mut marks = Marks::default();
         let date = self.roll(date, region, &mut marks)?;
         Ok(Deadline { date, provisional: marks.into_mark() })
     }
 
-    /// `date` itself if it is a working day, else the last one before it.
+    /// Returns `date` if it is a working day, or else the previous working day.
     pub fn last_working_day(&self, date: Date, region: &str) -> Result<Date, CatalogueError> {
         let mut day = date;
         for _ in 0..DAYS_OFF_RUN_MAX {
@@ -201,7 +205,7 @@ impl Catalogue {
         Err(CatalogueError::OutOfRange { near: date })
     }
 
-    /// Both deadlines of a service accepted on `start`.
+    /// Returns both deadlines of a service for a case accepted on `start`.
     pub fn service_deadlines(
         &self,
         service: &Service,
@@ -211,8 +215,8 @@ impl Catalogue {
         self.paused_deadlines(&service.terms(), start, &[], region)
     }
 
-    /// Both deadlines of a case accepted on `start`, with its pauses left out, the first one first. A term that was over
-    /// before a pause began stays as it was.
+    /// Returns both deadlines of a case accepted on `start`, excluding `pauses`, which must be in
+    /// chronological order. A pause that began after the term ended has no effect.
     pub fn paused_deadlines(
         &self,
         terms: &ServiceTerms,
@@ -234,8 +238,8 @@ impl Catalogue {
         self.with_delivery(&terms.delivery, Deadline { date, provisional: marks.into_mark() }, region)
     }
 
-    /// The deadlines after a suspension of a case of which only the deadlines are known, not its terms: the days of
-    /// execution that were left on `suspended` run on from `resumed`. A term that was already over stays as it was.
+    /// Returns the deadlines after a suspension for a case whose terms were not recorded. The execution days
+    /// that remained on `suspended` continue from `resumed`. A term that had already ended is unchanged.
     pub fn resumed_deadlines(
         &self,
         service: &Service,
@@ -252,7 +256,8 @@ impl Catalogue {
         self.with_delivery(&service.delivery, execution, region)
     }
 
-    /// Tells whether deadlines must be worked out anew.
+    /// Returns the digest of the inputs that all deadlines share. If it changes, deadlines must be
+    /// recalculated.
     pub fn days_basis(&self, directory: &Directory) -> DaysBasis {
         let mut hasher = Sha256::new();
         self.calendars().for_each(|calendar| hasher.update(format!("{calendar:?}\n")));
@@ -262,7 +267,7 @@ impl Catalogue {
         hasher.finalize().into()
     }
 
-    /// Days of a kind after `from`, up to and with `to`; zero if `to` is not later.
+    /// Counts the days of a kind after `from`, up to and including `to`. Returns zero if `to` is not later.
     pub fn days_between(
         &self,
         kind: DayKind,

@@ -1,5 +1,5 @@
-//! What a load must satisfy, record by record and as a whole. All problems are found, not just the first, so that
-//! whoever edits the files mends them in one go; the whole load is refused when there is one.
+//! Validates a catalogue load, both record by record and as a whole. All problems are reported, so that the
+//! files can be fixed in one pass. A single problem refuses the whole load.
 
 use super::{
     CATALOGUE_INVALID,
@@ -12,25 +12,26 @@ use crate::{entity::Refusal, queue::Purpose, refusal::refuse};
 use jiff::civil::{Date, Weekday, date};
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
-/// Problems told at once; more are counted only. A page of errors is what a person reads in one go.
+/// The maximum number of problems reported at once, about a page. Further ones are only counted.
 pub const PROBLEMS_MAX: usize = 50;
-/// Longest name, act or clause, in characters: they stand on receipts and boards.
+/// The maximum length of a name, act or clause, in characters. These texts appear on receipts and boards.
 pub const TEXT_MAX: usize = 400;
-/// Longest code of anything, in bytes: codes are keys of parts and rows.
+/// The maximum length of a code, in bytes. Codes are used in the keys of parts and rows.
 pub const CODE_MAX: usize = 64;
-/// Documents, suspension reasons, holidays or moves in one record: several times the longest known list.
+/// The maximum number of documents, suspension reasons, holidays or moved days in a record. It is several
+/// times the longest known list.
 pub const LIST_MAX: usize = 100;
-/// Records of one kind in a load. A commit's 256 KiB holds fewer; this bounds the check itself.
+/// The maximum number of records of one kind in a load. It bounds validation; a commit's 256 KiB holds fewer.
 pub const RECORDS_MAX: usize = 1_000;
-/// The years a calendar can be made for: from the present Labour Code to what a date can hold sensibly.
+/// The years for which a calendar can be loaded: from the current Labour Code to a sensible upper bound.
 pub const YEARS: std::ops::RangeInclusive<i16> = 2002..=2100;
 
-/// One thing wrong.
+/// A validation error in a catalogue or module file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// The file, or empty when the record came without one.
+    /// The file's path. Empty if the record did not come from a file.
     pub file: String,
-    /// Line in the file, from 1, where it can be told.
+    /// The line number in the file, from 1, if known.
     pub line: Option<usize>,
     /// The key, e.g. `service[0].execution.days`.
     pub key: String,
@@ -39,7 +40,7 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// `file:line key`, as much of it as is known.
+    /// Formats the problem's location as `file:line key`, omitting the unknown parts.
     pub fn place(&self) -> String {
         let mut place = self.file.clone();
         if let Some(line) = self.line {
@@ -59,7 +60,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// The refusal of a load, naming each problem.
+/// Returns the refusal of a load, with a detail for each problem.
 pub fn refusal(problems: &[Problem]) -> Refusal {
     let mut refusal = refuse(CATALOGUE_INVALID);
     for problem in problems.iter().take(PROBLEMS_MAX) {
@@ -162,14 +163,14 @@ impl Finder {
     }
 }
 
-/// A found value, quoted and cut for a message.
+/// Quotes and truncates a value for an error message.
 pub(super) fn shown(text: &str) -> String {
     const SHOWN_MAX: usize = 60;
     let cut: String = text.chars().take(SHOWN_MAX).collect();
     if cut.len() < text.len() { format!("{cut:?}…") } else { format!("{cut:?}") }
 }
 
-/// All problems of a load that would be put on what is there.
+/// Returns all problems of applying `load` on top of the catalogue `present`.
 pub fn load(load: &Load, present: &Catalogue) -> Vec<Problem> {
     let mut find = Finder::default();
     for (kind, count) in [
@@ -244,7 +245,7 @@ fn check_service(find: &mut Finder, service: &Service, present: &Catalogue) {
     if !matches!((letters.next(), letters.next()), (Some('А'..='Я'), None)) {
         find.at("group", "one upper-case Russian letter", shown(&service.group));
     }
-    // A service that has such a letter since before they were refused may be loaded again as it is.
+    // A service that had a reserved prefix before those were refused may be reloaded unchanged.
     let stands = || present.service(&service.code).is_some_and(|known| known.group == service.group);
     if service.group.chars().any(Purpose::has_letter) && !stands() {
         find.at("group", Purpose::OTHER_LETTERS, shown(&service.group));
@@ -297,10 +298,10 @@ fn check_service(find: &mut Finder, service: &Service, present: &Catalogue) {
     }
 }
 
-/// Longest time an answer may be waited for, milliseconds: the longest term of a service.
+/// The maximum time to wait for an answer, in milliseconds. It equals the longest service term.
 const ASK_EXPIRES_MAX_MS: i64 = TERM_DAYS_MAX as i64 * crate::time::DAY_MS;
 
-/// All problems of processes that would be put on what is there.
+/// Returns all problems of applying `processes` on top of the catalogue `present`.
 pub fn processes(processes: &[Arc<Process>], present: &Catalogue) -> Vec<Problem> {
     let mut find = Finder::default();
     if processes.len() > RECORDS_MAX {
@@ -317,7 +318,7 @@ pub fn processes(processes: &[Arc<Process>], present: &Catalogue) -> Vec<Problem
             if !seen.insert((&process.service, &process.module)) {
                 find.at("service", "one process for a service", shown(&process.service));
             }
-            // Of another module: those of this one are replaced.
+            // Only other modules' codes can conflict, because this module's are replaced.
             let loaded = |module: &str| {
                 processes.iter().any(|other| other.service == process.service && other.module == module)
             };

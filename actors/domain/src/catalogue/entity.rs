@@ -1,12 +1,14 @@
-//! The catalogue as an entity: one load is one command, one commit and one version.
+//! The catalogue entity. One load is one command, one commit and one version.
 //!
 //! Invariants:
-//! - every process names a service of the same catalogue; every service an authority; every loaded record satisfies [`super::check`];
-//! - a region has calendars only for years the country has one for;
-//! - the version grows by one with every load that changes anything; a load of what is already there changes
-//!   nothing, so that loading the shipped files again at every start is harmless;
-//! - `counted` is the basis that the deadlines of all open cases were last worked out by; nodes keep it;
-//! - a record is only ever put, never removed: cases begun under it need it (`active = false` stops new ones).
+//!
+//! - Every process refers to a service in the catalogue, and every service to an authority. Every record
+//!   satisfies [`super::check`].
+//! - A region has calendars only for years that have a national calendar.
+//! - The version increases by one with every load that changes anything. Loading existing records changes
+//!   nothing, so reloading the shipped files at every start is harmless.
+//! - `counted` is the deadline basis with which all open cases were last recalculated. Nodes maintain it.
+//! - Records are never removed, because existing cases need them. Setting `active = false` stops new cases.
 
 use super::{
     CATALOGUE_EMPTY_LOAD,
@@ -29,7 +31,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// What one load puts. Records the catalogue has and the load does not name stay.
+/// The records that one load adds or replaces. Records that it does not mention are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Load {
     pub authorities: Vec<Arc<Authority>>,
@@ -42,7 +44,7 @@ impl Load {
         self.authorities.is_empty() && self.services.is_empty() && self.calendars.is_empty()
     }
 
-    /// The records as parts, each kind in the order given.
+    /// Returns the records as parts, with each kind in the given order.
     fn parts(&self) -> impl Iterator<Item = Part> {
         let authorities = self.authorities.iter().cloned().map(Part::Authority);
         let services = self.services.iter().cloned().map(Part::Service);
@@ -53,25 +55,26 @@ impl Load {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Everything in the load, or nothing of it.
+    /// Loads all of the records atomically.
     Load(Load),
-    /// What modules add to services: everything, or nothing of it. Others' processes stay.
+    /// Loads modules' processes atomically. Other modules' processes are unchanged.
     LoadProcesses(Vec<Arc<Process>>),
-    /// Announces the processes of a load: refused now if the load would be; after this it will not be (`Process::claimed`).
+    /// Reserves the codes of processes about to be loaded (`Process::claimed`). It is refused if the load
+    /// would be, and guarantees that the load will then succeed.
     ClaimProcesses(Vec<Arc<Process>>),
-    /// A node has gone through all open cases: their deadlines rest on this.
+    /// A node reports that it has recalculated the deadlines of all open cases on this basis.
     DaysCounted(DaysBasis),
-    /// Defines a register, or changes it (R-C12).
+    /// Creates or changes a register's definition (R-C12).
     PutRegister(Arc<Definition>),
-    /// The region's rules for notices, in place of those before.
+    /// Replaces the region's rules for notices.
     LoadNotices(Arc<Rules>),
-    /// A module's kinds of data, in place of those it had. Other modules' stay.
+    /// Replaces one module's data kinds. Other modules' kinds are unchanged.
     LoadKinds(Arc<KindsModule>),
-    /// The region's rules for quality marks, in place of those before.
+    /// Replaces the region's rules for quality ratings.
     LoadMarks(Arc<crate::mark::Rules>),
 }
 
-// A load may be megabytes, and can wait.
+// Loads count as new work: they may be megabytes, and can wait.
 rows! { Command {
     Self::Load(_) => begins(&["/okno.v1.CatalogueService/LoadCatalogue"], KEEPERS),
     Self::LoadProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS),
@@ -85,20 +88,20 @@ rows! { Command {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
-    /// A record is there now, new or replaced. Encodes the part as it is stored, so the bytes are shared.
+    /// A record was added or replaced. The event holds the part as stored, so a commit shares their bytes.
     Put(Part),
-    /// The load is complete; always the last event of its commit.
+    /// A load is complete. This is always the last event of its commit.
     Loaded { version: u64 },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     Loaded {
-        /// The catalogue's version now.
+        /// The catalogue's version after the load.
         version: u64,
-        /// Records put by this load.
+        /// The number of records that the load added or replaced.
         changed: u32,
-        /// Records of the load that were there already.
+        /// The number of records in the load that were already present.
         unchanged: u32,
     },
     Nothing,
@@ -109,12 +112,12 @@ pub struct Root {
     pub version: u64,
     /// When the latest version was loaded.
     pub loaded_ms: i64,
-    /// Who loaded it: `kind/id`.
+    /// The principal that loaded the latest version, as `kind/id`.
     pub loaded_by: String,
 }
 
-/// Named `authority:<code>`, `service:<code>`, `calendar:<year>`, `calendar:<year>:<region>`,
-/// `process:<service>:<module>`, `register:<code>` or `counted:`.
+/// A catalogue record, stored as a part named `authority:<code>`, `service:<code>`, `calendar:<year>`,
+/// `calendar:<year>:<region>`, `process:<service>:<module>`, `register:<code>` or `counted:`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Authority(Arc<Authority>),
@@ -123,11 +126,11 @@ pub enum Part {
     Process(Arc<Process>),
     Counted(DaysBasis),
     Register(Arc<Definition>),
-    /// `notices:`.
+    /// The rules for notices, named `notices:`.
     Notices(Arc<Rules>),
-    /// `kinds:<module>`.
+    /// A module's data kinds, named `kinds:<module>`.
     Kinds(Arc<KindsModule>),
-    /// `marks:`.
+    /// The rules for quality ratings, named `marks:`.
     Marks(Arc<crate::mark::Rules>),
 }
 
@@ -147,14 +150,15 @@ impl Part {
     }
 }
 
-/// The catalogue as loaded. Records are shared, so a clone is cheap enough for speculation and for readers.
+/// The loaded catalogue. Records are reference-counted, so it is cheap to clone for speculative state and for
+/// readers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Catalogue {
     root: Root,
     authorities: BTreeMap<String, Arc<Authority>>,
     services: BTreeMap<String, Arc<Service>>,
     calendars: BTreeMap<CalendarKey, Arc<Calendar>>,
-    /// By service and module.
+    /// The processes, keyed by service and module.
     processes: BTreeMap<(String, String), Arc<Process>>,
     counted: Option<DaysBasis>,
     registers: BTreeMap<String, Arc<Definition>>,
@@ -164,7 +168,7 @@ pub struct Catalogue {
 }
 
 impl Catalogue {
-    /// A catalogue as the first load makes it; for tests and tools that work without a cluster.
+    /// Builds a catalogue from an initial load, for tests and tools that run without a cluster.
     pub fn of(load: &Load) -> Result<Self, Vec<Problem>> {
         let problems = check::load(load, &Catalogue::default());
         if !problems.is_empty() {
@@ -178,12 +182,13 @@ impl Catalogue {
         Ok(catalogue)
     }
 
-    /// Grows by one with every load that changes anything; 0: nothing was ever loaded.
+    /// Returns the version, which increases with every load that changes anything. It is 0 before the first
+    /// load.
     pub fn version(&self) -> u64 {
         self.root.version
     }
 
-    /// When the version was loaded, by replicated time, and by whom.
+    /// Returns when the current version was loaded, in replicated time, and by whom.
     pub fn loaded(&self) -> (i64, &str) {
         (self.root.loaded_ms, &self.root.loaded_by)
     }
@@ -192,7 +197,7 @@ impl Catalogue {
         self.services.get(code).map(Arc::as_ref)
     }
 
-    /// All services by code.
+    /// Returns all services, ordered by code.
     pub fn services(&self) -> impl Iterator<Item = &Service> {
         self.services.values().map(Arc::as_ref)
     }
@@ -201,23 +206,23 @@ impl Catalogue {
         self.authorities.get(code).map(Arc::as_ref)
     }
 
-    /// All authorities by code.
+    /// Returns all authorities, ordered by code.
     pub fn authorities(&self) -> impl Iterator<Item = &Authority> {
         self.authorities.values().map(Arc::as_ref)
     }
 
-    /// The calendar of a year; `region` empty: the country's.
+    /// Returns a region's calendar for a year, or the national one if `region` is empty.
     pub fn calendar(&self, year: i16, region: &str) -> Option<&Calendar> {
         let key = CalendarKey { region: region.to_owned(), year };
         self.calendars.get(&key).map(Arc::as_ref)
     }
 
-    /// All calendars: the country's by year, then the regions'.
+    /// Returns all calendars: the national ones by year, then the regional ones.
     pub fn calendars(&self) -> impl Iterator<Item = &Calendar> {
         self.calendars.values().map(Arc::as_ref)
     }
 
-    /// What modules have added to a service, module by module.
+    /// Returns the processes that modules have added to a service, ordered by module.
     pub fn processes_of(&self, service: &str) -> impl Iterator<Item = &Process> {
         let from = (service.to_owned(), String::new());
         let until = from.0.clone();
@@ -227,12 +232,12 @@ impl Catalogue {
             .map(|(_, process)| process.as_ref())
     }
 
-    /// All processes by service and module.
+    /// Returns all processes, ordered by service and module.
     pub fn processes(&self) -> impl Iterator<Item = &Process> {
         self.processes.values().map(Arc::as_ref)
     }
 
-    /// What a case of the service may or must ask for.
+    /// Returns the request groups that a case of this service may or must send.
     pub fn asks_of(&self, service: &str) -> impl Iterator<Item = &Ask> {
         self.processes_of(service).flat_map(|process| &process.asks)
     }
@@ -241,38 +246,40 @@ impl Catalogue {
         self.registers.get(code).map(Arc::as_ref)
     }
 
-    /// All registers by code.
+    /// Returns all register definitions, ordered by code.
     pub fn registers(&self) -> impl Iterator<Item = &Definition> {
         self.registers.values().map(Arc::as_ref)
     }
 
-    /// The registers in which a result of the service makes an entry.
+    /// Returns the open registers in which a result of this service creates an entry.
     pub fn fed_by(&self, service: &str) -> impl Iterator<Item = &Definition> {
         self.registers()
             .filter(move |register| !register.closed && register.services.iter().any(|one| one == service))
     }
 
-    /// What the deadlines of all open cases were last worked out by; compare [`Catalogue::days_basis`].
+    /// Returns the basis with which all open cases were last recalculated. Compare it with
+    /// [`Catalogue::days_basis`].
     pub fn days_counted(&self) -> Option<DaysBasis> {
         self.counted
     }
 
-    /// What applicants are told, and how; `None`: nothing.
+    /// Returns the rules for notifying applicants. Without them, no notices are sent.
     pub fn notice_rules(&self) -> Option<&Rules> {
         self.notices.as_deref()
     }
 
-    /// The modules that have brought kinds of data, by code.
+    /// Returns the modules that provide data kinds, ordered by code.
     pub fn kinds_modules(&self) -> impl Iterator<Item = &KindsModule> {
         self.kinds.values().map(Arc::as_ref)
     }
 
-    /// `None`: every accepted case may be rated, and marks stay in the region.
+    /// Returns the rules for quality ratings. Without them, every accepted case may be rated and ratings do
+    /// not leave the region.
     pub fn mark_rules(&self) -> Option<&crate::mark::Rules> {
         self.marks.as_deref()
     }
 
-    /// Does the region add days of its own in any year?
+    /// Returns true if the region has its own calendar for any year.
     pub(super) fn has_calendars_of(&self, region: &str) -> bool {
         let from = CalendarKey { region: region.to_owned(), year: i16::MIN };
         self.calendars.range(from..).next().is_some_and(|(key, _)| key.region == region)
@@ -336,7 +343,7 @@ impl Catalogue {
         Ok(self.put_all(processes.iter().cloned().map(Part::Process)))
     }
 
-    /// Present asks stay in force; the announced ones stand beside them.
+    /// Records the claimed request groups next to the current ones, which remain in force.
     fn decide_claim_processes(&self, processes: &[Arc<Process>]) -> Result<Decision<Self>, Refusal> {
         self.expect_processes(processes)?;
         let claims = processes.iter().map(|process| {
@@ -345,7 +352,7 @@ impl Catalogue {
             let claimed = if asks == process.asks { Vec::new() } else { process.asks.clone() };
             (present.is_some(), Process { asks, claimed, ..process.as_ref().clone() })
         });
-        // A new process without asks claims no codes.
+        // A new process without request groups claims no codes.
         let claims = claims.filter(|(present, process)| *present || !process.claimed.is_empty());
         Ok(self.put_all(claims.map(|(_, process)| Part::Process(Arc::new(process)))))
     }
@@ -400,7 +407,7 @@ impl Entity for Catalogue {
             Command::Load(load) => self.decide_load(load),
             Command::LoadProcesses(processes) => self.decide_load_processes(processes),
             Command::ClaimProcesses(processes) => self.decide_claim_processes(processes),
-            // A register has revisions of its own: the version stays that of services and calendars.
+            // Registers have their own revisions, so the catalogue's version does not change.
             Command::PutRegister(register) => {
                 let part = Part::Register(Arc::new(register.checked(self)?));
                 let events = if self.has(&part) { Vec::new() } else { vec![Event::Put(part)] };
@@ -415,7 +422,7 @@ impl Entity for Catalogue {
                 [] => Ok(self.put_all(std::iter::once(Part::Kinds(Arc::clone(module))))),
                 problems => Err(check::refusal(problems)),
             },
-            // No new version: nothing was loaded.
+            // Nothing was loaded, so the version does not change.
             Command::DaysCounted(basis) => Ok(Decision {
                 events: vec![Event::Put(Part::Counted(*basis))],
                 reply: Reply::Nothing,
@@ -506,7 +513,7 @@ impl Entity for Catalogue {
         catalogue
     }
 
-    /// None: readers hold the whole catalogue in memory.
+    /// The catalogue has no index rows, because readers hold all of it in memory.
     fn rows(&self, _part: Option<&str>) -> Vec<Row> {
         Vec::new()
     }

@@ -1,8 +1,9 @@
-//! The TOML files people edit: read, checked and turned into a [`Load`]. Pure: texts in, records or problems out.
+//! Parses and validates the catalogue's TOML files into a [`Load`]. It does no I/O: it takes texts and
+//! returns records or problems.
 //!
-//! Any file may hold `[[authority]]`, `[[service]]` and `[[calendar]]` tables; the split into files is for people.
-//! An unknown key is an error: a misspelt `delivery` must not silently mean "no delivery". The format is described
-//! in `ops/catalogue/README.md`.
+//! Any file may contain `[[authority]]`, `[[service]]` and `[[calendar]]` tables; the split into files is
+//! only for convenience. An unknown key is an error, so that a misspelt `delivery` does not silently mean "no
+//! delivery". The format is described in `ops/catalogue/README.md`.
 
 use super::{
     check::{self, Problem, shown},
@@ -20,12 +21,13 @@ use toml::de::{DeTable, DeValue};
 
 /// The only version of the file format so far; each file states it.
 pub const FORMAT: u32 = 1;
-/// Files in one load. The shipped catalogue has about twenty.
+/// The maximum number of files in one load. The shipped catalogue has about twenty.
 pub const FILES_MAX: usize = 1_000;
-/// Bytes of all files together: comments and indentation included, four times what a commit holds.
+/// The maximum total size of the files, including comments and indentation. It is four times the size of a
+/// commit.
 pub const BYTES_MAX: usize = 1 << 20;
 
-/// A file as it came: its path is used in messages only.
+/// The text of a source file. Its path is used only in messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SourceFile {
     pub path: String,
@@ -38,7 +40,7 @@ impl SourceFile {
     }
 }
 
-/// Reads and checks files that go on top of `present`: all records, or everything that is wrong.
+/// Parses and validates files to be loaded on top of `present`. Returns either all records or all problems.
 pub fn read(files: &[SourceFile], present: &Catalogue) -> Result<Load, Vec<Problem>> {
     let whole = |expected: String, found: usize| {
         vec![Problem {
@@ -63,7 +65,7 @@ pub fn read(files: &[SourceFile], present: &Catalogue) -> Result<Load, Vec<Probl
     read.finish(present)
 }
 
-/// Where a record of the load stands: which file, and its place in that file's list.
+/// The source of a record in the load: its file, and its index in that file's list.
 struct Place<'a> {
     file: &'a SourceFile,
     n: usize,
@@ -132,7 +134,7 @@ impl<'a> Read<'a> {
     }
 
     fn finish(mut self, present: &Catalogue) -> Result<Load, Vec<Problem>> {
-        // The checks number records through the whole load; people count them within a file.
+        // Validation numbers records across the whole load, but messages must number them within their file.
         for problem in check::load(&self.load, present) {
             match self.place(&problem.key) {
                 Some((file, key)) => self.problem(file, &key, problem.expected, problem.found),
@@ -177,7 +179,8 @@ fn line_at(text: &str, offset: usize) -> usize {
     text.bytes().take(offset).filter(|&byte| byte == b'\n').count() + 1
 }
 
-/// The line of a key such as `service[0].execution.days`; of the nearest table around it if the key is not there.
+/// Returns the line number of a key such as `service[0].execution.days`, or of the nearest enclosing table if
+/// the key is absent.
 pub(crate) fn line_of(text: &str, key: &str) -> Option<usize> {
     let document = DeTable::parse(text).ok()?;
     let mut span: Option<Range<usize>> = None;
@@ -203,7 +206,7 @@ pub(crate) fn line_of(text: &str, key: &str) -> Option<usize> {
     span.map(|span| line_at(text, span.start))
 }
 
-/// The key whose value stands around an offset, for errors that tell a place only.
+/// Returns the key whose value contains a byte offset, for parser errors that give only a position.
 fn key_at(text: &str, offset: usize) -> Option<String> {
     let document = DeTable::parse(text).ok()?;
     let mut path = String::new();
@@ -233,7 +236,8 @@ fn key_at(text: &str, offset: usize) -> Option<String> {
     }
 }
 
-/// Is the offset in the value? A table's own span is its header only, so its entries are asked too.
+/// Returns true if the offset is within the value. A table's own span covers only its header, so its entries
+/// are checked too.
 fn within(value: &toml::Spanned<DeValue<'_>>, offset: usize) -> bool {
     let span = value.span();
     if span.start <= offset && offset <= span.end {
@@ -494,7 +498,7 @@ impl From<ServiceV1> for Service {
             code: service.code,
             name: service.name.into(),
             authority: service.authority,
-            // A Latin letter that looks like a Russian one is that one.
+            // Convert a Latin look-alike to the Russian letter.
             group: typed::ticket(&service.group),
             active: service.active,
             execution: service.execution.into(),
@@ -546,7 +550,7 @@ struct CalendarV1 {
     year: i16,
     #[serde(default)]
     region: String,
-    /// Working days of the year, as published: compared with what the days listed give.
+    /// The published number of working days in the year. It is checked against the listed days.
     working_days: Option<u16>,
     provisional: Option<String>,
     source: SourceV1,

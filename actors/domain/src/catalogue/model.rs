@@ -1,14 +1,15 @@
-//! What the catalogue holds: authorities, services with their terms and document lists, production calendars.
+//! The catalogue's records: authorities, services with their terms and document lists, and production
+//! calendars.
 //!
-//! Every statement of law carries a [`Source`]: act, clause, the date it was checked and whether it could be
-//! verified. What could not be verified is data like any other, but says so wherever it is shown.
+//! Every statement of law has a [`Source`]: the act, the clause, when it was checked, and whether it could be
+//! verified. Unverified data is used like any other, but is flagged wherever it is displayed.
 
 use crate::since::Since;
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A text for people: Russian first, English on request.
+/// A human-readable text in Russian, the default language, and in English.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Text {
     pub ru: String,
@@ -16,7 +17,7 @@ pub struct Text {
 }
 
 impl Text {
-    /// The text in the language asked for; Russian unless English is asked for.
+    /// Returns the English text if `english` is set, and otherwise the Russian one.
     pub fn of(&self, english: bool) -> &str {
         if english { &self.en } else { &self.ru }
     }
@@ -27,7 +28,7 @@ impl Text {
 pub enum DayKind {
     /// Only working days of the production calendar count.
     Working,
-    /// Every day counts; a last day that is no working day moves to the next one (Civil Code 193).
+    /// Every day counts, but a last day that is a day off moves to the next working day (Civil Code 193).
     Calendar,
 }
 
@@ -40,7 +41,7 @@ impl DayKind {
     }
 }
 
-/// A term in days. Zero days: the day of the event itself.
+/// A term in days. A term of zero days ends on the day of the triggering event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Term {
     pub days: u16,
@@ -70,36 +71,37 @@ pub struct ServiceTerms {
     pub delivery: Term,
 }
 
-/// Where a statement comes from and how far it can be trusted.
+/// The legal source of a statement, and whether it was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Source {
-    /// Kind, number, date and title of the act.
+    /// The kind, number, date and title of the legal act.
     pub act: String,
-    /// Article, part, clause. Empty when unknown; then `verified` is false.
+    /// The article, part and clause. If unknown, it is empty and `verified` is false.
     pub clause: String,
-    /// When the record was last compared with something.
+    /// The date on which the record was last checked.
     pub checked: Date,
-    /// What it was compared with, in words.
+    /// A description of what the record was checked against.
     pub against: String,
-    /// False: the statement could not be confirmed; shown with a mark.
+    /// False if the statement could not be confirmed. It is then displayed with a flag.
     pub verified: bool,
 }
 
-/// A body of power that renders services.
+/// A government body that provides services.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authority {
     pub code: String,
     pub name: Text,
-    /// As spoken and printed: "МВД России".
+    /// The short name used in speech and print, e.g. "МВД России".
     pub short: Text,
 }
 
-/// Who may receive a service (R-C10). A representative acts for one of these and is no kind of his own.
+/// A kind of applicant who may receive a service (R-C10). A representative acts for one of these and is not a
+/// separate kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ReceiverKind {
     /// A citizen of Russia.
     Person,
-    /// A foreign citizen or a person without citizenship.
+    /// A foreign citizen or a stateless person.
     NonCitizen,
     SoleTrader,
     LegalEntity,
@@ -126,14 +128,14 @@ impl ReceiverKind {
     }
 }
 
-/// Must the document be there when the case is accepted?
+/// Specifies whether a document must be present when the case is accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum DocumentNeed {
-    /// The applicant brings it, always.
+    /// The applicant must always supply the document.
     Required,
-    /// The applicant brings it when the case calls for it; the officer decides.
+    /// The applicant must supply the document if the officer decides that the case needs it.
     WhenApplies,
-    /// The applicant may bring it; otherwise it is asked for from its authority (R-C5).
+    /// The applicant may supply the document. Otherwise it is requested from its authority (R-C5).
     Interagency,
 }
 
@@ -147,12 +149,12 @@ impl DocumentNeed {
     }
 }
 
-/// In which form a document is taken.
+/// The form in which a document must be submitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum DocumentForm {
     Original,
     Copy,
-    /// The original is shown, a copy stays.
+    /// The applicant shows the original, and the office retains a copy.
     OriginalAndCopy,
     Any,
 }
@@ -168,22 +170,22 @@ impl DocumentForm {
     }
 }
 
-/// Must the set that goes to the authority hold the document (R-C4)?
+/// Specifies whether the set sent to the authority must include a document (R-C4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum InSet {
-    /// If the applicant must bring it; otherwise it goes when the case has it.
+    /// The document is required if the applicant must supply it. Otherwise it is included if the case has it.
     #[default]
     AsNeeded,
-    /// Whoever supplies it.
+    /// The document is required, whoever supplies it.
     Required,
-    /// The same, and with its scan also when it goes on paper.
+    /// The document is required, and must have a scan even if the set is sent on paper.
     WithScan,
-    /// It is shown in the office and does not go.
+    /// The document is only shown in the office and is never sent.
     Never,
 }
 
 impl InSet {
-    /// As files write it; they leave the default out.
+    /// Returns the name used in catalogue files. It is empty for the default, which files omit.
     pub fn name(self) -> &'static str {
         match self {
             InSet::AsNeeded => "",
@@ -197,7 +199,7 @@ impl InSet {
 /// One entry of a service's document list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DocumentKind {
-    /// Unique within the service, e.g. `passport`.
+    /// The document's code, unique within the service, e.g. `passport`.
     pub code: String,
     pub name: Text,
     pub need: DocumentNeed,
@@ -206,46 +208,48 @@ pub struct DocumentKind {
     pub set: InSet,
 }
 
-/// Why a service may be suspended, with the longest time it may stand still.
+/// A reason for which a case of the service may be suspended, with its time limit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SuspensionReason {
-    /// Unique within the service.
+    /// The reason's code, unique within the service.
     pub code: String,
     pub name: Text,
-    /// The longest that a case may be suspended for it, all its suspensions together; `None`: until the cause is gone, no number in the act.
+    /// The maximum total duration of a case's suspensions for this reason. `None` if the act sets no limit,
+    /// so a suspension lasts until its cause is removed.
     pub longest: Option<Term>,
     pub source: Source,
 }
 
-/// How long an unclaimed result is kept in the office. No single norm: per service, and often not known.
+/// The term for which an uncollected result is stored in the office. There is no general rule: it is set per
+/// service, and is often unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Storage {
     pub term: Term,
     pub source: Source,
 }
 
-/// A service as rendered through an office.
+/// A public service, as provided through an office.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Service {
     pub code: String,
     pub name: Text,
-    /// Code of an [`Authority`] of the same catalogue.
+    /// The code of an [`Authority`] in the same catalogue.
     pub authority: String,
-    /// Letter of the service group on tickets: one upper-case Russian letter.
+    /// The ticket prefix of the service's group: one upper-case Russian letter.
     pub group: String,
-    /// False: rendered to the end where begun, but no new case is accepted.
+    /// If false, existing cases are completed but no new ones are accepted.
     pub active: bool,
-    /// Days of execution, as the act counts them.
+    /// The term for execution by the authority, as the legal act defines it.
     pub execution: Term,
-    /// Days of carriage between the office and the authority, counted after execution. Zero while the region's
-    /// agreement with the authority has not been entered: then `delivery_source` is not verified.
+    /// The term for delivery between the office and the authority, counted after execution. It is zero, and
+    /// `delivery_source` is unverified, until the region's agreement with the authority is entered.
     pub delivery: Term,
-    /// Of the execution term.
+    /// The legal source of the execution term.
     pub source: Source,
-    /// Of the delivery term.
+    /// The legal source of the delivery term.
     pub delivery_source: Source,
     pub receivers: Vec<ReceiverKind>,
-    /// May someone with a power of attorney (or a legal representative) ask for it?
+    /// True if a legal representative or a holder of a power of attorney may apply.
     pub representative: bool,
     pub documents: Vec<DocumentKind>,
     pub documents_source: Source,
@@ -258,8 +262,8 @@ impl Service {
         ServiceTerms { execution: self.execution, delivery: self.delivery }
     }
 
-    /// Is what the deadline rests on confirmed? If not, whoever shows a deadline shows that too. A delivery of no
-    /// days claims nothing and needs no confirmation.
+    /// Returns true if the sources of the deadline are verified. If not, the deadline must be displayed with
+    /// a flag. A zero-day delivery term needs no verification.
     pub fn term_verified(&self) -> bool {
         self.source.verified && (self.delivery.days == 0 || self.delivery_source.verified)
     }
@@ -276,45 +280,47 @@ impl Service {
         self.receivers.contains(&kind)
     }
 
-    /// Required documents whose code is not among those present.
+    /// Returns the required documents whose codes are not in `present`.
     pub fn missing_documents<'a>(&'a self, present: &'a [&str]) -> impl Iterator<Item = &'a DocumentKind> {
         self.documents.iter().filter(|document| {
             document.need == DocumentNeed::Required && !present.contains(&document.code.as_str())
         })
     }
 
-    /// Documents that may be asked for from their authorities instead of the applicant (R-C5).
+    /// Returns the documents that may be requested from their authorities instead of from the applicant
+    /// (R-C5).
     pub fn interagency_documents(&self) -> impl Iterator<Item = &DocumentKind> {
         self.documents.iter().filter(|document| document.need == DocumentNeed::Interagency)
     }
 }
 
-/// A public holiday: no working day whatever the weekday.
+/// A public holiday, which is a day off regardless of the weekday.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holiday {
     pub date: Date,
     pub name: String,
 }
 
-/// A day off moved from one day to another: `to` is off; `from` works, unless it is a holiday itself.
+/// A transferred day off: `to` becomes a day off, and `from` becomes a working day unless it is a holiday.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct MovedDay {
     pub from: Date,
     pub to: Date,
 }
 
-/// The production calendar of one year: of the country (`region` empty), or what a region adds to it.
+/// The production calendar of one year: either the national one (`region` is empty) or a region's additions
+/// to it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Calendar {
     pub year: i16,
-    /// Code of the subject of the federation, or empty for the whole country.
+    /// The code of the federal subject, or empty for the whole country.
     pub region: String,
     pub holidays: Vec<Holiday>,
     pub moved: Vec<MovedDay>,
-    /// Working days shorter by an hour (Labour Code 95). They count as working days.
+    /// The working days that are one hour shorter (Labour Code 95). They count as working days.
     pub short: Vec<Date>,
     pub source: Source,
-    /// Why the calendar is not final yet; every deadline that rests on it carries this text.
+    /// The reason the calendar is not final yet, if it is not. Every deadline based on it carries this text.
     pub provisional: Option<String>,
 }
 
@@ -324,7 +330,7 @@ impl Calendar {
     }
 }
 
-/// Names a calendar: the country's sorts before the regions'.
+/// Identifies a calendar. National calendars sort before regional ones.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CalendarKey {
     pub region: String,

@@ -1,24 +1,25 @@
-//! Processes: which step of a service asks which channels, and how (R-C11, R-I4). A module brings its channel's settings
-//! and its processes; nothing else of the system changes for it.
+//! Processes, which define the request groups that a service's cases send to channels (R-C11, R-I4). An
+//! integration module consists of its channel's settings and its processes, and needs no other change to the
+//! system.
 
 use super::model::Text;
 use serde::{Deserialize, Serialize};
 
-/// Requests of one ask.
+/// The maximum number of requests in a group.
 pub const REQUESTS_MAX: usize = 16;
-/// Requests of an ask that waits for any, each sent after the one before. Each refusal leads to the next request by
-/// two messages, with no call between them: the whole chain must stay within the bound on messages that lead to one
-/// another (`HOPS_MAX` of the runtime), with room for one that began as a request within a request.
+/// The maximum number of requests in a sequential group that waits for any answer. Each refusal triggers the
+/// next request through two messages, with no client call in between. The whole chain must stay within the
+/// runtime's `HOPS_MAX`, leaving room for a chain that began as a subrequest.
 pub const IN_TURN_MAX: usize = 7;
-/// Asks of one process.
+/// The maximum number of request groups in a process.
 pub const ASKS_MAX: usize = 32;
 
-/// Which answers an ask waits for.
+/// Specifies which answers a request group waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Wait {
-    /// All of them must be answered.
+    /// Every request must be answered.
     All,
-    /// One is enough; the others are withdrawn.
+    /// One answer is enough. The other requests are then withdrawn.
     Any,
 }
 
@@ -31,12 +32,12 @@ impl Wait {
     }
 }
 
-/// How the requests of an ask leave (R-I1).
+/// The order in which a group's requests are sent (R-I1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AskOrder {
-    /// At once.
+    /// All requests are sent at once.
     Parallel,
-    /// Each when the one before has been answered.
+    /// Each request is sent when the previous one has been answered.
     Sequential,
 }
 
@@ -49,40 +50,41 @@ impl AskOrder {
     }
 }
 
-/// One request of an ask.
+/// The definition of one request in a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AskRequest {
-    /// Code of the channel.
+    /// The code of the target channel.
     pub channel: String,
-    /// What is asked there, in a word its connector knows.
+    /// The kind of request, as a code that the channel's connector understands.
     pub kind: String,
 }
 
-/// A thing that a case of the service may or must ask for.
+/// The definition of a group of outbound requests that a case of the service may or must send.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ask {
-    /// Unique within the service, over all modules.
+    /// The group's code, unique within the service across all modules.
     pub code: String,
     pub title: Text,
     pub requests: Vec<AskRequest>,
     pub wait: Wait,
     pub order: AskOrder,
-    /// The case goes nowhere while it is open.
+    /// If true, the case cannot advance while the group is open.
     pub blocking: bool,
-    /// The case does not go to the authority before it has succeeded.
+    /// If true, the case cannot go to the authority until the group has succeeded.
     pub mandatory: bool,
-    /// How long an answer is of use, milliseconds; `None`: as the channel's settings say.
+    /// How long an answer is useful, in milliseconds. If `None`, the channel's setting applies.
     pub expires_ms: Option<i64>,
 }
 
-/// What a module adds to a service.
+/// The request groups that a module adds to a service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Process {
-    /// Code of the module: that of its channel.
+    /// The module's code, which is also its channel's code.
     pub module: String,
     pub service: String,
     pub asks: Vec<Ask>,
-    /// The asks that an installation under way will put in their place. Their codes are taken already, so that the
-    /// installation can be finished. A claim stays until the module is installed again; claimed asks cannot be asked.
+    /// The groups that will replace `asks` when an installation in progress completes. Their codes are
+    /// reserved so that it can complete, but they cannot be sent yet. A claim remains until the module is
+    /// installed again.
     pub claimed: Vec<Ask>,
 }

@@ -1,5 +1,6 @@
-//! A round of the timer: notices are made of what is true now, those that are not are dropped, the others leave unless it
-//! is night, and bodies go after their year. Each round works out when the next is due.
+//! A notice round, which runs when a case's notice timer fires. It creates notices for the occasions that
+//! apply, drops outdated ones, sends the rest outside quiet hours, and deletes bodies after their retention
+//! year. Each round calculates when the next is due.
 
 use super::{Fate, NOTICES_MAX, Needless, Notice, Noticed, news::News, wake};
 use crate::{
@@ -13,11 +14,12 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Orders are numbered from here on among the bodies of a case; those of asks have the numbers of their requests.
+/// The base number of notice orders among a case's bodies. Lower numbers belong to the bodies of interagency
+/// requests.
 const FIRST_ORDER: u64 = 1 << 32;
-/// A case's number comes from its office's queue, in a moment as a rule. A notice waits so long for it.
+/// How long a notice waits for the case number, which usually arrives from the office's queue at once.
 const NUMBER_WAIT_MS: i64 = MINUTE_MS;
-/// What one round forgets: each notice may name some dozens of bodies.
+/// The number of notices whose bodies one round deletes. Each may refer to a few dozen bodies.
 const SWEEP_NOTICES: usize = 8;
 const SWEEP_PAUSE_MS: i64 = 1_000;
 
@@ -68,7 +70,8 @@ impl Round<'_> {
         self.noticed.notices.push(Arc::new(Notice { fate, since_ms: self.now_ms, ..notice }));
     }
 
-    /// Brings the notices of one way into line with what is true and chosen. `last`: the last number given.
+    /// Reconciles the notices of one method with the case's state and the applicant's choice. `last` is the
+    /// last notice number assigned.
     fn tell(&mut self, way: Way, rules: &Rules, last: &mut u32) {
         let (case, now_ms) = (self.case, self.now_ms);
         let Some(choice) = case.choice() else { return };
@@ -101,7 +104,8 @@ impl Round<'_> {
         }
 
         let (Some(News { occasion, about, since_ms }), Some(to)) = (latest, to) else { return };
-        // A region that begins to tell does not tell what happened weeks ago. An address just given learns how things stand.
+        // A region that enables notices must not report what happened weeks ago, but a newly given address
+        // does get the current status.
         let fresh = now_ms < since_ms.max(choice.at_ms) + i64::from(rules.try_days) * DAY_MS;
         if told || !fresh || *last >= NOTICES_MAX {
             return;
@@ -142,7 +146,7 @@ impl Round<'_> {
         }
     }
 
-    /// Hands a notice that is true to its channel, or lets it wait.
+    /// Sends a notice that still applies to its channel, or schedules it for later.
     fn send(&mut self, mut notice: Notice, rules: &Rules, new: bool) {
         let Some((route, template)) = rules.of(notice.occasion, notice.way) else { return };
         let (root, now_ms, offset) = (&self.case.root, self.now_ms, self.place.office.utc_offset_minutes);
@@ -160,7 +164,7 @@ impl Round<'_> {
             }
             return;
         }
-        // On another day it is the same message: whoever has had it knows it again.
+        // A retry on another day reuses the same order, so a receiver can recognise the duplicate.
         let body = notice.order.clone().unwrap_or_else(|| {
             let order = Order {
                 to: &notice.to,
@@ -197,7 +201,8 @@ impl Round<'_> {
         self.put(notice, Fate::Sending);
     }
 
-    /// The year is over (R-I2): the case deletes its orders, channels what came back.
+    /// Deletes bodies after the retention year (R-I2). The case deletes its orders and asks the channels to
+    /// delete the responses.
     fn forget(&mut self) {
         let Some(ended_ms) = self.case.ended_ms() else { return };
         let changed = |notice: &Notice| self.noticed.notices.iter().any(|one| one.number == notice.number);
@@ -210,7 +215,7 @@ impl Round<'_> {
         if self.now_ms < over_ms {
             return self.again(over_ms);
         }
-        // One that is open leads to another round when it ends.
+        // Skip open notices. Each triggers another round when it finishes.
         kept.retain(|notice| !notice.fate.is_open() && !changed(notice));
         if kept.len() > SWEEP_NOTICES {
             kept.truncate(SWEEP_NOTICES);
