@@ -1,5 +1,6 @@
-//! The file of a module (R-I4): its channel's settings, and what it adds to services. Pure: text in, settings or problems
-//! out. The format is described in `docs/client-developer/channels.md`; an unknown key is an error.
+//! Parses a module file (R-I4), which holds a channel's settings and the processes that it adds to services.
+//! It does no I/O: it takes text and returns settings or problems. The format is described in
+//! `docs/client-developer/channels.md`. An unknown key is an error.
 
 use super::settings::{BreakerSettings, Inbound, Order, Rate, Retry, Settings, is_code};
 use crate::{
@@ -15,29 +16,30 @@ use std::sync::Arc;
 
 /// The only version of the file format so far; each file states it.
 pub const FORMAT: u32 = 1;
-/// Bytes of a file: comments included, several times what it can say.
+/// The maximum size of a module file, including comments. It is several times what the content can need.
 pub const BYTES_MAX: usize = 256 * 1024;
 
-/// A module, ready to install: `Configure` for the channel, `LoadProcesses` for the catalogue.
+/// A parsed module. It is installed with `Configure` on the channel and `LoadProcesses` on the catalogue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Module {
-    /// Of its channel: `channel/<code>`.
+    /// The code of the module's channel, as in `channel/<code>`.
     pub code: String,
     pub settings: Settings,
-    /// Checked against the catalogue when they are loaded.
+    /// The module's processes. They are validated against the catalogue when loaded.
     pub processes: Vec<Arc<Process>>,
 }
 
-/// All that a module's file holds: a channel, kinds of data for one (`docs/administrator/requests.md`), or both.
+/// The full contents of a module file: a channel, data kinds for a channel
+/// (`docs/administrator/requests.md`), or both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Contents {
     pub channel: Option<Module>,
-    /// Checked against the other modules when they are loaded.
+    /// The module's data kinds. They are validated against other modules when loaded.
     pub kinds: Option<Arc<KindsModule>>,
     pub feeds: Vec<(feed::Source, feed::Settings)>,
 }
 
-/// The channel of a file that must have one.
+/// Parses a module file that must define a channel.
 pub fn read(file: &SourceFile) -> Result<Module, Vec<Problem>> {
     read_all(file)?.channel.ok_or_else(|| vec![missing(file, "channel")])
 }
@@ -47,7 +49,7 @@ fn missing(file: &SourceFile, key: &str) -> Problem {
     Problem { file: file.path.clone(), line: None, key, expected, found: "none".to_owned() }
 }
 
-/// Reads and checks a module's file: all of it, or everything that is wrong.
+/// Parses and validates a module file. Returns either its contents or all problems.
 pub fn read_all(file: &SourceFile) -> Result<Contents, Vec<Problem>> {
     let problem = |key: &str, expected: String, found: String| Problem {
         file: file.path.clone(),
@@ -106,7 +108,7 @@ pub fn read_all(file: &SourceFile) -> Result<Contents, Vec<Problem>> {
     Ok(Contents { channel: Some(Module { processes: processes.collect(), code, settings }), kinds, feeds })
 }
 
-/// The channel's part of a file as it would have to be written to give these settings.
+/// Renders these settings as the channel section of a module file.
 pub fn write(code: &str, settings: &Settings) -> String {
     use std::fmt::Write;
     let text = |text: &str| toml::Value::from(text).to_string();
@@ -122,7 +124,7 @@ pub fn write(code: &str, settings: &Settings) -> String {
         settings.parallel,
         settings.depth,
     );
-    // A string takes whatever is written to it.
+    // Writing to a String cannot fail.
     if let Some(expires_ms) = settings.expires_ms {
         let _ = writeln!(out, "expires_ms = {expires_ms}");
     }
@@ -161,7 +163,7 @@ struct FileV1 {
     kind: Vec<kinds::files::KindV1>,
     #[serde(default)]
     feed: Vec<feed::files::FeedV1>,
-    /// The connector reads the same file.
+    /// The section for the connector, which reads the same file. It is ignored here.
     #[serde(rename = "connector")]
     _connector: Option<IgnoredAny>,
 }
@@ -217,7 +219,7 @@ struct RetryV1 {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct BreakerV1 {
-    /// 0: there is no breaker.
+    /// The failure threshold, or 0 to disable the circuit breaker.
     failures: Option<u32>,
     open_ms: Option<u32>,
     open_max_ms: Option<u32>,

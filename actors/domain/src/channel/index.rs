@@ -1,14 +1,16 @@
-//! What follows from the messages and letters of a channel, so that a call among a hundred thousand looks at few:
-//! lanes, heads, what is due when.
+//! In-memory indexes derived from a channel's messages, so that a call examines only a few of up to a hundred
+//! thousand.
 //!
-//! A *lane* is a run of messages of which only the first may be out: the key's in a channel ordered by key, the whole
-//! backlog in a strict one. A message without a lane is the head of its own. Dead letters stand in no lane.
+//! A *lane* is a sequence of messages of which only the first, its *head*, may be dispatched. A channel
+//! ordered by key has one lane per key, and a strict channel has a single lane. A message without a lane
+//! counts as a head. Dead letters are in no lane.
 //!
 //! Invariants:
-//! - `ready` and `delayed` hold exactly the heads in these states;
-//! - `expiring` holds exactly the messages that may expire now ([`Outgoing::may_expire`]);
-//! - `ages` holds exactly the messages that are neither dead nor awaited;
-//! - `letters_due` holds exactly the letters that will be forgotten, at the moment they are.
+//!
+//! - `ready` and `delayed` hold exactly the heads in those states.
+//! - `expiring` holds exactly the messages that can currently expire ([`Outgoing::may_expire`]).
+//! - `ages` holds exactly the messages that are neither dead nor awaiting an answer.
+//! - `letters_due` holds exactly the inbound messages that will be removed, with the time of removal.
 
 use super::{
     settings::{Order, Settings},
@@ -25,7 +27,7 @@ pub(super) type Messages = BTreeMap<u64, Arc<Outgoing>>;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Index {
     pub order: Order,
-    /// How long ids of letters are remembered.
+    /// How long the ids of inbound messages are remembered.
     pub remember_ms: i64,
     pub by_id: BTreeMap<String, u64>,
     pub lanes: BTreeMap<String, BTreeSet<u64>>,
@@ -34,11 +36,12 @@ pub(super) struct Index {
     pub out: BTreeSet<u64>,
     pub asking: BTreeSet<u64>,
     pub awaiting: BTreeSet<u64>,
-    /// Messages by their outside ids.
+    /// Maps an external id to its message's sequence.
     pub named: BTreeMap<String, u64>,
-    /// By the time of burial.
+    /// The dead letters, ordered by when they were dead-lettered.
     pub dead: BTreeSet<(i64, u64)>,
-    /// Those that are not dead, by when they came: a redriven one is older than its place says.
+    /// The messages that are neither dead nor awaiting an answer, by acceptance time. A redriven message is
+    /// older than its sequence suggests.
     pub ages: BTreeSet<(i64, u64)>,
     pub expiring: BTreeSet<(i64, u64)>,
     pub outside: BTreeMap<String, u64>,
@@ -47,7 +50,7 @@ pub(super) struct Index {
 }
 
 impl Index {
-    /// The index of these messages and letters under these settings.
+    /// Builds the index of these outgoing and inbound messages under these settings.
     pub fn of(settings: Option<&Settings>, messages: &Messages, letters: &BTreeMap<u64, Arc<Inbox>>) -> Self {
         let mut index = Self {
             order: settings.map_or(Order::Free, |settings| settings.order),
@@ -63,7 +66,7 @@ impl Index {
         index
     }
 
-    /// The lane a message stands in.
+    /// Returns the message's lane, if it is in one.
     pub fn lane<'a>(&self, message: &'a Outgoing) -> Option<&'a str> {
         match (self.order, &message.state) {
             (_, MessageState::Dead { .. }) | (Order::Free, _) => None,
@@ -72,7 +75,7 @@ impl Index {
         }
     }
 
-    /// Takes in a message that stands in `messages`.
+    /// Indexes a message that is already in `messages`.
     pub fn insert(&mut self, messages: &Messages, message: &Outgoing) {
         let sequence = message.sequence;
         self.by_id.insert(message.id.clone(), sequence);
@@ -114,7 +117,7 @@ impl Index {
         }
     }
 
-    /// Forgets a message as it was; `messages` holds the others.
+    /// Removes a message, given in its indexed state. `messages` holds the remaining ones.
     pub fn remove(&mut self, messages: &Messages, message: &Outgoing) {
         let sequence = message.sequence;
         self.by_id.remove(&message.id);
@@ -185,8 +188,8 @@ impl Index {
         }
     }
 
-    /// When a letter is forgotten. A dropped one belongs to no case whose result could be handed over, and is kept a
-    /// calendar year from when it was dropped (R-I2).
+    /// Returns when an inbound message is removed. A dropped one has no case to determine its retention, so
+    /// it is retained for a calendar year after it was dropped (R-I2).
     pub fn letter_due(&self, letter: &Inbox) -> Option<i64> {
         let remembered = letter.received_ms.saturating_add(self.remember_ms);
         match &letter.state {
@@ -196,7 +199,7 @@ impl Index {
         }
     }
 
-    /// When the next message expires or letter is forgotten.
+    /// Returns the earliest time at which an outgoing message expires or an inbound one is removed.
     pub fn next_due(&self) -> Option<i64> {
         let message = self.expiring.first().map(|(at, _)| *at);
         let letter = self.letters_due.first().map(|(at, _)| *at);

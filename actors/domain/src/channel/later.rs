@@ -1,10 +1,12 @@
-//! Outside systems that answer later (R-I1): a message gets an outside id before it is sent, waits without a slot or a lease,
-//! and is ended by whichever connector finds its answer.
+//! Decisions for external systems that answer asynchronously (R-I1). A message gets an external id before it
+//! is sent, then waits without a slot or lease. Whichever connector finds its answer ends it.
 //!
 //! Invariants:
-//! - an outside id belongs to one message, of the backlog or remembered;
-//! - an answer with a body is kept by its message or as a letter, unless it has come before;
-//! - the channel holds the files of a message until its end, and those of a letter until a case has it or it is forgotten.
+//!
+//! - An external id belongs to one message, either in the backlog or remembered after it ended.
+//! - An answer with a body is stored with its message or as an inbound message, unless it is a duplicate.
+//! - The channel holds a message's files until the message ends, and an inbound message's files until a case
+//!   accepts it or it is removed.
 
 use super::{
     Channel, Event, LetterState, MessageState, Move, NewLetter, Outgoing, PROGRESS_MAX, RECEIVED_MAX, Reply,
@@ -27,13 +29,14 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Remembered messages that go when one comes: more than one, so that what is old goes in the end.
+/// The maximum number of remembered messages evicted when one is added. It exceeds one so that old entries
+/// eventually drain.
 const FORGET_MAX: usize = 2;
-/// What a result takes in the reply.
+/// The bytes reserved for one result in the reply.
 const RESULT_BYTES: usize = 320;
 
 impl Channel {
-    /// A note that is refused hinders no other.
+    /// Decides a connector's notes. Refusing one does not affect the others.
     pub(super) fn note(&self, notes: &[Note], context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let mut turn = Turn::begin(self, context)?;
         if notes.is_empty() {
@@ -54,7 +57,7 @@ fn expect_id(field: &str, id: &str, most: usize) -> Result<(), Refusal> {
     expect_line(field, id, most)
 }
 
-/// By which an answer is known again.
+/// Returns the fingerprint of an answer id, used to detect duplicates.
 fn mark(answer_id: &str) -> u64 {
     let digest = sha256(answer_id.as_bytes());
     u64::from_be_bytes(std::array::from_fn(|at| digest[at]))
@@ -83,7 +86,8 @@ impl Turn<'_> {
                     None
                 };
                 let duplicate = self.knows_letter(&letter.outside_id);
-                // What needs no person must leave room for what does.
+                // Messages that need no person may use only half of the capacity, to leave room for those
+                // that do.
                 let have = self.channel.letters.len() + self.recent.letters.len();
                 let half = usize::try_from(self.settings.inbound.depth / 2).unwrap_or(usize::MAX);
                 if !duplicate && matches!(state, Some(LetterState::Dropped { .. })) && have >= half {
@@ -168,7 +172,8 @@ impl Turn<'_> {
         Ok(Noted::default())
     }
 
-    /// What was sent is not sent again, and is kept like what came with a failed attempt.
+    /// Retires the message's current external id, so its body is not sent again. That body is retained like
+    /// the response to a failed attempt.
     fn spend_id(&mut self, message: &mut Outgoing) {
         let Some(left) = message.outside.left.take() else { return };
         if message.received.len() >= RECEIVED_MAX
@@ -179,7 +184,7 @@ impl Turn<'_> {
         message.received.push(left);
     }
 
-    /// The message names these files, too. When it has too many the oldest go.
+    /// Adds files to the message, releasing the oldest if it has too many.
     fn gather(&mut self, message: &mut Outgoing, files: &[FileId]) {
         let own = &mut message.outside.files;
         for file in files {
@@ -194,7 +199,7 @@ impl Turn<'_> {
         }
     }
 
-    /// The outside system has taken the message.
+    /// Records that the external system accepted the message, which now awaits its answer.
     pub(super) fn wait(&mut self, message: &Outgoing) -> Result<(), Refusal> {
         if message.outside.current().is_none() {
             return Err(refuse(FIELD_INVALID).with("awaited", "only with an outside id"));
@@ -261,7 +266,8 @@ impl Turn<'_> {
         if found.duplicate {
             return Ok(found);
         }
-        // Those asked on its account must answer first; what comes meanwhile goes to the case.
+        // A message with open subrequests must wait for them, so an answer that arrives meanwhile goes to the
+        // case.
         match self.named(&came.outside_id).filter(|message| message.state != MessageState::Asking) {
             Some(message) => self.answered(&message, came)?,
             None => self.late(came, &found)?,
@@ -269,7 +275,7 @@ impl Turn<'_> {
         Ok(found)
     }
 
-    /// Nothing waits for the answer.
+    /// Handles an answer that no message is waiting for. If it has a body, it becomes an inbound message.
     fn late(&mut self, came: &Came, found: &Noted) -> Result<(), Refusal> {
         let Some(body) = came.body.clone() else { return Ok(()) };
         let case = self.past(&came.outside_id).map(|past| past.case.clone());
@@ -295,7 +301,7 @@ impl Turn<'_> {
             message.outside.heard.remove(0);
         }
         message.outside.heard.push(mark(&came.answer_id));
-        // That an earlier try came to nothing says nothing of the newest.
+        // The failure of an earlier attempt says nothing about the latest one, so it counts only as progress.
         let current = message.outside.current() == Some(came.outside_id.as_str());
         let effect = if current || came.effect == Effect::Complete { came.effect } else { Effect::Progress };
         if matches!(effect, Effect::Complete | Effect::Reject) {
@@ -335,7 +341,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// The message ends: its outside ids stay known.
+    /// Remembers the external ids of a message that has ended.
     pub(super) fn remember(&mut self, message: &Outgoing) {
         if message.outside.ids.is_empty() {
             return;
@@ -358,7 +364,7 @@ impl Turn<'_> {
         let gone = oldest.take_while(|(place, old)| *place < over || old.ended_ms < since_ms);
         let forgotten: Vec<u64> = gone.map(|(_, old)| old.number).collect();
         recent.forgotten += forgotten.len();
-        // In the event and in the part.
+        // The data is stored twice: in the event and in the part.
         self.spend(FRAME_BYTES + 2 * (message.id.len() + message.kind.len()) + message.outside.weight());
         self.events.push(Event::Remembered { past, forgotten });
     }

@@ -1,4 +1,5 @@
-//! Letters from outside: known by their outside id, routed to a case, or parked for a person.
+//! Inbound messages from the external system. They are deduplicated by external id, then routed to a case or
+//! parked for a person.
 
 use super::{
     Channel, Inbox, LetterState, NewLetter, Received, Reply,
@@ -18,13 +19,15 @@ use crate::{
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// What a letter may take in a commit beside its body: three times its lines, whose characters have up to four bytes.
+/// An upper bound on an inbound message's size in a commit, excluding its body: three copies of its text
+/// fields at up to four bytes per character.
 const LETTER_BYTES: usize = 12 * 1024;
-/// Characters of the id of a case, or of a message id.
+/// The maximum length of the case id or message id that an inbound message refers to, in characters.
 const ABOUT_MAX: usize = 128;
 
 impl Channel {
-    /// Letters that a connector brings. A refused one hinders no other; if it came alone, the call is refused.
+    /// Decides the inbound messages that a connector submits. Refusing one does not affect the others; if it
+    /// is the only one, the call is refused.
     pub(super) fn receive_letters(
         &self,
         letters: &[NewLetter],
@@ -51,7 +54,8 @@ impl Channel {
         Ok(turn.finish(Reply::Received { results }))
     }
 
-    /// Its number, and whether it was here before. With `state` it goes to no case.
+    /// Accepts one inbound message. Returns its number and whether it is a duplicate. If `state` is given,
+    /// the message gets that state instead of being routed.
     pub(super) fn take_in(
         &self,
         new: &NewLetter,
@@ -106,7 +110,7 @@ impl Channel {
         Ok((turn.put_letter(letter).number, false))
     }
 
-    /// A person has found out which case it belongs to.
+    /// Routes a parked inbound message to the case that a person has identified.
     pub(super) fn assign_letter(
         &self,
         number: u64,
@@ -154,7 +158,7 @@ impl Channel {
     }
 }
 
-/// On its way to the case it names.
+/// Sends an inbound message to its case, if it is in the routing state.
 fn send(turn: &mut Turn<'_>, letter: &Inbox) {
     let LetterState::Routing { case } = &letter.state else { return };
     let told = Letter {
@@ -170,7 +174,7 @@ fn send(turn: &mut Turn<'_>, letter: &Inbox) {
     turn.tell(case, Message::ChannelLetter(Box::new(told)));
 }
 
-/// May a case have this id? Cases are named by UUIDs.
+/// Returns true if `id` has the form of a case id, a hyphenated UUID.
 pub(super) fn is_case(id: &str) -> bool {
     uuid::Uuid::try_parse(id).is_ok_and(|uuid| uuid.hyphenated().to_string() == id)
 }

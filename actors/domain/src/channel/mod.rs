@@ -1,19 +1,25 @@
-//! An integration channel (R-I1, R-I4, R-I18): the backlog of messages for one outside system, the connectors that work
-//! on it, and the letters that come from there. One entity per integration: `channel/<code>`.
+//! An integration channel (R-I1, R-I4, R-I18): the backlog of outgoing messages for one external system,
+//! their deliveries to connectors, and the inbound messages from that system. Each integration is an entity
+//! `channel/<code>`.
 //!
-//! - [`types`]: commands, events, state · [`settings`]: policies · [`files`]: the module's file · `index`: what follows
-//! - `turn`: one decision at work · `work`: connectors · `requests`: cases and other channels · `letters`: from outside ·
-//!   `steer`: operators and the alarm · `policy`: pace, back-off, breaker
-//! - [`notes`], `later`: outside systems that answer later
+//! - [`types`]: commands, events and state. [`settings`]: policies. [`files`]: the module file. `index`:
+//!   derived indexes.
+//! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
+//! - `letters`: inbound messages. `steer`: operator commands and the timer. `policy`: rate limit, back-off
+//!   and circuit breaker.
+//! - [`notes`], `later`: external systems that answer asynchronously.
 //!
 //! Invariants:
-//! - every request taken is answered exactly once, and is in the backlog until then (`messages`);
-//! - a verdict counts only with the token of the message's newest delivery, from the connector that got it; an answer
-//!   that names an outside id needs none;
-//! - of a lane only the first message is out (`index`), and never more than the settings allow;
-//! - tokens, sequences and numbers of bodies and letters only grow;
-//! - bodies are neither in the state nor in events: they lie in rows, by number (`crate::entity::Kept`);
-//! - the alarm, the only timer, is set no later than the first message to expire and the first letter to forget.
+//!
+//! - Every accepted request is answered exactly once, and stays in the backlog (`messages`) until then.
+//! - A verdict is accepted only with the token of the message's latest delivery, from the connector that
+//!   received it. An answer identified by an external id needs no token.
+//! - Only the first message of a lane is dispatched (`index`), and no more messages are dispatched at once
+//!   than the settings allow.
+//! - Tokens, sequences, body numbers and inbound message numbers only grow.
+//! - Bodies are stored in rows by number (`crate::entity::Kept`), never in the state or in events.
+//! - The only timer is due no later than the first expiry of a message or the first removal of an inbound
+//!   message.
 
 pub mod files;
 mod index;
@@ -53,19 +59,19 @@ use std::{collections::BTreeMap, sync::Arc};
 pub struct Channel {
     id: String,
     root: Root,
-    /// `None`: never configured, which is not to exist.
+    /// The settings, or `None` if the channel was never configured and so does not exist.
     settings: Option<Arc<Settings>>,
-    /// By sequence.
+    /// The backlog, keyed by sequence.
     messages: Messages,
-    /// By number.
+    /// The inbound messages, keyed by number.
     letters: BTreeMap<u64, Arc<Inbox>>,
     pasts: Pasts,
-    /// Follows from the others.
+    /// Indexes derived from the other fields.
     index: Index,
 }
 
 impl Channel {
-    /// Everything but the parts.
+    /// Returns the root: the channel's state without its parts.
     pub fn head(&self) -> &Root {
         &self.root
     }
@@ -74,22 +80,22 @@ impl Channel {
         self.settings.as_deref()
     }
 
-    /// The backlog in its order, dead letters included.
+    /// Returns the backlog in sequence order, including dead letters.
     pub fn messages(&self) -> impl Iterator<Item = &Outgoing> {
         self.messages.values().map(Arc::as_ref)
     }
 
-    /// A message of the backlog by our message id.
+    /// Looks up a backlog message by our message id.
     pub fn message(&self, id: &str) -> Option<&Outgoing> {
         self.index.by_id.get(id).and_then(|sequence| self.messages.get(sequence)).map(Arc::as_ref)
     }
 
-    /// Letters that wait for a person, are on their way, or are remembered.
+    /// Returns the inbound messages that are parked, being routed, or remembered for deduplication.
     pub fn letters(&self) -> impl Iterator<Item = &Inbox> {
         self.letters.values().map(Arc::as_ref)
     }
 
-    /// Dead letters, the oldest first.
+    /// Returns the dead letters, oldest first.
     pub fn dead(&self) -> impl Iterator<Item = &Outgoing> {
         self.index.dead.iter().filter_map(|(_, sequence)| self.messages.get(sequence)).map(Arc::as_ref)
     }
@@ -143,7 +149,7 @@ impl Channel {
         self.letters.insert(letter.number, Arc::clone(letter));
     }
 
-    /// A body kept here has taken its number.
+    /// Advances the last body number past `body`, if this channel stores it.
     fn count_body(&mut self, body: &BodyRef) {
         if body.holder.kind == Kind::Channel && body.holder.id == self.id {
             self.root.last_body = self.root.last_body.max(body.number);
@@ -155,12 +161,12 @@ impl Channel {
     }
 }
 
-/// The part that keeps a message. Twenty digits hold every number, and order like it.
+/// Returns the name of a backlog message's part. Twenty digits fit any `u64` and sort in numeric order.
 pub fn message_part(sequence: u64) -> PartName {
     format!("message:{sequence:020}")
 }
 
-/// The part that keeps a letter.
+/// Returns the name of an inbound message's part.
 pub fn letter_part(number: u64) -> PartName {
     format!("letter:{number:020}")
 }
@@ -358,7 +364,8 @@ impl Entity for Channel {
         row.into_iter().collect()
     }
 
-    /// The bodies a call brought, under the numbers that its events give them; they know each other by their SHA-256.
+    /// Returns the bodies to write and delete. A call's bodies are matched by SHA-256 to the numbers that its
+    /// events assign.
     fn kept<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<Kept<'a>> {
         let brought: Vec<&'a Content> = match input {
             Input::Command(Command::Exchange { verdicts, .. }) => {

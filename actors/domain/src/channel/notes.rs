@@ -1,4 +1,5 @@
-//! What a channel is told, and keeps, of an outside system that answers later and by a queue. The decisions are in `later`.
+//! The connector notes and stored state for an external system that answers asynchronously through a queue.
+//! The decisions are in `later`.
 
 use super::{NewLetter, Token};
 use crate::{
@@ -8,19 +9,20 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Outside ids by which one message is known: its first and its newest.
+/// The maximum number of external ids retained per message: its first and its most recent ones.
 pub const IDS_MAX: usize = 4;
-/// Answers to one message that are known again when they are repeated.
+/// The number of answers per message that are remembered to detect duplicates.
 pub const HEARD_MAX: usize = 16;
-/// Ended messages whose outside ids are remembered: a busy day's. An answer to an older one is parked.
+/// The number of ended messages whose external ids are remembered, about a busy day's worth. An answer to an
+/// older one is parked.
 pub const PASTS_MAX: usize = 100_000;
-/// The longest right to poll.
+/// The maximum duration of a polling lease.
 pub const POLL_MAX_MS: u32 = 3_600_000;
 
-/// One thing that a connector says.
+/// A connector's report or query about an asynchronous exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Note {
-    /// The message is about to be sent under this id, in these bytes.
+    /// The message is about to be sent with this external id and body.
     Leaves {
         id: String,
         token: Token,
@@ -28,20 +30,21 @@ pub enum Note {
         body: Content,
         file: Option<FileId>,
     },
-    /// Which message has this id, and has this answer to it come before?
+    /// Looks up the message with this external id, and whether this answer to it is a duplicate.
     Find {
         outside_id: String,
         answer_id: String,
     },
     Answer(Came),
-    /// `parked`: a reason code, or empty. `settled`: without a case it needs no person.
+    /// Submits an inbound message. A reason code in `parked` parks it. If `settled` is set and it names no
+    /// case, it needs no person's attention.
     Letter {
         letter: NewLetter,
         files: Vec<FileId>,
         parked: String,
         settled: bool,
     },
-    /// The right to empty a queue, for so long; 0 gives it up.
+    /// Acquires the exclusive lease to poll an external queue for `for_ms`, or releases it if that is 0.
     Poll {
         queue: String,
         holder: String,
@@ -50,7 +53,7 @@ pub enum Note {
 }
 
 impl Note {
-    /// The body it brings.
+    /// Returns the body that the note submits, if any.
     pub fn body(&self) -> Option<&Content> {
         match self {
             Self::Leaves { body, .. } => Some(body),
@@ -60,7 +63,7 @@ impl Note {
         }
     }
 
-    /// The files it names.
+    /// Returns the files that the note refers to.
     pub fn files(&self) -> &[FileId] {
         match self {
             Self::Leaves { file, .. } => file.as_slice(),
@@ -70,12 +73,12 @@ impl Note {
     }
 }
 
-/// What the outside system says about a message.
+/// An external system's asynchronous answer to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Came {
-    /// Of the message.
+    /// The external id of the message being answered.
     pub outside_id: String,
-    /// Its own: by it a repeat is known.
+    /// The answer's own id, used to detect duplicates.
     pub answer_id: String,
     pub effect: Effect,
     pub text: String,
@@ -83,66 +86,67 @@ pub struct Came {
     pub files: Vec<FileId>,
 }
 
-/// What an answer does to its message.
+/// The effect of an answer on its message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Effect {
     Complete,
     Reject,
     Progress,
-    /// A failed attempt; the outside id is spent.
+    /// Counts as a failed attempt and retires the external id.
     Again,
-    /// A dead letter; the outside id is spent.
+    /// Makes the message a dead letter and retires the external id.
     Bury,
 }
 
-/// Why a message cannot leave now.
+/// A connector's report that a message cannot be sent now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Postponed {
     pub reason: String,
-    /// 0: as the back-off says.
+    /// The minimum delay before the next attempt. With 0, only the back-off applies.
     pub retry_after_ms: u64,
     pub body: Option<Content>,
-    /// Its outside id is spent.
+    /// If true, the message's external id is retired and the next attempt needs a new one.
     pub anew: bool,
-    /// Only a person can help.
+    /// If true, a person must intervene, so the message becomes a dead letter.
     pub dead: bool,
 }
 
-/// What came of a note.
+/// The result of one note.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Noted {
-    /// A reason code; empty: it counts.
+    /// The reason code if the note was refused, or empty if it was accepted.
     pub reason: String,
     pub duplicate: bool,
-    /// Of the message that has the outside id; empty: there is none.
+    /// The id of the message that has the external id. Empty if there is none.
     pub id: String,
     pub kind: String,
-    /// That message had ended.
+    /// True if that message had already ended.
     pub ended: bool,
 }
 
-/// A message as the outside knows it.
+/// A message's state in an asynchronous exchange with the external system.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Outside {
-    /// The oldest first; at most [`IDS_MAX`].
+    /// The message's external ids, oldest first, at most [`IDS_MAX`].
     pub ids: Vec<String>,
-    /// What was sent under the last of them; `None`: that id is spent, or there is none.
+    /// The body sent under the latest external id. `None` if that id is retired or there is none.
     pub left: Option<BodyRef>,
-    /// That its bodies name; the channel holds them.
+    /// The files that the message's bodies refer to, which the channel holds.
     pub files: Vec<FileId>,
-    /// The beginnings of the SHA-256 of the ids of its answers; at most [`HEARD_MAX`].
+    /// The SHA-256 prefixes of the ids of the answers received, at most [`HEARD_MAX`].
     pub heard: Vec<u64>,
-    /// Times in a row that it was postponed.
+    /// The number of consecutive times the message was postponed.
     pub postponed: u32,
 }
 
 impl Outside {
-    /// The id under which it is to be sent again.
+    /// Returns the external id to use when resending, unless it is retired.
     pub fn current(&self) -> Option<&str> {
         self.left.as_ref().and(self.ids.last()).map(String::as_str)
     }
 
-    /// What it takes in a commit, from above: with the message, remembered at its end, and with its files let go.
+    /// Returns an upper bound on this state's size in a commit, including remembering it at the end and
+    /// releasing its files.
     pub(super) fn weight(&self) -> usize {
         if self.ids.is_empty() {
             return 0;
@@ -152,10 +156,10 @@ impl Outside {
     }
 }
 
-/// A message that has ended, as far as a late or repeated answer needs it.
+/// The record of an ended message, retained to recognise late or duplicate answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Past {
-    /// In the order of their ends.
+    /// The record's number, assigned in the order in which messages ended.
     pub number: u64,
     pub id: String,
     pub case: String,
@@ -165,7 +169,7 @@ pub struct Past {
     pub ended_ms: i64,
 }
 
-/// Who may empty an outside queue.
+/// The holder of the exclusive lease to poll an external queue.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Poller {
     pub queue: String,
@@ -174,7 +178,7 @@ pub struct Poller {
     pub until_ms: i64,
 }
 
-/// The ended messages that are remembered.
+/// The remembered records of ended messages.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Pasts {
     pub by_number: BTreeMap<u64, Arc<Past>>,
@@ -193,15 +197,15 @@ impl Pasts {
     }
 }
 
-/// What one decision has changed of all this.
+/// The changes that the current decision has made to the asynchronous exchange state.
 #[derive(Default)]
 pub(super) struct Recent {
-    /// Outside ids that were given, with the sequence of their message.
+    /// The newly assigned external ids, with their messages' sequences.
     pub named: BTreeMap<String, u64>,
     pub pasts: Vec<Arc<Past>>,
-    /// How many of the oldest were forgotten.
+    /// The number of oldest records evicted.
     pub forgotten: usize,
-    /// Letters by their outside id: number and SHA-256.
+    /// The new inbound messages' numbers and SHA-256 digests, keyed by external id.
     pub letters: BTreeMap<String, (u64, [u8; 32])>,
     pub poller: Option<Option<Poller>>,
 }

@@ -1,12 +1,14 @@
-//! The policies of a channel as functions: pace, back-off, circuit breaker. All their memory is in [`Account`] and in the
-//! message; both are written by commits that happen anyway, so that a new leader goes on where the old one was.
+//! A channel's policies as pure functions: rate limit, back-off and circuit breaker. Their state is in
+//! [`Account`] and in each message. Both are written by commits that happen anyway, so a new leader continues
+//! where the old one stopped.
 
 use super::{
     settings::{BreakerSettings, Rate, Retry, Settings},
     types::{Account, Breaker},
 };
 
-/// May one more leave now under the rate limit? Then the memory after it; otherwise when it may, milliseconds.
+/// Applies the rate limit to one more message. Returns the limiter's new state if the message may be sent
+/// now, or else the time at which it may, in milliseconds.
 pub(super) fn pace(rate: Option<&Rate>, paced_us: i64, now_ms: i64) -> Result<i64, i64> {
     let Some(rate) = rate else { return Ok(paced_us) };
     let now_us = now_ms.saturating_mul(1_000);
@@ -19,7 +21,7 @@ pub(super) fn pace(rate: Option<&Rate>, paced_us: i64, now_ms: i64) -> Result<i6
     }
 }
 
-/// The memory of the rate limit under new settings: at most one whole burst of theirs ahead.
+/// Adapts the rate limiter's state to new settings, capping the accumulated delay at one full burst.
 pub(super) fn repaced(rate: Option<&Rate>, paced_us: i64, now_ms: i64) -> i64 {
     let Some(rate) = rate else { return paced_us };
     let burst_us = interval_us(rate).saturating_mul(i64::from(rate.burst.max(1)));
@@ -27,7 +29,7 @@ pub(super) fn repaced(rate: Option<&Rate>, paced_us: i64, now_ms: i64) -> i64 {
 }
 
 fn interval_us(rate: &Rate) -> i64 {
-    // Settings are checked: neither is 0, and the quotient fits.
+    // The settings were validated, so neither value is 0 and the quotient fits.
     (i64::from(rate.per_ms) * 1_000 / i64::from(rate.messages.max(1))).max(1)
 }
 
@@ -35,8 +37,8 @@ fn div_up(value: i64, by: i64) -> i64 {
     value.div_euclid(by) + i64::from(value.rem_euclid(by) > 0)
 }
 
-/// How long to wait after the `attempts`-th failure: half of what the settings say, and by chance up to all of it, so that
-/// what failed together does not come back together.
+/// Returns the delay after the `attempts`-th failure. It is random between half and all of the exponential
+/// back-off, so that messages that failed together are not retried together.
 pub(super) fn back_off(retry: &Retry, attempts: u32, chance: u64) -> i64 {
     let doubled = u64::from(retry.base_ms) << attempts.saturating_sub(1).min(31);
     let whole = doubled.min(u64::from(retry.max_ms)).max(1);
@@ -45,7 +47,8 @@ pub(super) fn back_off(retry: &Retry, attempts: u32, chance: u64) -> i64 {
 }
 
 impl Account {
-    /// How many may be out at once as far as the breaker goes; `Err`: none before then.
+    /// Returns how many messages the circuit breaker allows in flight, or `Err` with the time until which it
+    /// allows none.
     pub(super) fn permits(&self, settings: &Settings, now_ms: i64) -> Result<usize, i64> {
         let Some(breaker) = &settings.breaker else { return Ok(usize::MAX) };
         match self.breaker {
@@ -55,22 +58,22 @@ impl Account {
         }
     }
 
-    /// A message is handed out: an open breaker whose time is over is half open from here on.
+    /// Records a dispatch, which makes an open breaker whose timeout has passed half-open.
     pub(super) fn probe(&mut self) {
         if let Breaker::Open { trips, .. } = self.breaker {
             self.breaker = Breaker::HalfOpen { trips };
         }
     }
 
-    /// The other side answered, be it with a rejection.
+    /// Records that the external system answered, even if with a rejection.
     pub(super) fn succeeded(&mut self) {
-        // What was under way when it opened proves nothing about now.
+        // A request that was in flight when the breaker opened does not prove a recovery.
         if !matches!(self.breaker, Breaker::Open { .. }) {
             self.breaker = Breaker::Closed { failures: 0 };
         }
     }
 
-    /// The other side did not answer, or not as it should.
+    /// Records that the external system did not answer, or answered incorrectly.
     pub(super) fn failed(&mut self, settings: Option<&BreakerSettings>, now_ms: i64) {
         let Some(settings) = settings else { return };
         let open = |trips: u32| {
@@ -104,7 +107,7 @@ mod tests {
         assert_eq!(left, [5_000, 5_000, 5_000, 5_500, 6_000, 6_500, 7_000, 7_500]);
         assert_eq!(pace(Some(&rate), paced, 7_999), Err(8_000));
         assert_eq!(pace(None, 7, 0), Ok(7));
-        // A hundred taken at one an hour: under a faster pace nobody waits for them.
+        // The delay accrued by a hundred messages at one an hour does not carry over to a faster rate.
         let owed = 100 * 3_600 * 1_000_000;
         assert_eq!(repaced(Some(&rate), owed, 1_000), 1_000_000 + 3 * 500_000);
         assert_eq!(repaced(Some(&rate), 7, 1_000), 7);

@@ -1,5 +1,5 @@
-//! What cases and other channels tell a channel: requests, withdrawals, answers to requests within requests, letters
-//! taken, bodies to forget.
+//! Decides the messages that cases, channels and other entities send to a channel: requests, withdrawals,
+//! answers to subrequests, acknowledgements of inbound messages, and deletions of bodies.
 
 use super::{
     Channel, Event, LetterState, MessageState, Mode, Move, Outgoing, Reply, SubAnswer,
@@ -12,7 +12,7 @@ use crate::{
     refusal::{CHANNEL_DRAINING, CHANNEL_FULL, MESSAGE_UNEXPECTED, SUBREQUEST_IMPOSSIBLE, refuse},
 };
 
-/// Bodies one message may ask to forget: what one sweep of a case names.
+/// The maximum number of bodies that one message may ask to delete, enough for one sweep of a case.
 const FORGET_MAX: usize = 1_024;
 
 impl Channel {
@@ -66,7 +66,7 @@ impl Channel {
         }
     }
 
-    /// Takes a request into the backlog. From here on it will be answered.
+    /// Accepts a request into the backlog. From then on, it is guaranteed an answer.
     fn accept(
         &self,
         source: &EntityRef,
@@ -115,8 +115,8 @@ impl Channel {
         Ok(turn.finish(Reply::None))
     }
 
-    /// Ends a message that nobody works on at once; one that is handed out is marked, and ends when it is settled. If
-    /// it was answered already, that answer is on its way.
+    /// Withdraws a request. An idle message ends at once, while one being worked on is flagged and ends when
+    /// it is settled. If it was already answered, that answer is in flight to the requester.
     fn withdraw(
         &self,
         source: &EntityRef,
@@ -143,7 +143,8 @@ impl Channel {
         Ok(turn.finish(Reply::None))
     }
 
-    /// One of those asked on a message's account has answered; with the last one the message waits for its turn again.
+    /// Records the answer to a subrequest. After the last one, the parent message is ready for dispatch
+    /// again.
     fn sub_answered(
         &self,
         source: &EntityRef,
@@ -201,7 +202,7 @@ impl Channel {
         Ok(turn.finish(Reply::None))
     }
 
-    /// A letter on its way to this case.
+    /// Returns the inbound message `number`, which must be in the routing state for the case `source`.
     fn routing(&self, source: &EntityRef, number: u64) -> Result<&super::Inbox, Refusal> {
         let letter = self.letters.get(&number).map(AsRef::as_ref);
         letter
@@ -212,7 +213,7 @@ impl Channel {
             .ok_or_else(|| refuse(MESSAGE_UNEXPECTED).with("letter", number.to_string()))
     }
 
-    /// A case's year is over (R-I2): what it names here goes.
+    /// Deletes the given bodies, e.g. when a case's retention year is over (R-I2).
     fn forget(
         &self,
         source: &EntityRef,
@@ -231,7 +232,7 @@ impl Channel {
     }
 }
 
-/// An outcome as it is kept with a message that waits: its reason cut to a line, as every text there.
+/// Truncates an outcome's reason to one line, like every text stored with a waiting message.
 fn one_line(outcome: &Outcome) -> Outcome {
     match outcome {
         Outcome::Rejected { reason } => Outcome::Rejected { reason: cut(reason) },
@@ -241,7 +242,7 @@ fn one_line(outcome: &Outcome) -> Outcome {
     }
 }
 
-/// The numbers of those bodies that a holder keeps, holder by holder.
+/// Groups body numbers by the entity that stores them.
 pub(crate) fn by_holder<'b>(
     bodies: impl IntoIterator<Item = &'b BodyRef>,
 ) -> std::collections::BTreeMap<EntityRef, Vec<u64>> {

@@ -1,5 +1,5 @@
-//! The settings of a channel: who may work for it, and by which policies (R-I1, R-I4). Loaded from its module's file,
-//! checked as a whole, versioned.
+//! A channel's settings: which connectors may serve it, and its delivery policies (R-I1, R-I4). They are
+//! loaded from the module file, validated as a whole, and versioned.
 
 use crate::{
     catalogue::{Problem, Text},
@@ -9,32 +9,33 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// Connectors that may work for one channel: certificates, not processes.
+/// The maximum number of connectors per channel. It counts certificates, not processes.
 pub const CONNECTORS_MAX: usize = 32;
-/// Messages out at once: what one connector can work on, times the connectors.
+/// The upper limit for messages in flight: the capacity of one connector times the number of connectors.
 pub const PARALLEL_MAX: u16 = 1_024;
-/// Messages of a channel, dead letters included. Each takes some 500 bytes of the leader's memory; bodies take none.
+/// The upper limit for a channel's backlog, including dead letters. Each message takes about 500 bytes of the
+/// leader's memory; bodies take none.
 pub const DEPTH_MAX: u32 = 100_000;
-/// Letters of a channel, remembered ones included: see [`Inbound`].
+/// The upper limit for a channel's inbound messages, including remembered ones; see [`Inbound`].
 pub const LETTERS_MAX: u32 = 100_000;
-/// The longest of all times in settings but days: a week.
+/// The upper limit for durations in the settings, other than those in days: a week.
 pub const SPAN_MAX_MS: u32 = 7 * DAY_MS as u32;
-/// The shortest lease: a network and a garbage collector must fit in.
+/// The shortest lease. It must allow for network delay and a garbage collection pause.
 pub const LEASE_MIN_MS: u32 = 1_000;
-/// Failed attempts before a message is buried.
+/// The upper limit for failed attempts before a message becomes a dead letter.
 pub const ATTEMPTS_MAX: u32 = 1_000;
-/// The longest time ids of letters are remembered, days.
+/// The upper limit for how long the ids of inbound messages are remembered, in days.
 pub const REMEMBER_DAYS_MAX: u16 = 400;
 
-/// In which order messages leave.
+/// The ordering guarantee for dispatching a channel's messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Order {
-    /// As they came, as many at once as may be.
+    /// Messages are dispatched in arrival order, as many at once as allowed.
     #[default]
     Free,
-    /// As `Free`, but of those with the same key one at a time, in the order they came.
+    /// Like `Free`, but messages with the same key are dispatched one at a time, in arrival order.
     Key,
-    /// One at a time; a message that is tried again holds up all behind it.
+    /// Messages are dispatched one at a time. A message that is being retried blocks all later ones.
     Strict,
 }
 
@@ -48,7 +49,7 @@ impl Order {
     }
 }
 
-/// At most `messages` in `per_ms`, evenly spread, up to `burst` at once.
+/// A rate limit of `messages` per `per_ms`, evenly spread, with bursts of up to `burst`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rate {
     pub messages: u32,
@@ -56,52 +57,52 @@ pub struct Rate {
     pub burst: u32,
 }
 
-/// How often and when a failed message is tried again: `base_ms`, doubled each time up to `max_ms`, the upper half of it
-/// by chance; never before the connector asked for.
+/// The retry policy for failed messages. The delay starts at `base_ms` and doubles up to `max_ms`, with
+/// jitter in its upper half. It is never shorter than the connector requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retry {
-    /// After so many failed attempts it is a dead letter.
+    /// The number of failed attempts after which a message becomes a dead letter.
     pub attempts: u32,
     pub base_ms: u32,
     pub max_ms: u32,
 }
 
-/// When nothing is handed out because the other side is down.
+/// The settings of the circuit breaker, which stops dispatching while the external system is down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BreakerSettings {
-    /// Failures in a row that open it.
+    /// The number of consecutive failures that open the breaker.
     pub failures: u32,
-    /// How long it stays open, doubled with each probe that fails, up to `open_max_ms`.
+    /// How long the breaker stays open. It doubles with each failed probe, up to `open_max_ms`.
     pub open_ms: u32,
     pub open_max_ms: u32,
-    /// Messages out at once to try whether the other side is back.
+    /// The number of messages in flight at once while probing whether the external system has recovered.
     pub probes: u16,
 }
 
-/// What is kept of letters from outside.
+/// The retention settings for inbound messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inbound {
-    /// Letters that wait, are parked, or whose ids are remembered. When they are so many a new one is refused: an id is
-    /// never forgotten before its time.
+    /// The maximum number of inbound messages that are being routed, parked or remembered. At the limit, new
+    /// ones are refused rather than forgetting an id early.
     pub depth: u32,
-    /// An outside id that comes again within so many days is known.
+    /// The number of days within which a repeated external id is recognised as a duplicate.
     pub remember_days: u16,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     pub title: Text,
-    /// Ids of the connectors' certificates (`okno://<cluster>/connector/<id>`).
+    /// The certificate ids of the connectors that may serve the channel (`okno://<cluster>/connector/<id>`).
     pub connectors: Vec<String>,
     pub order: Order,
-    /// Messages out at once.
+    /// The maximum number of messages in flight.
     pub parallel: u16,
     pub depth: u32,
     /// A delivery must be acknowledged within this time.
     pub ack_ms: u32,
-    /// An acknowledged message must be settled, or reported on, within this time.
+    /// An acknowledged message must be settled, or have its progress reported, within this time.
     pub work_ms: u32,
-    /// For requests that name no time of their own; `None`: they wait for ever.
+    /// The default expiry for requests that set none. If `None`, they wait forever.
     pub expires_ms: Option<u32>,
     pub rate: Option<Rate>,
     pub retry: Retry,
@@ -115,7 +116,7 @@ impl Default for Settings {
             title: Text::default(),
             connectors: Vec::new(),
             order: Order::Free,
-            // Eight connectors with as many messages each.
+            // This allows eight connectors with eight messages each.
             parallel: 64,
             depth: 10_000,
             ack_ms: 5_000,
@@ -130,12 +131,12 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// How many may be out at once, whatever else holds.
+    /// Returns the maximum number of messages in flight, given the ordering.
     pub fn slots(&self) -> usize {
         if self.order == Order::Strict { 1 } else { usize::from(self.parallel) }
     }
 
-    /// Everything that is wrong with them; keys as in the file.
+    /// Returns all validation problems, with keys as written in the module file.
     pub fn problems(&self) -> Vec<Problem> {
         let mut find = Finder::default();
         for (key, text) in [("title.ru", &self.title.ru), ("title.en", &self.title.en)] {
@@ -195,7 +196,7 @@ impl Settings {
     }
 }
 
-/// The refusal that names each problem.
+/// Returns the refusal of invalid settings, with a detail for each problem.
 pub fn refusal(problems: &[Problem]) -> Refusal {
     let mut refusal = refuse(CHANNEL_SETTINGS_INVALID);
     for problem in problems.iter().take(crate::catalogue::check::PROBLEMS_MAX) {
@@ -205,7 +206,7 @@ pub fn refusal(problems: &[Problem]) -> Refusal {
     refusal
 }
 
-/// Is it a code: 1 to 64 of a-z, 0-9, '.', '-', '_'?
+/// Returns true if the text is a valid code: 1 to 64 of a-z, 0-9, '.', '-', '_'.
 pub fn is_code(text: &str) -> bool {
     let legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '-' | '_');
     !text.is_empty() && text.len() <= crate::exchange::CODE_MAX && text.chars().all(legal)

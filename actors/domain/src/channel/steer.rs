@@ -1,4 +1,5 @@
-//! Operators and the alarm: settings, modes, dead letters; what expires, what is forgotten.
+//! Decides a channel's operator commands (settings, modes and dead letters) and its timer, which expires
+//! messages and removes old inbound messages.
 
 use super::{
     Account, Breaker, Channel, Event, LetterState, MessageState, Mode, Outgoing, REDRIVE_MAX, Reply,
@@ -16,7 +17,7 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Between two sweeps of which the first left something: lets other commits pass.
+/// The delay before the next sweep if one leaves work undone. It lets other commits through.
 const SWEEP_PAUSE_MS: i64 = 1_000;
 
 impl Channel {
@@ -31,18 +32,18 @@ impl Channel {
         if self.settings() == Some(new) {
             return Ok(done(Vec::new(), Reply::Configured { version: self.root.version }));
         }
-        // Another order makes new lanes: two messages that are out could then be in the same one.
+        // Changing the order rebuilds the lanes, which could put two in-flight messages in the same lane.
         let other_order = self.settings().is_some_and(|old| old.order != new.order);
         if other_order && !(self.index.out.is_empty() && self.index.asking.is_empty()) {
             return Err(refuse(CHANNEL_BUSY).with("out", self.index.out.len().to_string()));
         }
         let version = self.root.version + 1;
         let mut events = vec![Event::Configured { settings: Arc::new(new.clone()), version }];
-        // How long letters are remembered may have changed, and with it what is due first.
+        // The retention of inbound messages may have changed, and with it the earliest due time.
         let due =
             Index::of(Some(new), &self.messages, &self.letters).next_due().map(|at| at.max(context.now_ms));
         let mut timers = Vec::new();
-        // The delay built up under an older rate is cut to the most that the new one allows.
+        // Cap the delay accrued under the old rate at the most that the new rate allows.
         let paced_us = policy::repaced(new.rate.as_ref(), self.root.account.paced_us, context.now_ms);
         let mut account = Account { paced_us, ..self.root.account };
         if let Some(due_ms) = due.filter(|at| account.alarm_ms.is_none_or(|alarm| *at < alarm)) {
@@ -66,7 +67,7 @@ impl Channel {
         if mode != self.root.mode || *reason != self.root.mode_reason {
             turn.events.push(Event::Steered { mode, reason: reason.to_owned() });
         }
-        // Whoever opens a channel by hand knows that the other side is back.
+        // An operator who opens the channel knows that the external system is back, so reset the breaker.
         if mode == Mode::Open {
             turn.account.breaker = Breaker::default();
         }
@@ -80,7 +81,7 @@ impl Channel {
         for message in chosen {
             let fresh =
                 Outgoing { state: MessageState::Ready, attempts: 0, unheard: 0, ..message.as_ref().clone() };
-            // With the longest texts not all fit one commit: the reply says how many moved.
+            // With long texts, not all messages fit in one commit. The reply says how many were moved.
             if !turn.redrive(fresh) {
                 break;
             }
@@ -103,7 +104,7 @@ impl Channel {
         let chosen = self.chosen(which)?;
         let mut count = 0;
         for message in chosen {
-            // As with a redrive: the reply says how many there was room for.
+            // Not all messages may fit in one commit. The reply says how many were discarded.
             if !turn.has_room_for(message) {
                 break;
             }
@@ -149,7 +150,8 @@ impl Channel {
         }
     }
 
-    /// Ends what has expired and forgets letters whose time is over, some at a time.
+    /// Handles the timer: ends expired messages and removes inbound messages whose retention is over, in
+    /// bounded batches.
     pub(super) fn alarm(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         if timer != ALARM {
             return Err(refuse(TIMER_UNKNOWN).with("timer", timer));
@@ -166,7 +168,7 @@ impl Channel {
             .collect();
         let mut ended = 0;
         for message in late.iter().filter_map(|sequence| self.messages.get(sequence)) {
-            // Files make an end large.
+            // Releasing a message's files can make its ending large.
             if !message.outside.ids.is_empty() && !turn.has_room_for(message) {
                 break;
             }
