@@ -1,7 +1,9 @@
-//! `oknoctl bench day`: the day of a region, played in minutes through the client library.
+//! `oknoctl bench day`: simulates a region's working day in minutes, through the client library.
 //!
-//! Visitors come evenly and do not wait for each other (an open loop), so a cluster that is too small shows as lateness. Each takes a
-//! ticket, is called and served. Some bring a case, which goes its whole way at once: a day holds as many later steps of older cases.
+//! Visitors arrive at a constant rate regardless of how earlier ones fare (an open loop), so an undersized
+//! cluster shows up as growing delay. Each visitor takes a ticket, is called and is served. Some also open a
+//! case, which runs through its whole life cycle at once; this stands in for the later steps of older cases
+//! that a real day contains.
 
 use super::{LATENCY_MAX_US, document, milliseconds, rounded};
 use crate::{
@@ -24,29 +26,30 @@ use std::{
 };
 use tokio::{sync::Semaphore, task::LocalSet};
 
-/// One person plays all officers, and works in 64 offices at most.
+/// The maximum number of simulated offices. One identity acts as all officers, and a person may work in at
+/// most 64 offices.
 const OFFICES_MAX: u32 = 60;
 const WINDOWS_OF_OFFICE: u32 = 20;
 const DOCUMENTS_OF_CASE: usize = 3;
-/// A day counts as held if no visitor was begun later than this.
+/// The run passes only if no visit started more than this long after its scheduled time.
 const LATE_MAX: Duration = Duration::from_secs(5);
 
-/// The size of the day.
+/// The size and speed of the simulated day.
 #[derive(Debug, Clone, Args)]
 pub struct DayArgs {
-    /// Windows of all offices
+    /// Total number of service windows across all offices
     #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u32).range(1..=12_000))]
     windows: u32,
-    /// Visitors of the day; an office gives 999 tickets of each letter, and there are 60 offices at most
+    /// Number of visitors in the day; each of at most 60 offices can issue 999 tickets per prefix letter
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
     visitors: u32,
-    /// How many of them bring a case
+    /// Number of visitors who open a case
     #[arg(long, default_value_t = 60_000)]
     cases: u32,
-    /// How long it is played
+    /// Real time in which to play the whole day
     #[arg(long, default_value = "15m", value_parser = humantime::parse_duration)]
     within: Duration,
-    /// Yes, this cluster may keep made-up offices and cases for ever
+    /// Confirm that fictional offices and cases may stay in this cluster permanently
     #[arg(long = "trial-cluster", required = true)]
     _trial: bool,
 }
@@ -59,7 +62,7 @@ struct Report {
     /// The longest that a visitor had to wait for a free window.
     late_ms: f64,
     calls: BTreeMap<&'static str, Figures>,
-    /// Visits that ended early, by reason.
+    /// The number of visits that failed, by reason code.
     failed: BTreeMap<String, u32>,
 }
 
@@ -85,7 +88,7 @@ struct Day {
     late: RefCell<Duration>,
 }
 
-/// Exit code 1: a call failed, or the cluster fell behind.
+/// Plays the day and prints the report. Fails with exit code 1 if a call failed or the cluster fell behind.
 pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Format) -> Result<(), Failure> {
     if args.cases > args.visitors {
         return Err(Failure::Usage("--cases: at most as many as --visitors".to_owned()));
@@ -123,11 +126,11 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
     if report.held { Ok(()) } else { Err(Failure::Broken("the cluster did not hold this day".to_owned())) }
 }
 
-/// Puts the offices and their windows into the directory, and lets the officer work there.
+/// Creates the trial offices and their windows in the directory, and assigns the officer to them.
 async fn furnish(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<Office>, Failure> {
     let count = windows.div_ceil(WINDOWS_OF_OFFICE).min(OFFICES_MAX);
     eprintln!("making {count} offices with {windows} windows");
-    // Those of an earlier run have used up their day's tickets.
+    // Use new office codes, because the offices of an earlier run have used up today's tickets.
     let (mut offices, run) = (Vec::new(), okno_client::new_code(4).to_lowercase());
     for n in 0..count {
         let code = format!("trial-{run}-{n:02}");
@@ -165,7 +168,7 @@ impl Day {
     }
 
     async fn visit(self: Rc<Self>, n: u32, due: Instant, with_case: bool) {
-        // Each round begins one office later, so that all get their share of cases.
+        // Start each round one office later, so that cases are spread over all offices.
         let round = n as usize / self.offices.len();
         let office = &self.offices[(n as usize + round) % self.offices.len()];
         let service = &self.services[round % self.services.len()];
@@ -186,7 +189,8 @@ impl Day {
         with_case: bool,
     ) -> Result<(), CallError> {
         let (office, window) = (|| place.0.to_owned(), || place.1.to_owned());
-        // A letter has 999 tickets a day, and each purpose has its own.
+        // Each purpose has its own ticket prefix, and a prefix allows 999 tickets a day, so rotate the
+        // purposes.
         let others = [v1::VisitPurpose::CollectResult, v1::VisitPurpose::AskStatus, v1::VisitPurpose::Other];
         let purpose = if with_case { v1::VisitPurpose::Apply } else { others[n as usize % 3] }.into();
         let wanted = if with_case { service.code.clone() } else { String::new() };
@@ -210,7 +214,7 @@ impl Day {
             ..Default::default()
         };
         let case = if with_case { self.case(open).await } else { Ok(()) };
-        // Whatever became of the case, the window must be free for the next one.
+        // Finish the visit even if the case failed, to free the window for the next visitor.
         self.call(v1::FinishServiceRequest {
             office: office(),
             ticket,
@@ -235,7 +239,7 @@ impl Day {
         ] {
             self.call(v1::AdvanceCaseRequest { meta: None, case_id: case_id.clone(), step: Some(step) })
                 .await?;
-            // The page shows the case after each step.
+            // The web page reloads the case after each step.
             self.call(v1::GetCaseRequest { read: None, case_id: case_id.clone() }).await?;
         }
         Ok(())

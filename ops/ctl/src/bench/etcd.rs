@@ -1,6 +1,7 @@
-//! The same load for etcd, to compare with: puts of 1 KB and linearizable gets, over the same links with the same certificates.
+//! Runs the benchmark against etcd for comparison: puts of 1 KB and linearizable gets, with the same
+//! connection code and certificates.
 //!
-//! The messages have those fields of etcd's `rpc.proto` (API 3) that are used here.
+//! The message types declare only the fields of etcd's `rpc.proto` (API v3) that the benchmark uses.
 
 use super::{
     OPERATION_TIMEOUT,
@@ -19,7 +20,7 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 
 static VALUE: [u8; 1_024] = [b'v'; 1_024];
 
-/// `PutRequest`; without a value, `RangeRequest`, which is linearizable unless it says otherwise.
+/// Encodes etcd's `PutRequest` or, with an empty value, its `RangeRequest`, which is linearizable by default.
 #[derive(Clone, prost::Message)]
 struct Pair {
     #[prost(bytes = "bytes", tag = "1")]
@@ -48,7 +49,7 @@ struct ResponseHeader {
     member_id: u64,
 }
 
-/// A member's address for clients.
+/// An etcd member's client address, with the TLS configuration for connecting to it.
 #[derive(Clone)]
 pub struct Member {
     pub address: String,
@@ -65,14 +66,14 @@ impl Member {
     }
 }
 
-/// The members at these addresses, and the place of their leader.
+/// Connects to the etcd members at `addresses`. Returns them with the index of their leader.
 pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Server>, usize), Failure> {
     let wrong = |error: &dyn std::fmt::Display| Failure::Usage(format!("--etcd: {error}"));
     let ours = files.load()?;
     let mut roots = RootCertStore::empty();
     let authorities = CertificateDer::pem_file_iter(&files.ca).map_err(|error| wrong(&error))?;
     roots.add_parsable_certificates(authorities.flatten());
-    // Nodes speak TLS 1.3 alone, Debian's etcd 1.2 at most.
+    // Allow TLS 1.2: Okno nodes use only TLS 1.3, but Debian's etcd supports at most 1.2.
     let mut config = ClientConfig::builder_with_provider(ours.crypto_provider().clone())
         .with_safe_default_protocol_versions()
         .map_err(|error| wrong(&error))?
@@ -92,7 +93,7 @@ pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Serv
         }
         members.push(member);
     }
-    // Writes that went to followers would make the comparison unfair.
+    // Require a leader, because writes sent to followers would make the comparison unfair.
     Ok((members, leader.ok_or_else(|| Failure::Broken("no member of etcd leads".to_owned()))?))
 }
 
@@ -101,7 +102,7 @@ pub async fn put(link: &Link, key: &str) -> Result<(), Class> {
     link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, OPERATION_TIMEOUT).await
 }
 
-/// A key that is not there counts as refused.
+/// Reads a key. A missing key counts as a refusal.
 pub async fn get(link: &Link, key: &str) -> Result<(), Class> {
     let range = Pair { key: key.to_owned().into(), value: Bytes::new() };
     let found: RangeResponse =

@@ -1,6 +1,8 @@
-//! A lean connection for load: HTTP/2 straight on TLS, without the buffer task and the layers of a tonic channel.
+//! A lightweight gRPC connection for load generation: HTTP/2 directly over TLS, without the buffer task and
+//! middleware of a tonic channel.
 //!
-//! Invariant: at most one connection is open or being opened; those who find it closed wait for one of them.
+//! Invariant: a [`Link`] has at most one connection open or opening. If several callers find it closed, one
+//! reconnects and the others wait.
 
 use super::etcd;
 use http::{Uri, uri::PathAndQuery};
@@ -19,10 +21,11 @@ use tokio::sync::Mutex;
 use tonic::{Request, body::Body, client::Grpc};
 use tonic_prost::ProstCodec;
 
-/// Responses in flight on one connection: a quarter of the clients of the largest run, a few kilobytes each.
+/// The HTTP/2 flow-control window in bytes. It fits responses of a few kilobytes for a quarter of the clients
+/// of the largest run.
 const WINDOW: u32 = 4 * 1024 * 1024;
 
-/// Whom a link connects to.
+/// The server that a [`Link`] connects to.
 #[derive(Clone)]
 pub enum Server {
     Okno(Connector),
@@ -38,7 +41,7 @@ impl Server {
     }
 }
 
-/// One HTTP/2 connection to an endpoint, opened again when it was lost.
+/// One HTTP/2 connection to a server, reopened on demand after it is lost.
 pub struct Link {
     server: Server,
     origin: Uri,
@@ -82,18 +85,19 @@ impl Link {
             .handshake(io)
             .await
             .map_err(io::Error::other)?;
-        // Ends with the connection; what it ends with, the calls on it learn.
+        // The task ends with the connection. Its error is dropped, because the calls on the connection report
+        // it.
         tokio::spawn(async move { drop(connection.await) });
         *self.sender.borrow_mut() = Some(sender.clone());
         Ok(sender)
     }
 
-    /// One attempt.
+    /// Calls an Okno method once, without retries.
     pub async fn call<C: Call>(&self, request: C, timeout: Duration) -> Result<C::Response, Class> {
         self.send(C::PATH, C::EFFECT, request, timeout).await
     }
 
-    /// The same for any method.
+    /// Calls the gRPC method at `path` once, without retries. On failure, returns the error's class.
     pub async fn send<Q, R>(
         &self,
         path: &'static str,
@@ -130,7 +134,7 @@ impl Link {
     }
 }
 
-/// hyper's sender as the service a gRPC client speaks through.
+/// Adapts hyper's request sender to the `tower::Service` that a tonic client needs.
 struct Sender(SendRequest<Body>);
 
 impl tower::Service<http::Request<Body>> for Sender {

@@ -1,10 +1,12 @@
-//! `oknoctl bench`: a closed loop of N clients through the public API, under mutual TLS.
+//! `oknoctl bench`: a closed-loop benchmark of N clients through the public API, over mutual TLS.
 //!
-//! Every client has one operation under way at a time. `write` adds an entry of about 1 KB to a case, which succeeds
-//! once a quorum has it on disk and it is applied; `read` gets a case, linearizable. The cases are opened beforehand,
-//! four to a client, so that clients do not wait for each other's entities. The load shares the machine with what it
-//! measures, so it runs on one thread and one lean connection per client, and never retries: a failed operation is
-//! counted by its class. Writes go to the leader and reads to all nodes, as those of the client library do.
+//! Each client has one operation in flight at a time. `write` adds a document entry of about 1 KB to a case
+//! and succeeds once it is durable on a quorum and applied. `read` gets a case with linearizable consistency.
+//! Cases are opened in advance, four per client, so that clients do not contend for entities.
+//!
+//! The load generator shares the host with the cluster it measures, so it runs on one thread with lightweight
+//! connections. It never retries; a failed operation is counted by error class. Like the client library, it
+//! sends writes to the leader and reads to all nodes.
 
 mod day;
 mod etcd;
@@ -36,19 +38,22 @@ use std::{
 };
 use tokio::task::LocalSet;
 
-/// Entities a client goes round: commits of one entity follow each other, so one alone would measure latency only.
+/// The number of cases that each client cycles through. Commits of one entity are serialized, so a single
+/// case would measure only latency.
 const CASES_PER_CLIENT: usize = 4;
-/// A case takes 500 documents; a full one is replaced by a new one outside of the measurement.
+/// The number of documents after which a case is replaced by a new one, outside the measurement. A case holds
+/// at most 500.
 const DOCUMENTS_PER_CASE: u32 = 490;
-/// Cases are opened by so many calls at a time.
+/// The number of concurrent calls that open cases during setup.
 const SETUP_CONCURRENCY: usize = 128;
-/// Of one operation: beyond it the outcome counts as unknown.
+/// The timeout of one operation, after which its outcome counts as unknown.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
-/// After a failed operation, so that a node that is gone does not turn the loop into a busy one.
+/// The pause after a failed operation, so that an unreachable node does not cause a busy loop.
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(20);
-/// Makes a document's command about 1 KB on the wire.
+/// The length of a document's note, chosen to make the command about 1 KB on the wire.
 const NOTE_BYTES: usize = 860;
-/// Latencies are kept in microseconds up to a minute, to three digits.
+/// The upper bound of the latency histogram: one minute, in microseconds. Values have three significant
+/// digits.
 const LATENCY_MAX_US: u64 = 60_000_000;
 
 /// Options of the benchmark.
@@ -57,45 +62,46 @@ const LATENCY_MAX_US: u64 = 60_000_000;
 pub struct BenchArgs {
     #[command(subcommand)]
     pub other: Option<Other>,
-    /// Numbers of clients, one run each
+    /// Numbers of concurrent clients; each number gets its own run
     #[arg(long, value_delimiter = ',', default_value = "1,16,64,256", value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub clients: Vec<u32>,
-    /// Length of a run
+    /// Duration of each run, in seconds
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=3600))]
     pub seconds: u32,
-    /// Load before the measurement begins
+    /// Seconds of load before the measurement starts
     #[arg(long, default_value_t = 2)]
     pub warm_up: u32,
-    /// What to measure
+    /// Operations to measure
     #[arg(long, value_enum, value_delimiter = ',', default_value = "write,read")]
     pub op: Vec<Op>,
-    /// Connections at most; clients beyond share them
+    /// Maximum number of connections; additional clients share them
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub connections: u32,
-    /// Call the leader only, with reads too
+    /// Send reads as well as writes to the leader only
     #[arg(long)]
     pub leader_only: bool,
-    /// Call all nodes, with writes too
+    /// Spread writes as well as reads over all nodes
     #[arg(long, conflicts_with = "leader_only")]
     pub spread: bool,
-    /// Open this many cases first and go round all of them, in place of four a client
+    /// Open this many cases first and cycle through all of them, instead of four per client
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
     pub cases: Option<u32>,
-    /// Put the same load on these members of etcd instead, with the same certificates
+    /// Run the same load against these etcd members instead, using the same certificates
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT", conflicts_with = "cases")]
     pub etcd: Vec<String>,
-    /// Office of the cases; the first one unless given
+    /// Office in which to open cases; defaults to the first office
     #[arg(long)]
     pub office: Option<String>,
-    /// Service of the cases; the first active one for citizens unless given
+    /// Service for which to open cases; defaults to the first active service for citizens
     #[arg(long)]
     pub service: Option<String>,
 }
 
-/// Loads other than the closed loop.
+/// Workloads other than the closed-loop benchmark.
 #[derive(Debug, Clone, Subcommand)]
 pub enum Other {
-    /// Play a region's day quickly, to size machines; its made-up offices and cases stay, so use a trial cluster
+    /// Simulate a region's working day at high speed, to size hosts; its fictional offices and cases are
+    /// never removed, so use a trial cluster
     Day(day::DayArgs),
 }
 
@@ -103,7 +109,7 @@ pub enum Other {
 pub enum Op {
     /// Add a document of about 1 KB, durable on a quorum
     Write,
-    /// Get a case, linearizable
+    /// Get a case with a linearizable read
     Read,
 }
 
@@ -116,7 +122,7 @@ impl Op {
     }
 }
 
-/// Runs every combination asked for and prints the report.
+/// Runs every requested combination of operation and client count, and prints the report.
 pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Result<(), Failure> {
     let client = connection.client(Some("operator"))?;
     if let Some(Other::Day(day)) = &args.other {
@@ -140,7 +146,7 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     if let Some(cases) = args.cases {
         eprintln!("opening {cases} cases");
         bench.stock = bench.open_cases(cases as usize, false).await?;
-        // By the random end of their ids: cases that are asked for one after the other lie far apart on disk.
+        // Sort by the random end of the id, so that consecutively requested cases are far apart on disk.
         bench.stock.sort_by(|a, b| a.bytes().rev().cmp(b.bytes().rev()));
     }
     let mut runs = Vec::new();
@@ -161,7 +167,7 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     Ok(())
 }
 
-/// Where cases are opened.
+/// The office and service for which the benchmark opens cases.
 struct Place {
     office: String,
     service: String,
@@ -201,17 +207,18 @@ fn is_for_citizens(service: &Service) -> bool {
 struct Bench<'a> {
     client: &'a Client,
     args: &'a BenchArgs,
-    /// `None`: the load is etcd's.
+    /// The office and service for new cases, or `None` when benchmarking etcd.
     place: Option<Place>,
-    /// The cases of all runs; empty: each has its own.
+    /// The cases shared by all runs (`--cases`). If empty, each run opens its own.
     stock: Vec<String>,
 }
 
-/// What the clients of a run have measured together.
+/// The combined measurements of all clients in one run.
 struct Tally {
     latencies: Histogram<u64>,
     errors: Errors,
-    /// Only what begins and ends between these counts.
+    /// The start of the measurement window. Only operations that start and end between `from` and `until`
+    /// count.
     from: Instant,
     until: Instant,
 }
@@ -247,7 +254,7 @@ impl Bench<'_> {
         }
         let own = count * CASES_PER_CLIENT;
         let cases = match &self.place {
-            // From the other end than the writes before, which have left theirs in memory.
+            // Read in reverse order, because the preceding writes left the first cases in memory.
             Some(_) if self.stock.len() >= own && op == Op::Read => {
                 self.stock.iter().rev().cloned().collect()
             }
@@ -286,7 +293,8 @@ impl Bench<'_> {
         })
     }
 
-    /// Opens cases through the retrying client; those for reading get one document, as most cases have few.
+    /// Opens `count` cases through the retrying client. Cases for read runs get one document, since most real
+    /// cases have few.
     async fn open_cases(&self, count: usize, for_reading: bool) -> Result<Vec<String>, Failure> {
         futures::stream::iter((0..count).map(|n| async move {
             let case_id = self.client.call(self.open_request(n).unwrap_or_default()).await?.response.case_id;
@@ -312,7 +320,7 @@ impl Bench<'_> {
     }
 }
 
-/// What stands for cases in etcd: keys of the same length, each with a value.
+/// Creates the etcd equivalent of cases: `count` keys as long as a case id, each with a value.
 async fn keys(link: &Link, count: usize) -> Result<Vec<String>, Failure> {
     futures::stream::iter((0..count).map(|_| async move {
         let key = okno_client::new_request_id().to_string();
@@ -357,7 +365,7 @@ struct Worker {
     tally: Rc<RefCell<Tally>>,
     cases: Vec<Target>,
     document: AddDocumentRequest,
-    /// `None`: its cases are keys of etcd.
+    /// The request that opens a replacement case, or `None` if the targets are etcd keys.
     open: Option<OpenCaseRequest>,
 }
 
@@ -402,7 +410,7 @@ impl Worker {
         self.link.call(request, OPERATION_TIMEOUT).await.map(drop)
     }
 
-    /// Puts a new case in the place of a full one; if that fails now, the next turn tries again.
+    /// Replaces a full case with a new one. On failure, it is retried the next time the case comes up.
     async fn replace(&mut self, turn: usize) {
         let Some(mut request) = self.open.clone() else { return };
         request.meta = meta();

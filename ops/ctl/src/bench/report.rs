@@ -1,4 +1,4 @@
-//! What the benchmark prints. The JSON form is a contract: scripts compare runs by it.
+//! The benchmark's report. Its JSON form is a stable interface, which scripts use to compare runs.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Report {
-    /// The build profile of this binary: numbers of a debug build mean nothing.
+    /// The build profile of this binary. Results from a debug build are meaningless.
     pub profile: String,
     pub tls: String,
     pub runs: Vec<Run>,
 }
 
-/// One operation with one number of clients.
+/// The results for one operation at one number of clients.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Run {
@@ -26,7 +26,7 @@ pub struct Run {
     pub errors: Errors,
 }
 
-/// Operations that did not succeed, by class (three honest outcomes).
+/// Counts of failed operations by error class: refused, not applied, or outcome unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Errors {

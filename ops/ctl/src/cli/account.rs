@@ -1,4 +1,5 @@
-//! `oknoctl account …`: who may work through pages. The first administrator is made here; administrators make the others there.
+//! `oknoctl account …`: manages the accounts of people and devices that use the web pages. The first
+//! administrator is created with this command, and can then create other accounts in the browser.
 
 use super::{
     Failure, Session,
@@ -13,23 +14,24 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
-    /// Give a person an account, or a new first password; with --name, --role or --offices, put those into the directory too
+    /// Create a person's account or reset its password; with --name, --role or --offices, also update the
+    /// directory
     Add(PersonArgs),
-    /// Give a device a one-time code, with which its browser is enrolled
+    /// Generate a one-time code for enrolling a device's browser
     Device { kind: Device, id: String },
-    /// End an account with all its sessions at once
+    /// Close an account and end all its sessions immediately
     Close {
         id: String,
         #[arg(long, value_enum, default_value_t)]
         kind: Device,
     },
-    /// Let a person sign in through ESIA, or no longer
+    /// Link a person's account to ESIA for sign-in, or unlink it
     Esia {
         id: String,
-        /// ESIA's id of the person; the page shows it to whoever is not linked yet
+        /// The person's ESIA id; the sign-in page displays it to a person who is not linked yet
         #[arg(required_unless_present = "unlink", value_parser = clap::value_parser!(u64).range(1..))]
         oid: Option<u64>,
-        /// Take the link away, and end the sessions that came through it
+        /// Remove the link and end the sessions opened through it
         #[arg(long, conflicts_with = "oid")]
         unlink: bool,
     },

@@ -1,5 +1,7 @@
-//! `oknoctl alarm list`: standing alarms of all nodes. Any node tells those of the others; every endpoint is asked all
-//! the same, so that a node its neighbours do not hear is heard here.
+//! `oknoctl alarm list`: shows the active alarms of all nodes.
+//!
+//! Every node reports the alarms of its peers too. The command still queries every endpoint, so that it
+//! includes a node that is cut off from its peers.
 
 use super::{
     Failure, Session, every,
@@ -9,12 +11,12 @@ use clap::Subcommand;
 use okno_client::v1::{Alarm, ListAlarmsRequest, ListAlarmsResponse};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where the package puts the pages.
+/// The directory in which the package installs the runbooks.
 const RUNBOOKS: &str = "/usr/share/doc/okno/runbooks";
 
 #[derive(Debug, Subcommand)]
 pub enum AlarmCommand {
-    /// List what stands; nothing is acknowledged by hand, each clears by itself
+    /// List active alarms; they need no acknowledgement and clear automatically
     List,
 }
 
@@ -46,7 +48,7 @@ pub async fn run(session: &Session, command: AlarmCommand) -> Result<(), Failure
     Ok(())
 }
 
-/// The alarms of all nodes; fails when no endpoint answers.
+/// Collects the alarms of all nodes. Fails only if no endpoint responds.
 pub async fn gather(session: &Session) -> Result<ListAlarmsResponse, Failure> {
     let mut answers = Vec::new();
     let mut first_error = None;
@@ -62,7 +64,8 @@ pub async fn gather(session: &Session) -> Result<ListAlarmsResponse, Failure> {
     }
 }
 
-/// One list of what several nodes say; of an alarm the node it stands on has the last word.
+/// Merges the alarm lists of several nodes. A node's own report of its alarms overrides what its peers report
+/// about it.
 fn merge(answers: &[ListAlarmsResponse]) -> ListAlarmsResponse {
     let spoke: BTreeSet<u64> = answers.iter().map(|answer| answer.served_by).collect();
     let served_by = spoke.first().copied().unwrap_or_default();
@@ -74,7 +77,8 @@ fn merge(answers: &[ListAlarmsResponse]) -> ListAlarmsResponse {
         for alarm in &answer.alarms {
             let own = alarm.node_id == answer.served_by;
             if own || !spoke.contains(&alarm.node_id) {
-                // Its last words may be old.
+                // A peer that no longer hears the node may be reporting stale alarms, so they do not count as
+                // hearing from it.
                 if !answer.unheard.contains(&alarm.node_id) {
                     heard.insert(alarm.node_id);
                 }

@@ -1,4 +1,4 @@
-//! Applicants as the command line gives and shows them, and `oknoctl case correct`.
+//! Parses and displays applicants on the command line, and implements `oknoctl case correct`.
 
 use super::{Failure, Session, output};
 use clap::Args;
@@ -9,10 +9,10 @@ use okno_client::v1::{
 use okno_settings::read_text;
 use std::path::{Path, PathBuf};
 
-/// More than one message to the cluster may have.
+/// The maximum size of an applicant's JSON file, which is more than one API message may carry.
 const FILE_MAX: u64 = 1 << 20;
 
-/// What is known of a citizen.
+/// A citizen's personal details.
 #[derive(Debug, Default, PartialEq, Args)]
 pub struct PersonArgs {
     /// The citizen's СНИЛС
@@ -21,7 +21,7 @@ pub struct PersonArgs {
     /// The citizen's date of birth
     #[arg(long, value_name = "YYYY-MM-DD")]
     pub birth_date: Option<String>,
-    /// The citizen's place of birth, as the passport spells it
+    /// The citizen's place of birth, as written in the passport
     #[arg(long, value_name = "PLACE")]
     pub birth_place: Option<String>,
     /// The citizen's ИНН
@@ -37,12 +37,12 @@ pub struct PersonArgs {
 
 #[derive(Debug, Args)]
 pub struct CorrectArgs {
-    /// Its id, or the number on the receipt
+    /// Case id, or the case number on the receipt
     pub case: String,
-    /// Which applicant, from 1
+    /// Position of the applicant in the case, starting at 1
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     number: u32,
-    /// File with the applicant as it should be, in JSON as in okno.v1.Applicant: for all who are not citizens
+    /// JSON file with the corrected okno.v1.Applicant; required for applicants who are not citizens
     #[arg(long, value_name = "FILE", conflicts_with_all = ["person", "PersonArgs"])]
     applicant: Option<PathBuf>,
     /// The citizen's last, first and middle name
@@ -50,7 +50,7 @@ pub struct CorrectArgs {
     person: Option<String>,
     #[command(flatten)]
     known: PersonArgs,
-    /// Why, for the history
+    /// Reason for the correction, recorded in the case history
     #[arg(long, default_value = "")]
     reason: String,
 }
@@ -64,14 +64,15 @@ pub fn from_file(path: &Path) -> Result<Applicant, Failure> {
     output::from_json(&text).map_err(usage)
 }
 
-/// Series and number, whatever stands between the digits.
+/// Splits ten digits into a passport's series and number, ignoring separators. Returns `None` for any other
+/// input.
 fn passport(text: &str) -> Option<(String, String)> {
     let digits: String = text.chars().filter(char::is_ascii_digit).collect();
     let whole = digits.len() == 10 && !text.contains(|letter: char| letter.is_alphabetic());
     whole.then(|| (digits[..4].to_owned(), digits[4..].to_owned()))
 }
 
-/// A citizen with what is given; the rest stays as it was.
+/// Returns `before` as an applicant, with the fields given on the command line overwritten.
 pub fn person(mut before: Person, name: Option<&str>, args: PersonArgs) -> Result<Applicant, Failure> {
     if let Some(name) = name {
         let mut words = name.split_whitespace();
@@ -110,7 +111,8 @@ pub fn person(mut before: Person, name: Option<&str>, args: PersonArgs) -> Resul
     Ok(Applicant { kind: Some(applicant::Kind::Person(before)) })
 }
 
-/// Reads the applicants, changes one, and gives back all. `case_id`: of [`CorrectArgs::case`].
+/// Reads the case's applicants, changes one, and submits the full list. `case_id` is the resolved id of
+/// [`CorrectArgs::case`].
 pub async fn correct(session: &Session, case_id: String, args: CorrectArgs) -> Result<(), Failure> {
     let request = GetCaseRequest { read: session.read(), case_id: case_id.clone() };
     let mut applicants = session.call(request).await?.case.unwrap_or_default().applicants;
@@ -142,7 +144,7 @@ pub fn warnings(text: &mut String, warnings: &[String]) {
     }
 }
 
-/// An applicant in one line.
+/// Formats an applicant as one line.
 pub fn line(applicant: &Applicant) -> String {
     use applicant::Kind;
     let full = |name: &Option<PersonName>| {

@@ -1,4 +1,5 @@
-//! `oknoctl queue attend`: holds the lease of a workstation (R-R1), for offices without a program of their own and for trials.
+//! `oknoctl queue attend`: maintains a workstation's lease (R-R1). Intended for testing, and for offices that
+//! have no workstation software of their own.
 
 use super::{
     Failure, Session,
@@ -16,12 +17,12 @@ use okno_client::{
 use std::time::Duration;
 use tokio::{sync::mpsc, time::Instant};
 
-/// Heartbeats that wait for a slow connection.
+/// The maximum number of heartbeats buffered for a slow connection.
 const WAITING_MAX: usize = 4;
 
 #[derive(Debug, Args)]
 pub struct AttendArgs {
-    /// Id of the workstation, as the window names it
+    /// Id of the workstation, as assigned to the window in the directory
     workstation: String,
     #[arg(long, default_value = "")]
     office: String,
@@ -37,7 +38,7 @@ pub async fn run(session: &Session, args: AttendArgs) -> Result<(), Failure> {
         stream::unfold(waiting, |mut waiting| async move { Some((waiting.recv().await?, waiting)) });
     let up = stream::iter([hello]).chain(waiting);
     let mut down = session.client.attach(session.endpoint(), up).await?;
-    // Until the first lease says how often.
+    // The default heartbeat interval, used until the first lease specifies one.
     let mut every = Duration::from_secs(1);
     let mut next = Instant::now() + every;
     let mut sequence = 0;
@@ -62,7 +63,7 @@ pub async fn run(session: &Session, args: AttendArgs) -> Result<(), Failure> {
     }
 }
 
-/// The first lease and every notice; renewals are for machines.
+/// Formats the first lease and every notice for display. Renewals appear only in JSON output.
 fn line(said: &AttachResponse) -> Option<String> {
     match said.message.as_ref()? {
         Down::Lease(lease) if lease.sequence == 0 => {

@@ -1,4 +1,5 @@
-//! `oknoctl backup …`: asking nodes for backups, and looking after a target itself, without any node.
+//! `oknoctl backup …`: requests backups from nodes, and maintains a backup target directly, without
+//! contacting a node.
 
 use super::{
     Failure, Session,
@@ -24,39 +25,41 @@ use uuid::Uuid;
 
 #[derive(Debug, Subcommand)]
 pub enum BackupCommand {
-    /// Prepare an empty directory on another medium as a target
+    /// Initialize an empty directory on a separate medium as a backup target
     Init {
         #[arg(long, value_name = "DIR")]
         target: PathBuf,
     },
-    /// Have a node take a backup now (a follower, unless --node names one) and wait for it
+    /// Take a backup now and wait for it; runs on a follower unless --node is given
     Now,
-    /// What lies on a target: the node's own, or --target without asking any node
+    /// List the backups on the node's target, or on --target without contacting a node
     List {
-        /// Directory of a target, to look at without asking any node
+        /// Directory of a target to read directly, without contacting a node
         #[arg(long, value_name = "DIR")]
         target: Option<PathBuf>,
-        /// Id of the cluster, where the target holds several
+        /// Cluster id; needed if the target holds backups of several clusters
         #[arg(long, value_name = "CLUSTER", requires = "target")]
         of: Option<Uuid>,
     },
-    /// Scans and forms that the cluster names and a node does not have (--node says which); `restore-files` brings them
+    /// List the scans and forms that a node (chosen with --node) is missing; `restore-files` restores them
     MissingFiles,
-    /// Read every byte of a backup and the log archived behind it, open the copy, recompute hash chain and digest
+    /// Verify a backup and the log archived after it: read every byte, open the snapshot, and recompute the
+    /// hash chain and digest
     Verify(VerifyArgs),
-    /// Read every stored byte of a target again, without a key, and write down what is damaged: nodes learn of it from there
+    /// Reread every stored byte of a target (no key needed) and record any damage on the target, where the
+    /// nodes pick it up
     Scrub(Place),
-    /// Remove what is not kept: old backups, files and archived log that nothing needs
+    /// Delete backups outside the retention policy, and files and archived log that are no longer needed
     Prune(PruneArgs),
 }
 
-/// A target, and whose backups on it.
+/// Selects a backup target and one cluster's backups on it.
 #[derive(Debug, Clone, Args)]
 pub struct Place {
     /// Directory of the target
     #[arg(long, value_name = "DIR")]
     pub target: PathBuf,
-    /// Id of the cluster, where the target holds several
+    /// Cluster id; needed if the target holds backups of several clusters
     #[arg(long, value_name = "CLUSTER")]
     pub of: Option<Uuid>,
 }
@@ -71,12 +74,12 @@ impl Place {
 pub struct VerifyArgs {
     #[command(flatten)]
     place: Place,
-    /// Id of the backup; the newest if none is named
+    /// Id of the backup; defaults to the newest
     id: Option<String>,
     /// File with the secret key of an encrypted backup (as age-keygen writes it)
     #[arg(long = "identity", value_name = "FILE")]
     secret: Option<PathBuf>,
-    /// Where the copy is put together meanwhile; needs as much room as the database
+    /// Directory in which to assemble the snapshot temporarily; needs as much space as the database
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     scratch: PathBuf,
 }
@@ -85,19 +88,19 @@ pub struct VerifyArgs {
 pub struct PruneArgs {
     #[command(flatten)]
     place: Place,
-    /// Newest backups to keep
+    /// Number of most recent backups to keep
     #[arg(long, default_value_t = Policy::default().last)]
     keep_last: usize,
-    /// Days to keep the newest backup of
+    /// Number of days for which to keep each day's newest backup
     #[arg(long, default_value_t = Policy::default().daily)]
     keep_daily: usize,
-    /// Weeks to keep the newest backup of
+    /// Number of weeks for which to keep each week's newest backup
     #[arg(long, default_value_t = Policy::default().weekly)]
     keep_weekly: usize,
-    /// Months to keep the newest backup of
+    /// Number of months for which to keep each month's newest backup
     #[arg(long, default_value_t = Policy::default().monthly)]
     keep_monthly: usize,
-    /// Only say what would go
+    /// Only show what would be deleted
     #[arg(long)]
     dry_run: bool,
 }
@@ -105,7 +108,7 @@ pub struct PruneArgs {
 impl From<BackupError> for Failure {
     fn from(error: BackupError) -> Self {
         match error {
-            // Nothing happened, and it may go another time.
+            // These errors changed nothing, and a later attempt may succeed.
             BackupError::Io { .. } | BackupError::Busy { .. } | BackupError::Stopped => {
                 Self::NotDone(error.to_string())
             }
@@ -114,7 +117,7 @@ impl From<BackupError> for Failure {
     }
 }
 
-/// What needs no node: `None` if the command needs one.
+/// Runs a subcommand that works directly on a target. Returns `None` if the subcommand needs a node.
 pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Failure>> {
     match command {
         BackupCommand::Init { target } => Some(init(target, format)),
@@ -169,7 +172,7 @@ async fn now(session: &Session) -> Result<(), Failure> {
     }
 }
 
-/// A node that does not lead, if one answers: a leader has other work.
+/// Returns the endpoint of a follower, if one responds, to keep the backup's load off the leader.
 async fn follower(session: &Session) -> Option<usize> {
     session.client.find_leader().await;
     let leader = session.client.leader()?;
@@ -236,7 +239,8 @@ fn list_target(place: &Place, format: Format) -> Result<(), Failure> {
                 let archived =
                     archive::segments(&folder, m.generation)?.last().map_or(0, |name| name.to).max(m.index);
                 let files_to = follow::reached(&folder).max(m.index);
-                // The shelves know it of the newest only. A damaged one is the scrub's to tell.
+                // Missing files can be counted only for the newest backup. Errors are ignored here, because
+                // the scrub reports damage.
                 let counted = (newest.as_ref() == Some(&id)).then(|| care::lacking(&folder, &m, usize::MAX));
                 let lacking = counted.and_then(Result::ok);
                 rows.push([
@@ -276,7 +280,8 @@ fn list_target(place: &Place, format: Format) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The newest backup's id, also of one that cannot be read: it is not passed over in silence.
+/// Returns the id of the newest backup, even if it is unreadable, so that a damaged backup is never silently
+/// skipped.
 fn newest(folder: &Folder) -> Result<String, Failure> {
     let last = manifest::list(folder)?.pop();
     last.map(|(id, _)| id).ok_or_else(|| Failure::Broken("there is no backup".to_owned()))

@@ -1,4 +1,4 @@
-//! Bodies of messages as they were sent or received: shown where a terminal can take them, or saved.
+//! Prints or saves the raw bodies of channel messages. A body is printed only if it is safe for a terminal.
 
 use super::{
     Failure,
@@ -9,7 +9,8 @@ use prost::{Message, Name};
 use sha2::{Digest as _, Sha256};
 use std::{io::Write as _, os::unix::fs::OpenOptionsExt as _, path::PathBuf};
 
-/// Shows the body of a response, or writes it into a new file. It is proven here once more: the node that answers is one of several.
+/// Prints the body of a response, or writes it to the new file `out`. Verifies the SHA-256 again instead of
+/// trusting the one node that responded.
 pub fn show<M: Message + Name>(
     format: Format,
     mut response: M,
@@ -25,7 +26,7 @@ pub fn show<M: Message + Name>(
         output::print(format, &response, |_| text(&bytes, sha256));
         return Ok(());
     };
-    // For its owner only: there are people in it.
+    // Make the file readable by its owner only, because it contains personal data.
     let written = std::fs::OpenOptions::new()
         .write(true)
         .create_new(true)
@@ -39,7 +40,8 @@ pub fn show<M: Message + Name>(
     Ok(())
 }
 
-/// Control characters steer a terminal.
+/// Formats a body for the terminal. Omits the content if it is not UTF-8 or has control characters, which
+/// could manipulate the terminal.
 fn text(body: &[u8], sha256: &[u8]) -> String {
     let head = facts([("bytes", body.len().to_string()), ("SHA-256", hex::encode(sha256))]);
     let steers = |letter: char| letter.is_control() && !matches!(letter, '\n' | '\r' | '\t');

@@ -1,4 +1,5 @@
-//! `oknoctl call`: any method of the contract, with its request in JSON. What only programs do has no other command.
+//! `oknoctl call`: calls any API method with a request in JSON. Methods intended only for programs have no
+//! other command.
 
 use super::{
     Failure, Session,
@@ -14,19 +15,20 @@ use tokio::sync::mpsc;
 use tonic::Streaming;
 
 const PACKAGE: &str = "/okno.v1.";
-/// Bytes of a file with a request.
+/// The maximum size of a request file, in bytes.
 const REQUEST_MAX: u64 = 1 << 20;
-/// Messages of standard input that wait for a slow connection.
+/// The maximum number of messages from standard input buffered for a slow connection.
 const WAITING_MAX: usize = 16;
 
 #[derive(Debug, Args)]
 pub struct CallArgs {
-    /// Service and method, e.g. QueueService/ListTickets; all are listed unless given
+    /// Service and method, e.g. QueueService/ListTickets; omit it to list all methods
     method: Option<String>,
-    /// The request with the names of the contract, or @FILE. A stream that goes both ways takes a message a line from standard input
+    /// The request in JSON with the API's field names, or @FILE. A bidirectional stream reads one message per
+    /// line from standard input
     #[arg(default_value = "{}")]
     request: String,
-    /// Call for somebody who has signed in; only a web server's certificate may
+    /// Call on behalf of a signed-in user; requires a web server's certificate
     #[arg(long, value_name = "SESSION", env = "OKNOCTL_SESSION", hide_env_values = true)]
     session: Option<String>,
 }
@@ -67,7 +69,8 @@ pub async fn run(session: &Session, args: CallArgs) -> Result<(), Failure> {
     }
 }
 
-/// One request, one response.
+/// A unary call whose request is still JSON text, to be parsed once [`with_call`] has resolved the method's
+/// type.
 struct Unary<'a> {
     session: &'a Session,
     text: &'a str,
@@ -84,7 +87,7 @@ impl<'a> WithCall for Unary<'a> {
         Box::pin(async move {
             let mut request: C = output::from_json(self.text)
                 .map_err(|error| Failure::Usage(format!("the request: {error}")))?;
-            // An id of the command line goes before none.
+            // Use `--request-id` unless the JSON request has its own id.
             if let (Some(meta), Some(own)) = (request.request_meta(), self.session.meta())
                 && meta.request_id.is_empty()
             {
@@ -97,7 +100,7 @@ impl<'a> WithCall for Unary<'a> {
     }
 }
 
-/// The messages of standard input, one a line. A line that is none ends them.
+/// Streams messages from standard input, one JSON object per line. An invalid line ends the stream.
 fn typed_in<M: Message + Name + Default + 'static>() -> impl futures::Stream<Item = M> + Send + 'static {
     let (messages, waiting) = mpsc::channel(WAITING_MAX);
     std::thread::spawn(move || {
@@ -119,7 +122,8 @@ fn typed_in<M: Message + Name + Default + 'static>() -> impl futures::Stream<Ite
     stream::unfold(waiting, |mut waiting| async move { Some((waiting.recv().await?, waiting)) }).boxed()
 }
 
-/// Prints what comes, until the node or standard input ends.
+/// Prints each response as JSON until the stream ends, which happens when the node closes it or standard
+/// input ends.
 async fn talk<M: Message + Name + Default>(mut down: Streaming<M>) -> Result<(), Failure> {
     while let Some(message) = down.message().await.map_err(|status| read_error(&status))? {
         output::line(&output::to_json(&message).to_string());

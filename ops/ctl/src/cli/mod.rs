@@ -1,13 +1,16 @@
-//! `oknoctl`: the arguments, the commands behind them, and the exit code.
+//! The `oknoctl` command line: parses the arguments, dispatches the command, and maps its result to an exit
+//! code.
 //!
-//! Exit codes: 0 done, 1 refused, 2 usage, 3 not applied, 4 outcome unknown.
+//! Exit codes: 0 success, 1 refused, 2 usage error, 3 not applied, 4 outcome unknown.
 
-/// Pages that one command reads: a bound against a server that never ends.
+/// The maximum number of pages that one command fetches, in case a server never ends a list.
 const PAGES_MAX: usize = 1_000;
 
-/// All pages of a list in one answer: asks again, from where the page before ended, until nothing is left, or as many items
-/// are there as are wanted at the most. Page tokens and items stand in messages of different types under the same names,
-/// which only a macro can use.
+/// Fetches all pages of a list and merges them into one response. With `at_most`, stops after that many
+/// items.
+///
+/// This is a macro because the list messages share field names (`page_token`, `next_page_token`) but no
+/// trait.
 macro_rules! every_page {
     ($session:expr, $request:expr, $items:ident) => {
         every_page!($session, $request, $items, at_most u32::MAX)
@@ -88,14 +91,14 @@ use clap::{CommandFactory, Parser, Subcommand};
 use okno_client::{Answer, Call, CallError, CallOptions, Client, SetupError};
 use std::process::ExitCode;
 
-/// Talks to an Okno cluster.
+/// Command-line client for an Okno cluster.
 #[derive(Debug, Parser)]
 #[command(name = "oknoctl", version, about, max_term_width = 110)]
 pub struct Cli {
-    /// Form of the output
+    /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t, env = "OKNOCTL_OUTPUT")]
     pub output: Format,
-    /// Do what was asked without asking back
+    /// Do not ask for confirmation
     #[arg(long, global = true)]
     pub yes: bool,
     #[command(flatten)]
@@ -106,127 +109,128 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// What every node says about itself and the cluster
+    /// Show each node's status and its view of the cluster
     Status,
-    /// Members of the cluster
+    /// Manage the members of the cluster
     #[command(subcommand)]
     Member(members::MemberCommand),
-    /// Hand leadership over and check that it went
+    /// Transfer leadership and verify the result
     TransferLeader(cluster::TransferArgs),
-    /// Hash chains and row digests of every member
+    /// Compare the hash chains and row digests of all members
     Digest(cluster::DigestArgs),
     /// Live view of the cluster: members, load, latencies, queues, alarms
     Top(top::TopArgs),
-    /// Whether every node lives and serves; exit code 1 when one does not
+    /// Check that every node is live and ready; exit code 1 if one is not
     Health,
-    /// Standing alarms of all nodes
+    /// Show the active alarms of all nodes
     #[command(subcommand)]
     Alarm(alarms::AlarmCommand),
-    /// Certificates of callers: whose end soon
+    /// Find client certificates that expire soon
     #[command(subcommand)]
     Certificate(certificates::CertificateCommand),
-    /// What the cluster did by itself or was told to do: power, levels, quarantines
+    /// Show the cluster's own events: power, feature levels, quarantines
     Journal(journal::JournalArgs),
-    /// What a node logs
+    /// Show or change a node's log filter
     #[command(subcommand)]
     LogLevel(log_level::LogLevelCommand),
-    /// Gather what engineers need to look for a fault, without personal data, into one file
+    /// Collect diagnostic data, without personal data, into one file
     SupportBundle(support::SupportArgs),
     /// Follow cluster notices
     Notices(cluster::NoticesArgs),
-    /// Cases: from taking the documents to handing over the result
+    /// Work with cases, from taking the documents to handing out the result
     #[command(subcommand)]
     Case(cases::CaseCommand),
-    /// Scans and other files: upload, download, and what each node lacks
+    /// Upload and download scans and other files, and show which files each node is missing
     #[command(subcommand)]
     File(files::FileCommand),
-    /// Transfer registers, and the sets of cases that go to authorities
+    /// Manage transfer registers and the document sets sent to authorities
     #[command(subcommand)]
     Transfer(handover::TransferCommand),
-    /// Applications that came electronically and wait for an officer
+    /// Review electronic applications that are waiting for an officer
     #[command(subcommand)]
     Inbox(handover::InboxCommand),
-    /// The files of a case's documents: pages, signatures, certification
+    /// Manage the files of a case's documents: pages, signatures, certification
     #[command(subcommand)]
     Scan(scans::ScanCommand),
-    /// Who decided and signed what; signing, and checking it again
+    /// List, make and verify officers' signatures on decisions and requests
     #[command(subcommand)]
     Signature(signatures::SignatureCommand),
-    /// Printed forms: their templates, and what was printed for a case
+    /// Manage the templates of printed forms, and print forms for a case
     #[command(subcommand)]
     Form(forms::FormCommand),
-    /// The electronic queue of an office
+    /// Operate and configure an office's electronic queue
     #[command(subcommand)]
     Queue(queue::QueueCommand),
-    /// Requests to authorities by kinds of data: payments, registers, accounts
+    /// Request data from authorities: payments, registers, accounts
     #[command(subcommand)]
     Ask(desk::AskCommand),
-    /// Interagency requests and answers by letter and telephone
+    /// Record interagency requests and answers sent by letter or telephone
     #[command(subcommand)]
     Request(complaints::RequestCommand),
-    /// Complaints out of court, with their deadlines and outcomes
+    /// Record out-of-court complaints, and track their deadlines and outcomes
     #[command(subcommand)]
     Complaint(complaints::ComplaintCommand),
-    /// Public and internal registers, and their entries
+    /// Manage public and internal registers and their entries
     #[command(subcommand)]
     Register(registers::RegisterCommand),
-    /// Technological schemes, checklists and reference answers of services
+    /// Manage guides to services: process descriptions, checklists and reference answers
     #[command(subcommand)]
     Guide(registers::GuideCommand),
-    /// Reports: figures of cases and queues, as tables and files; plans, schedules, partners
+    /// Show and export reports on cases and queues; manage plans, schedules and partners
     #[command(subcommand)]
     Report(reports::ReportCommand),
-    /// Signs of coming trouble, each with what it rests on
+    /// List early warnings with their evidence
     Signs(signs::SignsArgs),
-    /// Services with their terms, and production calendars
+    /// Load and show services, their time limits, and production calendars
     #[command(subcommand)]
     Catalogue(catalogue::CatalogueCommand),
-    /// Integration channels: backlog, connectors, dead letters
+    /// Manage integration channels: backlog, connectors, dead letters
     #[command(subcommand)]
     Channel(channel::ChannelCommand),
-    /// Word to applicants by e-mail and text message
+    /// Manage notices to applicants by e-mail and text message
     #[command(subcommand)]
     Notify(notify::NotifyCommand),
-    /// Quality marks: their summary, and the rules for passing them on
+    /// Show quality ratings, and manage the rules for forwarding them
     #[command(subcommand)]
     Mark(marks::MarkCommand),
-    /// Offices, windows and people
+    /// Manage offices, service windows and staff
     #[command(subcommand)]
     Directory(directory::DirectoryCommand),
-    /// People and devices that work through pages
+    /// Manage the accounts of people and devices that use the web pages
     #[command(subcommand)]
     Account(account::AccountCommand),
-    /// Offices' own machines, which work on when the line is down, and their tasks
+    /// Manage office servers, which keep an office working offline, and their conflict tasks
     #[command(subcommand)]
     Office(offices::OfficeCommand),
-    /// Any call of the contract, with its request in JSON
+    /// Call any API method with a request in JSON
     Call(call::CallArgs),
-    /// Single entities: what is known about them, ending a quarantine
+    /// Inspect a single entity, or release it from quarantine
     #[command(subcommand)]
     Entity(cluster::EntityCommand),
     /// Show or raise the replicated feature level
     #[command(subcommand)]
     Level(cluster::LevelCommand),
-    /// Backups: taking them, and looking after a target
+    /// Take backups and maintain a backup target
     #[command(subcommand)]
     Backup(backup::BackupCommand),
-    /// Make data directories of a new cluster from a backup; offline
+    /// Create the data directories of a new cluster from a backup; works offline
     Restore(restore::RestoreArgs),
-    /// Bring the scans and forms that a running cluster lacks from a backup, the newest first
+    /// Upload the scans and forms that a running cluster is missing from a backup, newest first
     RestoreFiles(restore_files::RestoreFilesArgs),
-    /// Measure the cluster through its public API
+    /// Benchmark the cluster through its public API
     Bench(bench::BenchArgs),
-    /// A cluster of one from the only member that is left: offline, on its data directory
+    /// Turn the only surviving member into a single-node cluster; works offline on its data directory
     Recover(recover::RecoverArgs),
     /// Print a completion script for a shell
     Completion { shell: clap_complete::Shell },
-    /// Write manual pages and completion scripts into a folder; for packages
+    /// Write man pages and completion scripts into a directory; used for packaging
     #[command(hide = true)]
     Paper { into: std::path::PathBuf },
 }
 
 impl Command {
-    /// The identity such calls are usually made with; `None`: the context file's own.
+    /// Returns the identity from the context file that this command uses by default, or `None` for the file's
+    /// main certificate.
     fn usual_identity(&self) -> Option<&'static str> {
         match self {
             Self::Form(command) => command.is_of_case().then_some("operator"),
@@ -280,22 +284,22 @@ impl Command {
     }
 }
 
-/// Why a command did not do what it was asked.
+/// The error of a failed command. The variant determines the exit code.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// The call failed in one of three ways.
+    /// An API call was refused, was not applied, or ended with an unknown outcome.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// The command cannot be understood or set up.
+    /// The arguments or the configuration are invalid.
     #[error("{0}")]
     Usage(String),
-    /// Nothing was done, for a reason that may pass.
+    /// The command had no effect, for a reason that may be temporary.
     #[error("{0}")]
     NotDone(String),
-    /// It was done, and found something broken.
+    /// The command ran and detected a fault, such as a damaged backup.
     #[error("{0}")]
     Broken(String),
-    /// Nobody agreed to it.
+    /// The user did not confirm the action.
     #[error("{0}")]
     Declined(String),
 }
@@ -316,7 +320,7 @@ impl Failure {
         }
     }
 
-    /// For standard error.
+    /// Formats the failure for standard error.
     fn text(&self, format: Format) -> String {
         match (self, format) {
             (Self::Call(error), Format::Json) => output::error_json(error).to_string(),
@@ -327,14 +331,14 @@ impl Failure {
     }
 }
 
-/// A client with what the command line says about every call.
+/// An API client together with the global command-line options that apply to every call.
 #[derive(Clone)]
 pub struct Session {
     pub client: Client,
     pub format: Format,
     connection: Connection,
     endpoint: Option<usize>,
-    /// Nothing is asked back.
+    /// True if `--yes` was given, which skips confirmation prompts.
     yes: bool,
 }
 
@@ -346,7 +350,8 @@ impl Session {
         usual: Option<&str>,
     ) -> Result<Self, Failure> {
         let client = connection.client(usual)?;
-        // Before a node refuses the certificate. A program that reads JSON gets nothing else.
+        // Warn about certificate problems before a node rejects the certificate. Skip this with JSON output,
+        // which must contain nothing else.
         if format == Format::Table {
             let files = &client.settings().tls;
             files.remarks().iter().for_each(|said| eprintln!("oknoctl: warning: {said}"));
@@ -356,7 +361,8 @@ impl Session {
             Some(node) => {
                 client.find_leader().await;
                 if client.endpoint_of(node).is_none() {
-                    // Nobody may have answered at all, and then the reason is worth more.
+                    // If no node responded at all, the connection error is more useful than "no endpoint
+                    // answers as this node".
                     let options = CallOptions { once: true, ..CallOptions::default() };
                     client.call_with(okno_client::v1::GetStatusRequest {}, options).await?;
                 }
@@ -373,18 +379,20 @@ impl Session {
         self.connection.meta()
     }
 
-    /// The same for a change that rests on a version of the directory; 0: on none.
+    /// Returns request metadata for a change based on directory version `seen_version`. 0 skips the version
+    /// check.
     pub fn meta_seen(&self, seen_version: u64) -> Option<okno_client::v1::RequestMeta> {
         self.meta().map(|meta| okno_client::v1::RequestMeta { seen_version, ..meta })
     }
 
-    /// The same for a call that comes before the one which the command line gives an id to.
+    /// Returns a session for a preliminary call, which must not use the `--request-id` meant for the
+    /// command's main call.
     pub fn before(&self) -> Self {
         let connection = Connection { request_id: None, attempt: 1, ..self.connection.clone() };
         Self { connection, ..self.clone() }
     }
 
-    /// Does the command line go on with an earlier call?
+    /// Returns true if `--request-id` was given, so the command retries an earlier call.
     pub fn repeats(&self) -> bool {
         self.connection.request_id.is_some()
     }
@@ -393,7 +401,7 @@ impl Session {
         self.connection.read()
     }
 
-    /// The endpoint of `--node`.
+    /// Returns the index of the endpoint selected by `--node`, if any.
     pub fn endpoint(&self) -> Option<usize> {
         self.endpoint
     }
@@ -406,7 +414,7 @@ impl Session {
     }
 }
 
-/// Parses the arguments, runs the command, and turns what came of it into an exit code.
+/// Parses the arguments, runs the command, and returns its exit code.
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
     tracing_subscriber::fmt()
@@ -426,7 +434,7 @@ pub fn main() -> ExitCode {
             }
         };
     }
-    // One thread: the benchmark shares the machine's cores with what it measures.
+    // Use one thread, because the benchmark shares the host's cores with the cluster it measures.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -453,7 +461,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         return recover::run(args, cli.output);
     }
     let command = match cli.command {
-        // No node is asked: none may be left.
+        // These commands contact no node, since none may be left.
         Command::Restore(args) => return restore::run(args, cli.output),
         Command::Backup(command) => match backup::offline(&command, cli.output) {
             Some(done) => return done,
@@ -465,7 +473,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     ask(&session, command).await
 }
 
-/// The commands that ask a cluster.
+/// Runs a command that needs a connection to the cluster.
 async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => cluster::status(session).await,
