@@ -1,4 +1,5 @@
-//! `oknoctl case list`: the cases that something is known of, or what was looked for in vain.
+//! `oknoctl case list`: searches for cases by one filter. If nothing matches, it reports what was searched
+//! for.
 
 use super::{
     Failure, Session,
@@ -10,37 +11,38 @@ use okno_client::v1::{CaseFilter, CaseState, ListCasesRequest, case_filter};
 
 #[derive(Debug, Args)]
 pub struct ListArgs {
-    /// The number on the receipt
+    /// Case number, as printed on the receipt
     #[arg(long, conflicts_with_all = ["applicant", "officer", "office", "state", "due_from", "due_to"])]
     number: Option<String>,
-    /// СНИЛС, ИНН, or series and number of an identity document
+    /// An applicant's СНИЛС, ИНН, or identity document series and number
     #[arg(long, conflicts_with_all = ["officer", "office", "state", "due_from", "due_to"])]
     applicant: Option<String>,
-    /// The beginning of an applicant's last name, and perhaps of the first and middle one; of an office
+    /// Beginning of an applicant's last name, optionally followed by the first and middle names; requires
+    /// --office
     #[arg(long, requires = "office", conflicts_with_all = ["state", "due_from", "due_to"])]
     name: Option<String>,
-    /// An applicant's telephone number; of an office
+    /// An applicant's telephone number; requires --office
     #[arg(long, requires = "office", conflicts_with_all = ["name", "state", "due_from", "due_to"])]
     phone: Option<String>,
-    /// Open cases that this person works on
+    /// List the open cases assigned to this officer
     #[arg(long, value_name = "ID", conflicts_with_all = ["office", "state", "due_from", "due_to"])]
     officer: Option<String>,
     #[arg(long)]
     office: Option<String>,
-    /// draft, accepted, interagency, at-authority, suspended, result-received, refused, ready-for-issue, issued,
-    /// withdrawn, unclaimed, archived
+    /// Case state: draft, accepted, interagency, at-authority, suspended, result-received, refused,
+    /// ready-for-issue, issued, withdrawn, unclaimed or archived
     #[arg(long, value_parser = state, conflicts_with_all = ["due_from", "due_to"])]
     state: Option<CaseState>,
-    /// Deadline not before this day
+    /// List cases due on or after this day
     #[arg(long, value_name = "YYYY-MM-DD")]
     due_from: Option<String>,
-    /// Deadline not after this day
+    /// List cases due on or before this day
     #[arg(long, value_name = "YYYY-MM-DD")]
     due_to: Option<String>,
-    /// Cases to a page
+    /// Number of cases per page
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=200))]
     page_size: u32,
-    /// The page after an earlier one of the same list
+    /// Continue from the page token printed by an earlier call with the same filter
     #[arg(long, default_value = "")]
     page_token: String,
     /// Fetch every page
@@ -122,7 +124,7 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What was looked for, for whoever sees an empty list.
+/// Describes the filter, for the message printed when no case matches.
 fn searched(by: &case_filter::By) -> String {
     let within =
         |office: &str| if office.is_empty() { String::new() } else { format!(" in office {office}") };

@@ -1,4 +1,4 @@
-//! `oknoctl case …`
+//! `oknoctl case …`: opens, advances and displays cases.
 
 use super::{
     Failure, Session,
@@ -24,40 +24,40 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub enum CaseCommand {
-    /// Open a draft
+    /// Open a new case as a draft
     Open(OpenArgs),
     /// Add an entry for a document
     AddDocument(DocumentArgs),
-    /// Take an entry back while the case is a draft
+    /// Remove a document entry while the case is a draft
     RemoveDocument {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
         number: u32,
     },
-    /// Go on with a case that another officer has
+    /// Take over a case from another officer
     TakeOver {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
     #[command(flatten)]
     Exchange(ExchangeCommand),
-    /// Put right what was written down wrongly about an applicant
+    /// Correct an applicant's details
     Correct(CorrectArgs),
-    /// Take a step of the life cycle
+    /// Perform a step of the case's life cycle
     Advance(AdvanceArgs),
     /// Show a case
     Show {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
     /// List cases by number, applicant, name, telephone, officer, office and state, or deadline
     List(ListArgs),
-    /// Everything that happened to a case
+    /// Show all events of a case
     History {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// Follow changes
+    /// Stream case changes as they happen
     Watch(WatchArgs),
 }
 
@@ -69,10 +69,10 @@ pub struct OpenArgs {
     /// Code of the service in the catalogue
     #[arg(long)]
     service: String,
-    /// File with an applicant in JSON as in okno.v1.Applicant; may be repeated
+    /// JSON file with an okno.v1.Applicant; may be repeated
     #[arg(long = "applicant", value_name = "FILE")]
     applicants: Vec<PathBuf>,
-    /// A citizen: last, first and middle name
+    /// Last, first and middle name of an applicant who is a citizen
     #[arg(long, value_name = "NAME", required_unless_present = "applicants", requires = "snils")]
     person: Option<String>,
     #[command(flatten)]
@@ -80,7 +80,7 @@ pub struct OpenArgs {
     /// The ticket the visitor came with, e.g. А015
     #[arg(long)]
     ticket: Option<String>,
-    /// Day of the ticket; the latest one of that number unless given
+    /// Day on which the ticket was issued; defaults to the latest ticket with that number
     #[arg(long, requires = "ticket", value_name = "YYYY-MM-DD")]
     ticket_day: Option<String>,
     #[arg(long, default_value = "")]
@@ -89,16 +89,16 @@ pub struct OpenArgs {
 
 #[derive(Debug, Args)]
 pub struct DocumentArgs {
-    /// Its id, or the number on the receipt
+    /// Case id, or the case number on the receipt
     case: String,
-    /// Kind as the catalogue names it
+    /// Document kind, as named in the catalogue
     #[arg(long)]
     kind: String,
     #[arg(long, value_enum, default_value_t = Form::Original)]
     form: Form,
     #[arg(long, default_value_t = 1)]
     sheets: u32,
-    /// Series, number and date
+    /// Series, number and date of the document
     #[arg(long, default_value = "")]
     reference: String,
     #[arg(long, default_value = "")]
@@ -113,7 +113,7 @@ enum Form {
 
 #[derive(Debug, Args)]
 pub struct AdvanceArgs {
-    /// Its id, or the number on the receipt
+    /// Case id, or the case number on the receipt
     case: String,
     #[command(subcommand)]
     step: StepCommand,
@@ -121,9 +121,9 @@ pub struct AdvanceArgs {
 
 #[derive(Debug, Subcommand)]
 enum StepCommand {
-    /// Take the documents in: the term starts
+    /// Accept the documents and start the time limit
     Accept,
-    /// Ask another authority
+    /// Record a request to another authority
     RequestInteragency {
         #[arg(long)]
         authority: String,
@@ -138,65 +138,65 @@ enum StepCommand {
         #[arg(long, default_value = "")]
         answer: String,
     },
-    /// Send the set to the authority that decides
+    /// Send the document set to the deciding authority
     SendToAuthority {
         /// Number of the transfer register
         #[arg(long, default_value = "")]
         register: String,
     },
-    /// Pause the term
+    /// Suspend the case, pausing its time limit
     Suspend {
         /// Code of one of the service's suspension reasons
         #[arg(long)]
         reason: String,
-        /// Where the act leaves the term to the authority
+        /// Length of the suspension, if the legal act leaves it to the authority
         #[arg(long)]
         days: Option<u32>,
         #[arg(long, value_enum, default_value_t = Days::Working, requires = "days")]
         day_kind: Days,
     },
-    /// Let the term run on
+    /// Resume a suspended case
     Resume {
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// The authority's result has come
+    /// Record that the authority's result has arrived
     ReceiveResult {
-        /// Number and date
+        /// Number and date of the result
         #[arg(long)]
         reference: String,
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// The authority has refused the service
+    /// Record that the authority has refused the service
     ReceiveRefusal {
         #[arg(long)]
         reason: String,
         #[arg(long, default_value = "")]
         reference: String,
     },
-    /// The result lies ready for the applicant
+    /// Mark the result as ready for collection
     MakeReady {
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// Hand the result over
+    /// Hand the result out to the applicant
     Issue {
-        /// Who received it
+        /// Name of the person who received the result
         #[arg(long)]
         to: String,
-        /// A paper copy of an electronic result
+        /// The result is issued as a paper copy of an electronic original
         #[arg(long)]
         paper_copy: bool,
     },
-    /// The applicant takes the application back
+    /// Record that the applicant has withdrawn the application
     Withdraw {
         #[arg(long)]
         reason: String,
     },
-    /// Nobody came for the result
+    /// Mark the result as unclaimed
     MarkUnclaimed,
-    /// Close the case for good
+    /// Close the case permanently
     Archive,
 }
 
@@ -208,14 +208,14 @@ enum Days {
 
 #[derive(Debug, Args)]
 pub struct WatchArgs {
-    /// One case, by its id or the number on the receipt; all unless given
+    /// Id or number of the case to watch; defaults to all cases
     case: Option<String>,
     #[arg(long, default_value = "")]
     office: String,
-    /// Go on behind this change
+    /// Resume token printed by an earlier watch
     #[arg(long, default_value = "")]
     resume: String,
-    /// End after so many changes
+    /// Exit after this many changes
     #[arg(long)]
     count: Option<u64>,
 }
@@ -261,9 +261,10 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
     }
 }
 
-/// The id of a case that was named by its id or by its number, which has digits alone and far fewer of them.
+/// Resolves a case id or case number to the id. A number is recognized by having no letters and fewer than 32
+/// digits.
 pub async fn by_id(session: &Session, case: String) -> Result<String, Failure> {
-    // Ids have small letters.
+    // Case ids are lowercase.
     let case = case.trim().to_lowercase();
     let digits = case.chars().filter(char::is_ascii_digit).count();
     if digits >= 32 || case.chars().any(char::is_alphabetic) {
@@ -274,7 +275,8 @@ pub async fn by_id(session: &Session, case: String) -> Result<String, Failure> {
         filter: Some(CaseFilter { by: Some(case_filter::By::Number(case.clone())) }),
         ..ListCasesRequest::default()
     };
-    // None: the id is asked for as it was given, and the cluster says that there is no such case.
+    // If no case has this number, return the input unchanged, so that the next call fails with the cluster's
+    // "no such case" error.
     Ok(session.call(request).await?.cases.pop().map_or(case, |found| found.case_id))
 }
 
@@ -415,7 +417,7 @@ async fn watch(session: &Session, args: WatchArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// One line for a change; progress is for machines.
+/// Formats a case change as one line. Progress messages appear only in JSON output.
 fn changed(response: &WatchCasesResponse) -> Option<String> {
     let watch_cases_response::Change::Changed(changed) = response.change.as_ref()? else { return None };
     let event = changed.event.clone().unwrap_or_default();
@@ -443,7 +445,8 @@ fn what(event: &JournalEvent) -> String {
     if event.text.is_empty() { event.kind.clone() } else { event.text.clone() }
 }
 
-/// The date with its marks: what is provisional or late must be seen wherever it is shown.
+/// Formats a deadline with its flags (near, passed, provisional), which must be visible wherever a deadline
+/// is displayed.
 pub fn due(deadline: &Deadline) -> String {
     let mut text = deadline.date.clone();
     if deadline.passed {

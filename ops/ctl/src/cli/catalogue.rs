@@ -1,4 +1,4 @@
-//! `oknoctl catalogue …`
+//! `oknoctl catalogue …`: loads and displays services and production calendars.
 
 use super::{
     Failure, Session,
@@ -12,15 +12,15 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum CatalogueCommand {
-    /// Load catalogue files as one new version: every .toml below a folder, or the shipped ones. Before these take the place of a
-    /// region's own, it asks
+    /// Load all .toml files under a directory, or the built-in catalogue, as one new version. Asks for
+    /// confirmation before built-in records replace a region's own
     Load(LoadArgs),
     /// Show a service, or list them all
     Show { code: Option<String> },
     /// Show the production calendar of a year
     Calendar {
         year: i32,
-        /// Code of a region with holidays of its own
+        /// Code of a region that has its own holidays
         #[arg(long, default_value = "")]
         region: String,
     },
@@ -87,7 +87,7 @@ fn term(term: &Term) -> String {
     format!("{} {kind}", term.days)
 }
 
-/// With the mark of what could not be confirmed.
+/// Formats a legal source, flagging it if it is not verified.
 fn source(source: &Source) -> String {
     let mut text = source.act.clone();
     if !source.clause.is_empty() {

@@ -1,5 +1,5 @@
-//! What a load of the catalogue does to the letters of tickets. A window that names its letters calls no others, so visitors whose
-//! service gets another one would wait for ever.
+//! Checks how a catalogue load would change ticket prefixes. A window that is restricted to certain prefixes
+//! calls no others, so visitors whose service gets a new prefix could wait forever.
 
 use super::{Failure, Session, typed};
 use okno_client::{
@@ -12,19 +12,20 @@ use okno_client::{
 };
 use serde_json::{Value, json};
 
-/// The letters of an office that do not fit its windows.
+/// A mismatch between an office's ticket prefixes and the prefixes that its windows serve.
 #[derive(Debug, PartialEq)]
 pub struct Misfit {
     office: String,
-    /// No window calls their tickets.
+    /// The prefixes whose tickets no window calls.
     uncalled: Vec<String>,
-    /// Windows are limited to them, and no service has them any more.
+    /// The prefixes that windows are restricted to but that no service uses any more.
     idle: Vec<String>,
-    /// They fit until this load.
+    /// True if this load introduces the mismatch.
     pub is_new: bool,
 }
 
-/// The services as they are after a load. Files that cannot be read are left to the cluster.
+/// Predicts the list of services after loading `files`. Unparsable files are skipped, because the cluster
+/// reports their errors.
 pub fn after(now: &[Service], files: &[CatalogueFile]) -> Vec<Service> {
     let mut then = now.to_vec();
     for (kind, record) in files.iter().flat_map(|file| records(&file.text).unwrap_or_default()) {
@@ -44,7 +45,7 @@ pub fn after(now: &[Service], files: &[CatalogueFile]) -> Vec<Service> {
     then
 }
 
-/// The offices whose windows do not fit the services that there will be.
+/// Returns the offices whose windows would not match the ticket prefixes of the services in `then`.
 pub async fn misfits(session: &Session, now: &[Service], then: &[Service]) -> Result<Vec<Misfit>, Failure> {
     let request = ListOfficesRequest { read: session.read(), ..ListOfficesRequest::default() };
     let offices = every_page!(session, request, offices).offices;
@@ -87,7 +88,7 @@ fn misfit(
     (is_new || !uncalled.is_empty()).then_some(Misfit { office, uncalled, idle, is_new })
 }
 
-/// For people, a line an office.
+/// Formats the mismatches for display, one line per office.
 pub fn shown(misfits: &[Misfit]) -> String {
     let line = |misfit: &Misfit| {
         let Misfit { office, uncalled, idle, .. } = misfit;
@@ -118,7 +119,7 @@ mod tests {
             |code: &str, group: &str| format!("[[service]]\ncode = \"{code}\"\ngroup = \"{group}\"\n");
         let file = |text: String| CatalogueFile { path: "services/a.toml".into(), text };
         let now = after(&[], &[file(service("mvd.passport", "П") + &service("fns.inn", "Н"))]);
-        // A Latin letter means the Russian one.
+        // A Latin look-alike letter is read as the Cyrillic one.
         let then = after(&now, &[file(service("mvd.passport", "M"))]);
         let window = |letters: &[&str]| Window {
             ticket_groups: letters.iter().map(|letter| (*letter).to_owned()).collect(),

@@ -1,5 +1,7 @@
-//! `oknoctl catalogue load`: which files are read, what they would change, and asking before a region's own terms go back to the
-//! shipped ones, or windows would no longer call what they called.
+//! `oknoctl catalogue load`: collects the catalogue files, previews their changes, and loads them.
+//!
+//! It asks for confirmation before a region's own records revert to the built-in ones, and before ticket
+//! prefixes change so that windows would stop calling some visitors.
 
 use super::{Failure, Format, Session, catalogue_letters as letters, output};
 use clap::Args;
@@ -13,16 +15,16 @@ use okno_settings::read_text;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
-/// What the cluster takes in one load.
+/// The maximum size of a catalogue file, which equals the cluster's limit for one load.
 const FILE_MAX: u64 = 1 << 20;
-/// Records and keys that a question shows: enough to know what it is about.
+/// The number of records, and of differing keys per record (`LINES_SHOWN`), that a confirmation prompt lists.
 const RECORDS_SHOWN: usize = 20;
 const LINES_SHOWN: usize = 5;
 
 #[derive(Debug, Args)]
 pub struct LoadArgs {
     dir: Option<PathBuf>,
-    /// The same as DIR
+    /// Directory to load; an alternative to the positional DIR
     #[arg(long = "dir", value_name = "DIR", conflicts_with = "dir")]
     dir_flag: Option<PathBuf>,
     /// Only show what would change
@@ -95,12 +97,12 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
 
 struct Found {
     files: Vec<CatalogueFile>,
-    /// Paths of what is no catalogue file.
+    /// The paths that were skipped because they are not catalogue files.
     passed: Vec<String>,
 }
 
-/// Every `.toml` below a folder, by path, or the one file that was named. Hidden files and folders are those of editors and
-/// systems.
+/// Reads every `.toml` file under `dir` in path order, or `dir` itself if it is a file. Hidden files and
+/// directories are skipped, because editors and operating systems create them.
 fn files(dir: &Path) -> Result<Found, Failure> {
     let usage = |path: &Path, cause: String| Failure::Usage(format!("{}: {cause}", path.display()));
     let mut found = Found { files: Vec::new(), passed: Vec::new() };
@@ -108,12 +110,12 @@ fn files(dir: &Path) -> Result<Found, Failure> {
     while let Some(entry) = walk.next() {
         let entry = match entry {
             Ok(entry) => entry,
-            // Editors mark open files with hidden links that lead nowhere.
+            // Editors mark open files with hidden dangling symlinks.
             Err(error) if error.path().is_some_and(is_hidden) => continue,
             Err(error) => return Err(usage(dir, error.to_string())),
         };
         let path = entry.path();
-        // Of a file that was named itself nothing is left.
+        // If `dir` is the file itself, the relative path is empty, so fall back to the file name.
         let within = path.strip_prefix(dir).ok().filter(|rest| !rest.as_os_str().is_empty());
         let name = within.or(path.file_name().map(Path::new)).unwrap_or(path).display().to_string();
         let hidden = entry.depth() > 0 && is_hidden(path);
@@ -146,24 +148,25 @@ fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
 }
 
-/// A record that a load would put in place of another, or beside those that are there.
+/// A catalogue record that a load would replace or add.
 struct Change {
-    /// `service mvd.passport`.
+    /// The record's kind and code, e.g. `service mvd.passport`.
     name: String,
-    /// `None`: it is new.
+    /// The keys that differ, or `None` if the record is new.
     lines: Option<Vec<Line>>,
-    /// The present one is as a release shipped it.
+    /// True if the cluster's current record is identical to one shipped in some release.
     shipped: bool,
 }
 
 impl Change {
-    /// Something that no shipped file has.
+    /// Returns true if the change would overwrite a record that the region customized.
     fn loses(&self) -> bool {
         self.lines.is_some() && !self.shipped
     }
 }
 
-/// What the files would change, record by record. Files that cannot be read are left to the cluster, which tells every mistake.
+/// Compares the files with the cluster's catalogue, record by record. Unparsable files are skipped, because
+/// the cluster reports all their errors.
 async fn changes(
     session: &Session,
     files: &[CatalogueFile],
@@ -195,7 +198,7 @@ async fn changes(
     Ok(changes)
 }
 
-/// What the cluster has in the place of a record.
+/// Fetches the cluster's current version of the record `file`, if it has one.
 async fn present(
     session: &Session,
     kind: &str,
@@ -207,7 +210,7 @@ async fn present(
     Ok(match kind {
         "service" => services.iter().find(|service| service.code == code).map(of_service),
         "authority" => {
-            // The contract tells of authorities by their services.
+            // The API exposes authorities only as part of their services.
             let mut known = services.iter().filter_map(|service| service.authority.as_ref());
             known.find(|authority| authority.code == code).map(of_authority)
         }

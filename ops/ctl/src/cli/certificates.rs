@@ -1,5 +1,7 @@
-//! `oknoctl certificate list`: whose certificates end soon. A node knows only the callers it has met, so every endpoint is
-//! asked, and a certificate that was renewed is not listed, whichever node has seen the new one.
+//! `oknoctl certificate list`: lists client certificates that expire soon.
+//!
+//! A node knows only the clients that connected to it, so the command queries every endpoint. A renewed
+//! certificate is omitted if any node has seen its replacement.
 
 use super::{
     Failure, Session, every,
@@ -15,12 +17,12 @@ use std::{
 
 #[derive(Debug, Subcommand)]
 pub enum CertificateCommand {
-    /// List callers whose certificates end soon or have ended, the first to end before the others
+    /// List client certificates that have expired or expire soon, earliest first
     List {
         /// How far to look ahead, e.g. 60d
         #[arg(long, value_name = "TIME", default_value = "30d", value_parser = humantime::parse_duration)]
         within: Duration,
-        /// All that were seen, renewed ones too
+        /// List all certificates seen, including those already renewed
         #[arg(long, conflicts_with = "within")]
         all: bool,
     },
@@ -64,8 +66,8 @@ pub async fn run(session: &Session, command: CertificateCommand) -> Result<(), F
     Ok(())
 }
 
-/// One list of what the nodes have seen, the first to end before the others. With `until`, in seconds since the Unix epoch, only
-/// what ends before, and was not given up for a later one.
+/// Merges the certificates seen by all nodes, ordered by expiry. If `until` (Unix seconds) is given, retains
+/// only those that expire by then and have not been superseded.
 fn merge(answers: Vec<ListCallersResponse>, until: Option<i64>) -> ListCallersResponse {
     let served_by = answers.first().map(|answer| answer.served_by).unwrap_or_default();
     let mut seen: BTreeMap<(String, String), CallerCertificate> = BTreeMap::new();
@@ -82,7 +84,8 @@ fn merge(answers: Vec<ListCallersResponse>, until: Option<i64>) -> ListCallersRe
     for ((caller, _), one) in seen {
         by_caller.entry(caller).or_default().push(one);
     }
-    // Somebody with two devices uses both certificates; who has a new one does not come back with the old.
+    // A certificate is superseded if it has not been used since a later-expiring one first appeared. A caller
+    // with two devices keeps using both.
     let given_up = |old: &CallerCertificate, of_same: &[CallerCertificate]| {
         of_same.iter().any(|new| {
             seconds(&new.ends) > seconds(&old.ends) && seconds(&new.first_seen) > seconds(&old.last_seen)
@@ -107,7 +110,7 @@ fn seconds(time: &Option<Timestamp>) -> i64 {
 mod tests {
     use super::*;
 
-    /// Caller, serial number, end, first and last connection.
+    /// Builds a certificate from its caller, serial number, expiry, and first and last connection times.
     fn one(caller: &str, serial: &str, ends: i64, first: i64, last: i64) -> CallerCertificate {
         let at = |seconds| Some(Timestamp { seconds, nanos: 0 });
         CallerCertificate {

@@ -1,4 +1,4 @@
-//! `oknoctl channel …`
+//! `oknoctl channel …`: manages integration channels, their dead letters and their parked inbound messages.
 
 use super::{
     Failure, Session, bodies, cases,
@@ -14,88 +14,89 @@ use okno_client::v1::{
 };
 use std::path::PathBuf;
 
-/// A backlog has at most 100,000 messages.
+/// The page size for lists. A backlog holds at most 100,000 messages.
 const PAGE: u32 = 1_000;
-/// What one call moves.
+/// The maximum number of dead letters that one call can redrive or discard.
 const MOVED_MAX: u32 = 64;
-/// The largest file of a module.
+/// The maximum size of a module file, in bytes.
 const FILE_MAX: u64 = 256 * 1024;
 
 #[derive(Debug, Subcommand)]
 pub enum ChannelCommand {
-    /// All channels with their figures
+    /// List all channels with their statistics
     List,
-    /// One channel: figures, settings, attached connectors
+    /// Show a channel's statistics, settings and attached connectors
     Show { channel: String },
-    /// Install a module or change its settings, from its file
+    /// Install a module from its file, or update its settings
     Install {
         file: PathBuf,
-        /// Check the file against the cluster and change nothing
+        /// Validate the file against the cluster without changing anything
         #[arg(long)]
         dry_run: bool,
     },
-    /// Hand nothing out any more; requests are taken, what is out may be settled
+    /// Stop dispatching messages; new requests are still accepted, and dispatched messages can still be
+    /// settled
     Pause {
         channel: String,
-        /// For people, at most 300 characters
+        /// Reason for the pause, at most 300 characters
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Open it again and close its breaker
+    /// Reopen a channel and close its circuit breaker
     Resume { channel: String },
-    /// Take no new requests, hand out the rest
+    /// Refuse new requests and dispatch the remaining backlog
     Drain {
         channel: String,
-        /// For people, at most 300 characters
+        /// Reason for draining, at most 300 characters
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Messages given up after their attempts, with the reason of each
+    /// List dead letters (messages that exhausted their attempts) with the reason for each
     DeadLetters { channel: String },
-    /// Send dead letters to the end of the backlog with fresh attempts
+    /// Move dead letters to the end of the backlog and reset their attempts
     Redrive(DeadArgs),
-    /// Give dead letters up for good: whoever asked is told
+    /// Discard dead letters permanently and notify their requesters
     Discard {
         #[command(flatten)]
         which: DeadArgs,
-        /// Read by whoever asked
+        /// Reason for discarding, shown to the requester
         #[arg(long)]
         reason: String,
     },
-    /// Letters from outside that wait for a person
+    /// List inbound messages that are waiting to be assigned or dropped
     Parked { channel: String },
-    /// What a letter says that no case has, to place it; the reading is recorded
+    /// Show the body of an inbound message that no case holds, to decide where it belongs; the read is logged
     Letter {
         channel: String,
-        /// Number of the letter, as parked shows it
+        /// Number of the inbound message, as listed by parked
         letter: u64,
-        /// Write the bytes as they came into this new file
+        /// Write the raw bytes to this new file
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },
-    /// What came with a failed attempt of a message; the reading is recorded
+    /// Show a body received with a failed attempt of a message; the read is logged
     Attempt {
         channel: String,
-        /// Id of the message, as dead-letters shows it
+        /// Id of the message, as listed by dead-letters
         message: String,
-        /// Number of the body, as dead-letters shows it
+        /// Number of the body, as listed by dead-letters
         body: u64,
-        /// Write the bytes as they came into this new file
+        /// Write the raw bytes to this new file
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },
-    /// A parked letter belongs to this case
+    /// Assign a parked inbound message to a case
     Assign {
         channel: String,
-        /// Number of the letter
+        /// Number of the inbound message, as listed by parked
         letter: u64,
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// A parked letter belongs to nobody
+    /// Drop a parked inbound message that belongs to no case
     Drop {
         channel: String,
-        /// Number of the letter
+        /// Number of the inbound message, as listed by parked
         letter: u64,
         #[arg(long)]
         reason: String,
@@ -105,10 +106,10 @@ pub enum ChannelCommand {
 #[derive(Debug, Args)]
 pub struct DeadArgs {
     channel: String,
-    /// Ids of messages, as dead-letters shows them
+    /// Ids of the messages, as listed by dead-letters
     #[arg(required_unless_present = "oldest", conflicts_with = "oldest", num_args = 0..=64)]
     messages: Vec<String>,
-    /// So many of the oldest, at most 64
+    /// Select this many of the oldest dead letters, at most 64
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(MOVED_MAX)))]
     oldest: Option<u32>,
 }
@@ -234,7 +235,7 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
     Ok(())
 }
 
-/// Shows a body, or saves it.
+/// Fetches a body from a channel, and prints it or saves it to `out`.
 async fn read_body(
     session: &Session,
     channel: String,

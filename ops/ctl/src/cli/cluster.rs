@@ -20,16 +20,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a hand-over may take to be seen by the endpoints; it is bounded by two elections.
+/// How long to wait for the endpoints to report a new leader. A transfer takes at most two elections.
 const TRANSFER_SEEN_WITHIN: Duration = Duration::from_secs(5);
-/// How long members may take to digest their rows at a marker: a gigabyte takes seconds.
+/// How long to wait for members to digest their rows at a marker. A gigabyte takes a few seconds.
 const DIGEST_WITHIN: Duration = Duration::from_secs(60);
-/// Between two looks at something that is about to change.
+/// The polling interval while waiting for a leadership transfer or for digests.
 const POLL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
 pub struct TransferArgs {
-    /// Node that shall lead; whoever is furthest unless given
+    /// Id of the node that should lead; defaults to the member with the most up-to-date log
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
     to: Option<u64>,
 }
@@ -43,20 +43,20 @@ pub struct DigestArgs {
 
 #[derive(Debug, Args)]
 pub struct NoticesArgs {
-    /// End after so many notices
+    /// Exit after this many notices
     #[arg(long)]
     count: Option<u64>,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum EntityCommand {
-    /// Show what is known about an entity
+    /// Show an entity's last commit, parts and quarantine status
     Show {
         /// Kind and id, e.g. case/0198…
         #[arg(value_parser = entity_ref)]
         entity: EntityRef,
     },
-    /// End an entity's quarantine
+    /// Release an entity from quarantine
     Release {
         #[arg(value_parser = entity_ref)]
         entity: EntityRef,
@@ -65,14 +65,14 @@ pub enum EntityCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum LevelCommand {
-    /// The level, and what each member's program understands
+    /// Show the feature level, and the highest level that each member supports
     Show,
-    /// Raise the level: no older program can take part any more, and there is no way back
+    /// Raise the feature level; this cannot be undone, and older versions can no longer join the cluster
     Raise {
-        /// Level to raise to; the highest the leader knows unless given
+        /// Target level; defaults to the highest that the leader supports
         #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
         to: Option<u32>,
-        /// Only say what would be done
+        /// Only show what would be done
         #[arg(long)]
         dry_run: bool,
     },
@@ -87,7 +87,7 @@ fn entity_ref(text: &str) -> Result<EntityRef, String> {
     }
 }
 
-/// Asks every endpoint; fails only when none answers.
+/// Prints the status of every endpoint. Fails only if none responds.
 pub async fn status(session: &Session) -> Result<(), Failure> {
     let endpoints: Vec<String> = session.client.endpoints().map(str::to_owned).collect();
     let wanted: Vec<usize> = match session.endpoint() {
@@ -155,8 +155,8 @@ fn node(id: u64) -> String {
     if id == 0 { "-".to_owned() } else { id.to_string() }
 }
 
-/// Hands over, then looks for itself whether the node leads. Where it leads already, that is what was asked for: a
-/// repeated command succeeds.
+/// Transfers leadership, then polls until the new leader confirms it. Succeeds if the target already leads,
+/// so the command is idempotent.
 pub async fn transfer_leader(session: &Session, args: TransferArgs) -> Result<(), Failure> {
     session.client.find_leader().await;
     let response = match args.to.filter(|to| session.client.leader() == Some(*to)) {
@@ -170,7 +170,7 @@ pub async fn transfer_leader(session: &Session, args: TransferArgs) -> Result<()
     let give_up = Instant::now() + TRANSFER_SEEN_WITHIN;
     let term = loop {
         session.client.find_leader().await;
-        // The new leader itself must say so, not only its neighbours.
+        // Require confirmation from the new leader itself, not only from its peers.
         if session.client.leader() == Some(expected)
             && let Some(term) = leading_term(session, expected).await
         {
@@ -189,8 +189,9 @@ pub async fn transfer_leader(session: &Session, args: TransferArgs) -> Result<()
     Ok(())
 }
 
-/// The term in which a node says that it leads itself; `Some(None)` when it is not among the endpoints: then its
-/// neighbours' word stands.
+/// Asks `node` whether it is the leader. Returns `Some(Some(term))` if so, and `None` if it is not or does
+/// not respond. Returns `Some(None)` if the node is not among the endpoints, in which case its peers' report
+/// is trusted.
 async fn leading_term(session: &Session, node: u64) -> Option<Option<u64>> {
     let Some(endpoint) = session.client.endpoint_of(node) else { return Some(None) };
     let options = CallOptions { endpoint: Some(endpoint), once: true, ..CallOptions::default() };

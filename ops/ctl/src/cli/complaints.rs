@@ -1,4 +1,5 @@
-//! `oknoctl complaint` and `oknoctl request`.
+//! `oknoctl complaint` for out-of-court complaints, and `oknoctl request` for interagency requests sent
+//! outside the integration channels.
 
 use super::{Failure, Session, cases::by_id, output, registers::named};
 use clap::{Args, Subcommand};
@@ -10,59 +11,59 @@ pub enum ComplaintCommand {
     Record {
         #[arg(long)]
         office: String,
-        /// A person's name, or an organisation's
+        /// Name of the person or organisation that complains
         #[arg(long)]
         complainant: String,
-        /// Where the answer goes
+        /// Address to which the answer is sent
         #[arg(long, default_value = "")]
         contact: String,
-        /// registration-late, service-late, extra-documents, documents-refused, service-refused, extra-payment,
-        /// correction-refused, issue-wrong, suspended, new-demands or other
+        /// Ground of the complaint: registration-late, service-late, extra-documents, documents-refused,
+        /// service-refused, extra-payment, correction-refused, issue-wrong, suspended, new-demands or other
         #[arg(long, value_parser = ground)]
         ground: i32,
-        /// The body, office or person whose act it is
+        /// The body, office or person that the complaint is about
         #[arg(long, default_value = "")]
         against: String,
         #[arg(long)]
         text: String,
-        /// Id or number of the case that it is about
+        /// Id or number of the case that the complaint concerns
         #[arg(long, default_value = "")]
         case: String,
-        /// The day of registration, unless it is today
+        /// Date of registration; defaults to today
         #[arg(long, default_value = "")]
         day: String,
     },
     /// Decide a complaint, or forward it; for the office's head
     End {
-        /// Its id
+        /// Id of the complaint
         complaint: String,
-        /// upheld, partly-upheld, rejected, unanswered or forwarded
+        /// Outcome: upheld, partly-upheld, rejected, unanswered or forwarded
         #[arg(long, value_parser = outcome)]
         outcome: i32,
-        /// What the complainant is told
+        /// Text of the answer to the complainant
         #[arg(long)]
         answer: String,
         /// Outgoing number of the answer
         #[arg(long, default_value = "")]
         reference: String,
-        /// The day of the decision, unless it is today
+        /// Date of the decision; defaults to today
         #[arg(long, default_value = "")]
         day: String,
-        /// The body that it is forwarded to
+        /// The body to which the complaint is forwarded
         #[arg(long, default_value = "")]
         to: String,
     },
-    /// One complaint, by its id
+    /// Show a complaint by its id
     Show { complaint: String },
-    /// Complaints of an office in the order of registration
+    /// List an office's complaints in order of registration
     List {
         #[command(flatten)]
         period: Period,
-        /// Only those that are not decided yet
+        /// List only complaints that are not decided yet
         #[arg(long)]
         open: bool,
     },
-    /// Counts by ground and outcome
+    /// Count complaints by ground and outcome
     Count(Period),
 }
 
@@ -70,19 +71,19 @@ pub enum ComplaintCommand {
 pub struct Period {
     #[arg(long)]
     office: String,
-    /// First day of registration
+    /// Earliest registration date to include
     #[arg(long, default_value = "")]
     from: String,
-    /// Last day of registration
+    /// Latest registration date to include
     #[arg(long, default_value = "")]
     to: String,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum RequestCommand {
-    /// Record a request that leaves by letter, telephone or otherwise by hand
+    /// Record a request sent by letter, telephone or other manual means
     Send {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
         #[arg(long)]
         authority: String,
@@ -93,7 +94,7 @@ pub enum RequestCommand {
     },
     /// Record the answer to a request
     Answer {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
         /// Number of the request within the case
         request: u32,
@@ -102,7 +103,7 @@ pub enum RequestCommand {
         #[command(flatten)]
         way: Way,
     },
-    /// Requests of an office that wait for their answer
+    /// List an office's requests that are waiting for an answer
     Waiting {
         #[arg(long)]
         office: String,
@@ -111,19 +112,19 @@ pub enum RequestCommand {
 
 #[derive(Debug, Args)]
 pub struct Way {
-    /// letter, telephone, courier, email or fax
+    /// Delivery method: letter, telephone, courier, email or fax
     #[arg(long, value_parser = means)]
     by: i32,
-    /// Outgoing number of a request, incoming number of an answer; a letter needs it
+    /// Outgoing number of a request, or incoming number of an answer; required for a letter
     #[arg(long, default_value = "")]
     number: String,
-    /// Who spoke for the authority, or signed; a call needs it
+    /// The person who spoke for the authority or signed; required for a telephone call
     #[arg(long, default_value = "")]
     person: String,
-    /// A call needs it
+    /// Telephone number; required for a telephone call
     #[arg(long, default_value = "")]
     phone: String,
-    /// When it left or came, unless today
+    /// Date on which it was sent or received; defaults to today
     #[arg(long, default_value = "")]
     day: String,
 }
@@ -164,7 +165,7 @@ fn state(complaint: &v1::Complaint) -> String {
     }
 }
 
-/// A way in one line; empty: there is none.
+/// Formats how a request or answer was delivered as one line. Returns an empty string for `None`.
 pub fn way(way: Option<&v1::RequestWay>) -> String {
     let Some(way) = way else { return String::new() };
     let means = output::plain(way.means().as_str_name(), MEANS);

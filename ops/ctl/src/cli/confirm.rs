@@ -1,24 +1,25 @@
-//! Asking before what loses something or cannot be undone.
+//! Confirmation prompts for destructive or irreversible commands.
 
 use super::{Failure, Session};
 use std::io::{self, BufRead, IsTerminal as _};
 
-/// What happens where nobody can be asked.
+/// The behaviour of a confirmation prompt when there is no terminal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Alone {
-    /// Scripts that name exactly what goes do so as they always did.
+    /// Proceed. Used when the command's arguments name exactly what will be lost.
     GoesOn,
-    /// Nobody named what would be lost.
+    /// Refuse unless `--yes` is given. Used when the arguments do not name what would be lost.
     Refuses,
 }
 
 impl Session {
-    /// Asks whoever sits at the terminal whether to go on; a script goes on.
+    /// Prints `what` and asks for confirmation on the terminal. Without a terminal, proceeds without asking.
     pub fn ask(&self, what: &str) -> Result<(), Failure> {
         self.go_on(what, Alone::GoesOn)
     }
 
-    /// The same, but a script has to say `--yes`.
+    /// Prints `what` and asks for confirmation on the terminal. Without a terminal, fails unless `--yes` was
+    /// given.
     pub fn consent(&self, what: &str) -> Result<(), Failure> {
         self.go_on(what, Alone::Refuses)
     }
@@ -43,7 +44,7 @@ fn decide(what: &str, yes: bool, person: Option<impl BufRead>, alone: Alone) -> 
     };
     eprint!("{what}\nGo on? [y/N] ");
     let mut answer = String::new();
-    // A terminal that is gone says nothing, and that is no yes.
+    // A read error leaves the answer empty, which counts as no.
     let _ = person.read_line(&mut answer);
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" | "д" | "да" => Ok(()),

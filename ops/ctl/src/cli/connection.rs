@@ -1,4 +1,5 @@
-//! Whom to talk to and as whom: flags, environment, context file, in this order of precedence.
+//! Resolves the endpoints to call and the identity to call with. Flags take precedence over environment
+//! variables, which take precedence over the context file.
 
 use super::Failure;
 use clap::Args;
@@ -6,7 +7,7 @@ use okno_client::{Client, Context, Settings, v1};
 use std::{path::PathBuf, time::Duration};
 use uuid::Uuid;
 
-/// Options every command takes.
+/// The connection options that every command accepts.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Connection")]
 pub struct Connection {
@@ -16,38 +17,38 @@ pub struct Connection {
     /// Nodes to call, host:port, separated by commas
     #[arg(long, global = true, env = "OKNOCTL_ENDPOINTS", value_delimiter = ',', value_name = "HOST:PORT")]
     pub endpoints: Vec<String>,
-    /// Name of the cluster; nodes of another one are not talked to
+    /// Name of the cluster; nodes of any other cluster are rejected
     #[arg(long, global = true, env = "OKNOCTL_CLUSTER")]
     pub cluster: Option<String>,
-    /// Authority of the nodes' certificates, PEM
+    /// CA certificate that signed the nodes' certificates, PEM
     #[arg(long, global = true, env = "OKNOCTL_CA", value_name = "FILE")]
     pub ca: Option<PathBuf>,
-    /// Own certificate, PEM
+    /// Client certificate, PEM
     #[arg(long, global = true, env = "OKNOCTL_CERT", value_name = "FILE")]
     pub cert: Option<PathBuf>,
-    /// Key of the own certificate, PEM
+    /// Private key of the client certificate, PEM
     #[arg(long, global = true, env = "OKNOCTL_KEY", value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// Identity of the context file to call as; by default `operator` for cases, the queue and the benchmark, where the
-    /// file has one, and the file's own certificate otherwise
+    /// Identity from the context file to use. Defaults to `operator`, if the file has it, for cases, the
+    /// queue and the benchmark, and to the file's main certificate otherwise
     #[arg(long = "as", global = true, env = "OKNOCTL_AS", value_name = "NAME")]
     pub identity: Option<String>,
     /// Workstation recorded with every change
     #[arg(long, global = true, env = "OKNOCTL_WORKSTATION", value_name = "ID")]
     pub workstation: Option<String>,
-    /// How long a call may take with all its retries, e.g. 30s
+    /// Time limit for a call including all retries, e.g. 30s
     #[arg(long, global = true, env = "OKNOCTL_DEADLINE", value_parser = humantime::parse_duration)]
     pub deadline: Option<Duration>,
     /// Language of texts from the cluster: ru or en
     #[arg(long, global = true, env = "OKNOCTL_LANG", value_name = "LANG")]
     pub lang: Option<String>,
-    /// Request id of an earlier try whose outcome is unknown (UUIDv7)
+    /// Request id (UUIDv7) of an earlier attempt whose outcome is unknown, to retry it safely
     #[arg(long, global = true, value_name = "UUID")]
     pub request_id: Option<Uuid>,
-    /// Number of this attempt of --request-id
+    /// Attempt number to send with --request-id
     #[arg(long, global = true, requires = "request_id", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub attempt: u32,
-    /// Read what a node has in its own store, even without a leader
+    /// Read from the node's local store, which works without a leader but may be stale
     #[arg(long, global = true)]
     pub local: bool,
     /// Call this node only (by id)
@@ -56,7 +57,8 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Complete settings, or what is missing or wrong. `usual` is the identity such calls are usually made with.
+    /// Builds the client settings, or fails if something is missing or invalid. `usual` is the command's
+    /// default identity, used unless `--as` is given.
     pub fn settings(&self, usual: Option<&str>) -> Result<Settings, Failure> {
         let mut context = match &self.config {
             Some(path) => Context::load(path)?,
@@ -100,7 +102,8 @@ impl Connection {
         Ok(Client::new(self.settings(usual)?)?)
     }
 
-    /// Identity of a mutating call; an empty id is made by the client.
+    /// Returns the metadata for a mutating call. Without `--request-id` the id is empty, and the client
+    /// generates one.
     pub fn meta(&self) -> Option<v1::RequestMeta> {
         Some(v1::RequestMeta {
             request_id: self.request_id.map(|id| id.to_string()).unwrap_or_default(),
