@@ -16,16 +16,27 @@ fn settings() -> SecuritySection {
     SecuritySection { sync_interval: Duration::from_millis(1), ..SecuritySection::default() }
 }
 
-/// Writes `count` events and waits until they are on disk.
+/// Writes `count` events and waits until they are on disk and both threads of the log have ended.
+///
+/// The threads outlive the dropped log. A thread that still checked the full files would race with the test: under
+/// its default bound it removes the warning file.
 fn write(directory: &Path, count: u32, file_bytes_max: u64) {
     let log = SecurityLog::open_with(directory, 1, &settings(), file_bytes_max).expect("opened");
     for n in 0..count {
         log.record(event(n)).expect("recorded");
-        let deadline = std::time::Instant::now() + Duration::from_secs(10);
-        while log.figures().0 < u64::from(n + 1) {
-            assert!(std::time::Instant::now() < deadline, "not written in time");
-            std::thread::yield_now();
-        }
+        wait_until("the event is written", || log.shared.written.load(Ordering::Relaxed) > u64::from(n));
+    }
+    // Each thread holds a reference to this value until it ends.
+    let held_by_threads = Arc::downgrade(&log.shared.concern);
+    drop(log);
+    wait_until("the log's threads have ended", || held_by_threads.strong_count() == 0);
+}
+
+fn wait_until(what: &str, condition: impl Fn() -> bool) {
+    let deadline = std::time::Instant::now() + Duration::from_secs(60);
+    while !condition() {
+        assert!(std::time::Instant::now() < deadline, "timed out waiting until {what}");
+        std::thread::sleep(Duration::from_millis(1));
     }
 }
 
