@@ -7,7 +7,7 @@ use std::{path::PathBuf, time::Duration};
 ///
 /// Exit codes: 0 every invariant held, 1 one broke or a run did not do what it is for, 2 usage.
 #[derive(Debug, Parser)]
-#[command(name = "okno-chaos", version, max_term_width = 100)]
+#[command(name = "okno-chaos", version = okno_program::version::text(), max_term_width = 100)]
 pub struct Cli {
     #[command(subcommand)]
     pub command: Command,

@@ -1,3 +1,4 @@
-//! Code that all Okno programs share: manual pages and shell completion scripts.
+//! Code that all Okno programs share: the version text, manual pages and shell completion scripts.
 
 pub mod man_pages;
+pub mod version;

@@ -24,7 +24,7 @@ const USAGE: u8 = 2;
 const TOO_LONG: u8 = 75;
 
 #[derive(Debug, Parser)]
-#[command(name = "okno-office", version)]
+#[command(name = "okno-office", version = okno_program::version::text())]
 #[command(about = "An office's own machine: it serves the pages, and works on when the line is down")]
 struct Cli {
     /// Settings file.

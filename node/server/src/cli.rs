@@ -22,7 +22,7 @@ const REFUSED: u8 = 1;
 const USAGE: u8 = 2;
 
 #[derive(Debug, Parser)]
-#[command(name = "okno", version, about = "A node of a cluster that runs a region's public service centres")]
+#[command(name = "okno", version = okno_program::version::text(), about = "A node of a cluster that runs a region's public service centres")]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     // First of all: everything that speaks TLS takes the process's provider.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         eprintln!("okno: another cryptography provider is installed");

@@ -19,6 +19,14 @@ fn main() {
         panics_on_a_thread();
         return;
     }
+    // cargo-nextest first lists the tests of a binary, and then the ignored ones, in the format of Rust's harness.
+    let has_flag = |flag: &str| std::env::args().any(|argument| argument == flag);
+    if has_flag("--list") {
+        if !has_flag("--ignored") {
+            println!("a_panic_logs_one_line: test");
+        }
+        return;
+    }
     // `RUST_BACKTRACE=full` must not cause a backtrace.
     let (line, took) = outcome(&[("RUST_BACKTRACE", "full")]);
     assert_eq!(line["level"], "ERROR", "{line}");

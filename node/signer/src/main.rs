@@ -13,7 +13,7 @@ use tracing_subscriber::EnvFilter;
 
 /// Signs and checks signatures by GOST R 34.10-2012 for Okno's nodes and connectors, behind a local socket.
 #[derive(Parser)]
-#[command(name = "okno-signer", version, args_conflicts_with_subcommands = true)]
+#[command(name = "okno-signer", version = okno_program::version::text(), args_conflicts_with_subcommands = true)]
 struct Arguments {
     /// The settings: socket, keys, trusted authorities, revocation lists.
     #[arg(long, value_name = "FILE", default_value = "/etc/okno-signer/signer.toml")]
@@ -54,6 +54,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     run(Arguments::parse()).unwrap_or_else(|error| {
         eprintln!("okno-signer: {error:#}");
         ExitCode::FAILURE

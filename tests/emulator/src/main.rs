@@ -13,6 +13,7 @@ const WORKERS: usize = 16;
 const STARTED_ANEW: &str = "OKNO_STATE_HAS_ENGINE";
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

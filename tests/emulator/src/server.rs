@@ -28,7 +28,7 @@ const CALL_MAX: usize = 16 << 20;
 
 /// An emulator of SMEV 3, its providers and ESIA, for tests and trials. Prints its addresses as one line of JSON.
 #[derive(Debug, clap::Parser)]
-#[command(name = "okno-state", version)]
+#[command(name = "okno-state", version = okno_program::version::text())]
 pub struct Options {
     /// The folder that `okno-signer trial --dir` has made.
     #[arg(long, value_name = "DIR")]

@@ -8,7 +8,7 @@ use std::{io::Write, path::PathBuf, process::ExitCode};
 
 /// Carries the requests of a channel to SMEV 3 and the answers back, and answers what SMEV asks of us
 #[derive(Debug, Parser)]
-#[command(name = "okno-smev", version)]
+#[command(name = "okno-smev", version = okno_program::version::text())]
 struct Arguments {
     /// The connector's file
     #[arg(long, value_name = "FILE", global = true, default_value = "/etc/okno/smev.toml")]
@@ -21,6 +21,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     let arguments = Arguments::parse();
     program::main(|| start(arguments))
 }

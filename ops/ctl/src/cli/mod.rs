@@ -93,7 +93,7 @@ use std::process::ExitCode;
 
 /// Command-line client for an Okno cluster.
 #[derive(Debug, Parser)]
-#[command(name = "oknoctl", version, about, max_term_width = 110)]
+#[command(name = "oknoctl", version = okno_program::version::text(), about, max_term_width = 110)]
 pub struct Cli {
     /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t, env = "OKNOCTL_OUTPUT")]

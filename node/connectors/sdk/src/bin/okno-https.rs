@@ -11,7 +11,7 @@ use std::{path::PathBuf, process::ExitCode};
 
 /// Carries messages of a channel to an HTTPS service and its answers back
 #[derive(Debug, Parser)]
-#[command(name = "okno-https", version)]
+#[command(name = "okno-https", version = okno_program::version::text())]
 struct Arguments {
     /// The connector's file
     #[arg(long, value_name = "FILE")]
@@ -22,6 +22,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     let arguments = Arguments::parse();
     program::main(|| start(&arguments))
 }

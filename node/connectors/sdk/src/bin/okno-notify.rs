@@ -11,7 +11,7 @@ use std::{path::PathBuf, process::ExitCode};
 
 /// Sends the notices of a channel to applicants: by mail, or as text messages through a gateway
 #[derive(Debug, Parser)]
-#[command(name = "okno-notify", version)]
+#[command(name = "okno-notify", version = okno_program::version::text())]
 struct Arguments {
     /// The connector's file
     #[arg(long, value_name = "FILE")]
@@ -25,6 +25,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     let arguments = Arguments::parse();
     program::main(|| start(&arguments))
 }

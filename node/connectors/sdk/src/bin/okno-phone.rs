@@ -10,7 +10,7 @@ use std::{path::PathBuf, process::ExitCode};
 
 /// Runs beside Asterisk: tells its voice menu how cases stand, or has it call applicants
 #[derive(Debug, Parser)]
-#[command(name = "okno-phone", version)]
+#[command(name = "okno-phone", version = okno_program::version::text())]
 struct Arguments {
     /// The file, with [menu] or with [calls]
     #[arg(long, value_name = "FILE")]
@@ -21,6 +21,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
+    okno_program::record_commit!();
     let arguments = Arguments::parse();
     program::main(|| start(&arguments))
 }
