@@ -1,5 +1,5 @@
-# Everything a developer or CI does with Okno. `make run`, `make test`, `make lint` and `make bench` do their own
-# set-up on Debian and Ubuntu; elsewhere `make setup` says what to install.
+# The entry point for developers and CI (docs/contributor/testing.md). On Debian and Ubuntu each target installs what it
+# needs; elsewhere it lists what is missing.
 
 # One target folder for all clones. A set CARGO_TARGET_DIR is honoured.
 CACHE ?= $(if $(XDG_CACHE_HOME),$(XDG_CACHE_HOME),$(HOME)/.cache)/okno
@@ -20,58 +20,106 @@ AXE_VERSION := 4.14.1
 AXE := $(TOOLS)/axe-core-$(AXE_VERSION)/axe.min.js
 DEB := $(TOOLS)/bin/cargo-deb
 DEB_VERSION := 3.8.0
+# A cargo-nextest in the PATH is used if there is one; .config/nextest.toml names the oldest version that works.
+NEXTEST_VERSION := 0.9.143
+NEXTEST := $(or $(shell command -v cargo-nextest),$(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest)
+MACHETE_VERSION := 0.10.1
+MACHETE := $(TOOLS)/machete-$(MACHETE_VERSION)/bin/cargo-machete
+RUFF_VERSION := 0.17.8
+MYPY_VERSION := 2.5.0
+PYTHON_TOOLS := $(TOOLS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
 
-# Tests and drills run programs that hold the planted faults, all of them off until a test asks for one: what is under test
-# is then compiled once. `okno-faulty` is the node whose faults can be switched on. Nothing shipped has them.
+# The commit that `--version` reports. Only each program's main.rs reads it, so a new commit recompiles no library.
+ifndef SOURCE_COMMIT
+export SOURCE_COMMIT := $(shell git describe --always --dirty --abbrev=7 --exclude '*' 2>/dev/null)
+endif
+
+# All development builds use one profile and one feature set, so that each crate is compiled once. They contain the
+# mutants (injected bugs), which stay off until a test or drill selects one in `okno-faulty`. `make dist` has none.
 FAULTS := --features okno-node/test-faults,okno-chaos/mutants
+WORKSPACE := --locked --workspace $(FAULTS)
+# Cargo enables the features that dev-dependencies need only if a test or an example is among the targets. This tiny
+# example makes a build of programs use the same dependencies as a build of tests.
+TEST_FEATURES := --example version
+# The programs that are packaged.
+SHIPPED := -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office
 # Drills that continuous integration runs: none needs root.
 DRILLS_CI := leader-lost kill-all leader-paused
 
+# Python files that are older than the Python linters. Every other one is checked; tests are not type-checked.
+PYTHON_UNCHECKED := scripts/bench.py scripts/figures.py scripts/queue-statistics.py tests/e2e/third_party.py \
+	proto/examples/board.py proto/examples/open_cases.py proto/examples/upload.py
+PYTHON_FILES = $(filter-out $(PYTHON_UNCHECKED),$(wildcard $(shell git ls-files --cached --others --exclude-standard '*.py')))
+PYTHON_TYPED = $(foreach file,$(PYTHON_FILES),$(if $(findstring /tests/,/$(file))$(findstring /test_,/$(file)),,$(file)))
+
+# $(call cargo-install,ROOT,ARGUMENTS) installs a tool from crates.io. It is not optimised, because it runs for seconds.
+cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo install --debug --locked --root $(1) $(2) \
+	&& rm -rf $(TOOLS)/target
+
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
-	measure-queues measure-office lint fmt deny contracts axe record deb check-deb vectors
+	measure-queues measure-office lint fmt deny contracts axe record deb check-deb vectors \
+	setup-test check e2e test-extended check-released unused python
 
 help: ## this list
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
+	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
 
 env: ## lines for the shell: the programs of `make build` in the PATH, and what cargo needs when it is called by hand
 	@echo 'export PATH="$(BIN):$$PATH"'
 	@echo 'export CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)" ROCKSDB_LIB_DIR="$(ROCKSDB_LIB_DIR)" ROCKSDB_STATIC=$(ROCKSDB_STATIC)'
 
-setup: ## install what the build needs (Debian, Ubuntu), or say what is missing; compile RocksDB once
+setup: ## install what is needed to build and run Okno, and compile RocksDB once
 	@sh scripts/setup.sh
 	@sh scripts/rocksdb.sh "$(ROCKSDB_LIB_DIR)"
 	@sh scripts/checkout.sh "$(CARGO_TARGET_DIR)"
 
-build: setup ## build every program, for developing
-	cargo build --locked --workspace --bins
+setup-test: setup ## also install what the tests need: a browser, a spreadsheet, a mail server and more
+	@sh scripts/setup.sh test
+
+build: setup ## build every program in the development profile
+	cargo build $(WORKSPACE) --bins $(TEST_FEATURES)
 
 dist: setup ## build the programs that are shipped and measured, optimised
-	cargo build --locked --profile dist -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office --bins
+	cargo build --locked --profile dist $(SHIPPED) --bins
 
-# Without assertions, which development builds have, and nothing but the programs that it starts. The small test beside it makes
-# cargo give the dependencies the features that tests need, so that `make test` does not compile them again.
-run: export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS := false
-run: export CARGO_PROFILE_DEV_OVERFLOW_CHECKS := false
-run: setup ## three nodes on loopback, the story of a case whose leader is killed, and then pages to try
-	cargo build --locked --workspace --bin okno --bin okno-signer --bin okno-state --bin okno-smev --test retries
+run: setup ## start three nodes on loopback, run a demo that kills the leader, and serve the pages
+	cargo build $(WORKSPACE) --bin okno --bin okno-signer --bin okno-state --bin okno-smev $(TEST_FEATURES)
 	if [ -t 1 ]; then $(BIN)/okno dev; else $(BIN)/okno dev --once; fi
 
-test: export OKNO_AXE := $(AXE)
-test: setup $(AXE) ## every test: units, scripts, properties, whole clusters, browsers, two minutes of fresh seeds, three drills
-	cargo build --locked --workspace --all-targets $(FAULTS)
-	cargo test --locked --workspace $(FAULTS)
+check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check ONLY=<part of a test's name>
+	$(NEXTEST) nextest run $(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)' $(ONLY)
+
+e2e test: export OKNO_AXE := $(AXE)
+e2e test: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
+e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
+	$(NEXTEST) nextest run $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
+
+test: setup-test $(NEXTEST) $(AXE) ## all tests, doctests, two minutes of new simulator seeds, and three drills
+	cargo build $(WORKSPACE) --bins --examples --test '*'
+	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*'
+	cargo test $(WORKSPACE) --doc
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-vectors: setup ## hold what we send against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
-	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
-	cargo run --locked -p okno-smev --example vectors -- "$(DIR)"
+test-extended: check-deb $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: check-deb, check-released, vectors
+	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
+	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 
-setup-drills: setup ## install what the drills that need root call
+check-released: build ## open clusters that earlier releases wrote: make check-released RELEASES=<folder of .tar.zst files>
+	@sh scripts/setup.sh extended
+	sh scripts/check-released.sh $(BIN) "$(RELEASES)"
+
+$(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest:
+	$(call cargo-install,$(TOOLS)/nextest-$(NEXTEST_VERSION),cargo-nextest@$(NEXTEST_VERSION))
+
+vectors: setup-test ## hold what we send against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
+	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
+	cargo build $(WORKSPACE) --example vectors
+	$(BIN)/examples/vectors "$(DIR)"
+
+setup-drills: setup-test ## install what the drills that need root call
 	@sh scripts/setup.sh drills
 
-prove: setup-drills ## the whole proof: every mutant, 20,000 seeds, every drill (as root: some need it)
-	cargo build --locked --workspace --bins $(FAULTS)
+prove: setup-drills build ## the whole proof: every mutant, 20,000 seeds, every drill (as root: some need it)
 	$(BIN)/okno-chaos mutants --drills
 	$(BIN)/okno-chaos sim --seeds 20000
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
@@ -81,14 +129,15 @@ bench: dist ## Okno and etcd in turns: durable writes and linearizable reads at 
 	python3 scripts/bench.py $(DIST) versus
 
 bench-growth: dist ## p99 and memory with 100,000 and 1,000,000 cases on disk
+	@sh scripts/setup.sh python
 	python3 scripts/bench.py $(DIST) growth
 
 bench-day: dist ## a large region's day in a quarter of an hour
+	@sh scripts/setup.sh python
 	python3 scripts/bench.py $(DIST) day
 
-dist-measure: setup ## build the same programs and those that measure them
-	cargo build --locked --profile dist -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-e2e -p okno-bench -p okno-runtime \
-		-p okno-smev -p okno-emulator -p okno-office --bins --example call_next
+dist-measure: setup-test ## build the same programs and those that measure them
+	cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
 
 measure-operations: dist-measure ## what planned work, backups and restores cost: half an hour on a quiet machine
 	sh scripts/measure-operations.sh $(DIST)
@@ -99,9 +148,25 @@ measure-queues: dist-measure ## queues, boards, channels and timers: 40 minutes 
 measure-office: dist-measure ## an office behind a narrow or broken line: a quarter of an hour on a quiet machine, as root
 	$(DIST)/measure office
 
-lint: setup deny contracts ## formatting, clippy with warnings as errors, licences, bans and sources, wire contracts
+lint: setup deny unused python contracts ## formatting, clippy, licences, unused dependencies, Python files and wire contracts
 	cargo fmt --all --check
-	cargo clippy --locked --workspace --all-targets $(FAULTS) -- -D warnings
+	cargo clippy $(WORKSPACE) --all-targets -- -D warnings
+
+unused: $(MACHETE) ## find unused dependencies
+	$(MACHETE)
+
+$(MACHETE):
+	$(call cargo-install,$(TOOLS)/machete-$(MACHETE_VERSION),cargo-machete@$(MACHETE_VERSION))
+
+python: $(PYTHON_TOOLS)/installed ## lint and type-check Python files
+	$(if $(PYTHON_FILES),$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_FILES))
+	$(if $(strip $(PYTHON_TYPED)),$(PYTHON_TOOLS)/bin/mypy --check-untyped-defs --cache-dir $(CACHE)/mypy $(PYTHON_TYPED))
+
+$(PYTHON_TOOLS)/installed:
+	@sh scripts/setup.sh python
+	python3 -m venv --clear $(PYTHON_TOOLS)
+	$(PYTHON_TOOLS)/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION)
+	touch $@
 
 deny: $(DENY)
 	$(DENY) --all-features check bans licenses sources
@@ -109,8 +174,7 @@ deny: $(DENY)
 	else echo "lint: the advisory database is out of reach from here; advisories were not checked"; fi
 
 $(DENY):
-	CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo install --debug --locked --root $(TOOLS) cargo-deny@$(DENY_VERSION)
-	rm -rf $(TOOLS)/target
+	$(call cargo-install,$(TOOLS),cargo-deny@$(DENY_VERSION))
 
 # Clients and nodes of every release must understand today's contracts.
 contracts: $(BUF)
@@ -120,6 +184,7 @@ contracts: $(BUF)
 
 # Made aside and moved into place whole: an interrupted installation leaves nothing that looks finished.
 $(BUF):
+	@sh scripts/setup.sh python
 	rm -rf $(TOOLS)/buf-part
 	python3 -m venv $(TOOLS)/buf-part
 	$(TOOLS)/buf-part/bin/python3 -m pip install --quiet --disable-pip-version-check buf-bin==$(BUF_VERSION)
@@ -128,27 +193,26 @@ $(BUF):
 axe: $(AXE) ## what tests look at pages with: contrast, labels, headings
 
 # As above. `npm pack` compares what it fetches with the registry's checksum, and runs nothing of it.
-$(AXE): | setup
+$(AXE): | setup-test
 	rm -rf $(TOOLS)/axe-part
 	mkdir -p $(TOOLS)/axe-part
 	cd $(TOOLS)/axe-part && npm pack --silent axe-core@$(AXE_VERSION) >/dev/null && tar -xzf axe-core-$(AXE_VERSION).tgz
 	mv $(TOOLS)/axe-part/package $(TOOLS)/axe-core-$(AXE_VERSION)
 	rm -rf $(TOOLS)/axe-part
 
-record: setup $(BUF) ## keep what a release writes and answers, on its commit: make record NAME=<short hash>
-	cargo build --locked -p okno-node -p okno-e2e --bins
+record: build $(BUF) ## keep what a release writes and answers, on its commit: make record NAME=<short hash>
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
 deb: dist $(DEB) ## the Debian packages of a node and of an office's machine, in <target>/debian
 	sh scripts/package.sh $(DIST) $(DEB)
 
 check-deb: deb ## install the packages in clean Debian roots and look at them (as root; needs debootstrap and a mirror)
+	@sh scripts/setup.sh extended
 	sh scripts/check-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno_*.deb | head -n 1)
 	sh scripts/check-office-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno-office_*.deb | head -n 1)
 
 $(DEB):
-	CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo install --debug --locked --no-default-features --root $(TOOLS) cargo-deb@$(DEB_VERSION)
-	rm -rf $(TOOLS)/target
+	$(call cargo-install,$(TOOLS),--no-default-features cargo-deb@$(DEB_VERSION))
 
 fmt: ## format the sources
 	cargo fmt --all

@@ -1,75 +1,96 @@
 #!/bin/sh
-# Makes sure that what the build needs is there: installs it on Debian and Ubuntu (as root or through sudo),
-# elsewhere says what is missing and how it is called. Does nothing where nothing is missing.
+# Usage: setup.sh [run|test|python|drills|bench|extended]
+#
+# Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
+# the missing packages. The default group, `run`, has what is needed to build Okno and run the demo.
 set -eu
 
+PATH="$PATH:/usr/sbin:/sbin"
 missing=""
-# Packages of which only programs are wanted: installed, they would run services, and NUT look for supplies.
+# These packages are only unpacked for their programs, because installing them would start services.
 unpacked=""
-have() { command -v "$1" >/dev/null 2>&1; }
-have c++ || missing="$missing g++"
-have make || missing="$missing make"
-have protoc || missing="$missing protobuf-compiler"
-# Tests call a node with clients that are not ours; what of them is missing is put into a virtual environment.
-have python3 || missing="$missing python3"
-python3 -c 'import ensurepip, venv' >/dev/null 2>&1 || missing="$missing python3-venv"
-# The tests of pages work in a real browser, and look at them with axe-core, which comes from npm (`make axe`).
-have chromium || missing="$missing chromium"
-have chromedriver || missing="$missing chromium-driver"
-have npm || missing="$missing npm"
-# They have a spreadsheet open the files of reports.
-[ -e /usr/lib/libreoffice/program/libsclo.so ] || have localc || missing="$missing libreoffice-calc-nogui"
-# Nodes draw pages of scans with poppler. Tests have libtiff and OpenSSL make samples, as scanners and signers do.
-have pdftoppm || missing="$missing poppler-utils"
-have tiffcp || missing="$missing libtiff-tools"
-# They read the QR code of a printed payment document back.
-have zbarimg || missing="$missing zbar-tools"
-have openssl || missing="$missing openssl"
-# The signer and the emulator of the state's systems link the system's OpenSSL, and load its GOST engine.
-have pkg-config || missing="$missing pkg-config"
-[ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
-openssl engine gost >/dev/null 2>&1 || missing="$missing libengine-gost-openssl"
-# `make vectors` holds our messages against the state's schemas with libxml2.
-have xmllint || missing="$missing libxml2-utils"
-# The tests of alert rules call promtool, which Debian packs with Prometheus itself.
-have promtool || unpacked="$unpacked prometheus"
-# The tests of power supplies watch a made-up one through Network UPS Tools.
 nut=/usr/local/lib/nut
-if ! [ -x /lib/nut/upsd ] && ! [ -x $nut/upsd ]; then
-    unpacked="$unpacked nut-server"
-    missing="$missing libupsclient6 libwrap0 libnss3"
-fi
-# The tests of notices send mail to a real server, which they start on loopback and which delivers into a folder of theirs.
 exim=/usr/local/lib/exim4
-if ! [ -x /usr/sbin/exim4 ] && ! [ -x $exim/exim4 ]; then
-    unpacked="$unpacked exim4-daemon-light"
-    missing="$missing libdb5.3 libgnutls-dane0 libidn12 libnsl2"
-fi
-# Their connectors trust the system's authorities where a file names none.
-[ -s /etc/ssl/certs/ca-certificates.crt ] || missing="$missing ca-certificates"
-# The tests of an office's line lay a wire between network namespaces.
-(PATH="$PATH:/usr/sbin:/sbin"; have ip && have tc) || missing="$missing iproute2"
-# bindgen loads libclang at build time to read RocksDB's headers.
-# libclang-cpp, which other packages bring with them, is another library.
-libclang=""
-for folder in /usr/lib/llvm-*/lib /usr/lib/*-linux-gnu* /usr/lib64 /usr/lib "${LIBCLANG_PATH:-/nonexistent}"; do
-    for file in "$folder"/libclang.so* "$folder"/libclang-[0-9]*.so*; do
-        if [ -e "$file" ]; then libclang="$file"; fi
+have() { command -v "$1" >/dev/null 2>&1; }
+
+for_run() {
+    have c++ || missing="$missing g++"
+    have make || missing="$missing make"
+    have protoc || missing="$missing protobuf-compiler"
+    # bindgen loads libclang to read RocksDB's headers. libclang-cpp is a different library.
+    libclang=""
+    for folder in /usr/lib/llvm-*/lib /usr/lib/*-linux-gnu* /usr/lib64 /usr/lib "${LIBCLANG_PATH:-/nonexistent}"; do
+        for file in "$folder"/libclang.so* "$folder"/libclang-[0-9]*.so*; do
+            if [ -e "$file" ]; then libclang="$file"; fi
+        done
     done
-done
-[ -n "$libclang" ] || missing="$missing libclang-dev"
-# `setup.sh drills`: what the drills on networks, disks and clocks call. Without it they are reported as skipped.
-if [ "${1:-}" = drills ]; then
-    PATH="$PATH:/usr/sbin:/sbin"
+    [ -n "$libclang" ] || missing="$missing libclang-dev"
+    # The signer and the emulator of the state's systems link the system's OpenSSL and load its GOST engine.
+    have openssl || missing="$missing openssl"
+    have pkg-config || missing="$missing pkg-config"
+    [ -e /usr/include/openssl/evp.h ] || missing="$missing libssl-dev"
+    openssl engine gost >/dev/null 2>&1 || missing="$missing libengine-gost-openssl"
+    # Nodes render the pages of scans with poppler.
+    have pdftoppm || missing="$missing poppler-utils"
+    # Connectors trust the system's certificate authorities unless their settings name one.
+    [ -s /etc/ssl/certs/ca-certificates.crt ] || missing="$missing ca-certificates"
+}
+
+# Linters and third-party clients are installed into virtual environments.
+for_python() {
+    have python3 || missing="$missing python3"
+    python3 -c 'import ensurepip, venv' >/dev/null 2>&1 || missing="$missing python3-venv"
+}
+
+for_test() {
+    for_python
+    # Page tests run in a real browser and check accessibility with axe-core, which comes from npm (`make axe`).
+    have chromium || missing="$missing chromium"
+    have chromedriver || missing="$missing chromium-driver"
+    have npm || missing="$missing npm"
+    # Report files are opened in a spreadsheet.
+    [ -e /usr/lib/libreoffice/program/libsclo.so ] || have localc || missing="$missing libreoffice-calc-nogui"
+    # libtiff makes sample scans, and zbar reads the QR code of a printed payment document.
+    have tiffcp || missing="$missing libtiff-tools"
+    have zbarimg || missing="$missing zbar-tools"
+    # libxml2 validates messages against the state's schemas.
+    have xmllint || missing="$missing libxml2-utils"
+    # Alert rules are tested with promtool, which Debian packages with Prometheus.
+    have promtool || unpacked="$unpacked prometheus"
+    # Power tests monitor a simulated UPS through Network UPS Tools.
+    if ! [ -x /lib/nut/upsd ] && ! [ -x $nut/upsd ]; then
+        unpacked="$unpacked nut-server"
+        missing="$missing libupsclient6 libwrap0 libnss3"
+    fi
+    # Notice tests send e-mail to a real server on loopback, which delivers it into a temporary folder.
+    if ! [ -x /usr/sbin/exim4 ] && ! [ -x $exim/exim4 ]; then
+        unpacked="$unpacked exim4-daemon-light"
+        missing="$missing libdb5.3 libgnutls-dane0 libidn12 libnsl2"
+    fi
+    # Office tests connect network namespaces with a virtual link.
+    have ip && have tc || missing="$missing iproute2"
+}
+
+# Drills of networks, disks and clocks are reported as skipped without these programs.
+for_drills() {
     have iptables || missing="$missing iptables"
     have strace || missing="$missing strace"
     have mkfs.ext4 && have e2fsck || missing="$missing e2fsprogs"
     have losetup && have mount && have unshare || missing="$missing mount util-linux"
-fi
-# `setup.sh bench`: what Okno is compared with.
-if [ "${1:-}" = bench ]; then
+}
+
+# The benchmark compares Okno with etcd.
+for_bench() {
+    have python3 || missing="$missing python3"
     have etcd || unpacked="$unpacked etcd-server"
-fi
+}
+
+for_extended() {
+    have debootstrap || missing="$missing debootstrap"
+    have zstd || missing="$missing zstd"
+}
+
+"for_${1:-run}"
 
 if ! have cargo; then
     echo "setup: cargo is missing. Install Rust 1.95 with rustup (https://rustup.rs), then run make again." >&2

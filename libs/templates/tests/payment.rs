@@ -33,7 +33,7 @@ fn scanned(code: &str, name: &str) -> Vec<u8> {
         .expect("a folder");
     let read =
         Command::new("zbarimg").args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary", &file]).output();
-    read.expect("zbarimg, which `make setup` installs").stdout
+    read.expect("zbarimg, which `make setup-test` installs").stdout
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A real browser for tests of pages: headless Chromium through its driver, both Debian's (`make setup`).
+//! A real browser for tests of pages: headless Chromium through its driver, both Debian's (`make setup-test`).
 //!
 //! Everything waits for what it names, up to [`SOON`], because pages are drawn when the cluster has answered.
 
@@ -61,7 +61,7 @@ impl Browser {
         let mut command = Command::new("chromedriver");
         command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::piped());
         let driver = Process::start(command, "chromedriver");
-        let mut driver = driver.expect("chromedriver is missing: `make setup` installs it");
+        let mut driver = driver.expect("chromedriver is missing: `make setup-test` installs it");
         let (told, errors) = driver.take_output().expect("piped");
         let mut told = BufReader::new(told);
         let port = told

@@ -19,9 +19,8 @@ pub fn faulty() -> PathBuf {
         .args(["--profile", if profile == "debug" { "dev" } else { profile }])
         .args(["--features", "okno-node/test-faults,okno-chaos/mutants"])
         .args(["--bin", "okno-faulty"])
-        // With a test among the targets cargo gives dependencies the features that tests need, as it did before. Otherwise it
-        // compiles half of the workspace again.
-        .args(["--test", "panic_hook"])
+        // See `TEST_FEATURES` in the Makefile.
+        .args(["--example", "version"])
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
         .env("CARGO_TARGET_DIR", folder.parent().expect("<target>/<profile>"));
     // What cargo tells a test of its package; some build scripts look at it, and would be run again here and the next time.

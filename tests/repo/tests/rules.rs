@@ -13,7 +13,7 @@ fn read(path: &str) -> String {
 fn promtool(arguments: &[&str]) {
     let output = Command::new("promtool").args(arguments).current_dir(root().join("ops/prometheus")).output();
     let output =
-        output.expect("promtool is there: Debian's package prometheus has it (make setup installs it)");
+        output.expect("promtool is there: Debian's package prometheus has it (make setup-test installs it)");
     let told =
         format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "promtool {arguments:?}: {told}");

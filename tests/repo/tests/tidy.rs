@@ -1,82 +1,17 @@
-//! Style as a test: file headers, file size, who may import whom, and an ARCHITECTURE.md that names what is there.
+//! Checks of the source tree: file headers and sizes, the layout of crates, their imports, and ARCHITECTURE.md.
 
 use crate::root;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::PathBuf,
+    process::Command,
 };
 
-/// No file grows past this many lines; when it wants to, it holds two things.
+/// A longer source file must be split.
 const FILE_LINES_MAX: usize = 700;
-
-/// Crate → the workspace crates its `[dependencies]` may name (the table in ARCHITECTURE.md). Dev-dependencies are free,
-/// except that the pure domain stays pure in its tests too.
-const MAY_IMPORT: &[(&str, &[&str])] = &[
-    ("okno-settings", &[]),
-    ("okno-pki", &[]),
-    ("okno-proto", &[]),
-    ("okno-client", &["okno-pki", "okno-settings", "okno-proto"]),
-    ("okno-domain", &[]),
-    ("okno-storage", &["okno-settings"]),
-    ("okno-cluster", &["okno-settings", "okno-storage", "okno-proto"]),
-    ("okno-runtime", &["okno-settings", "okno-domain", "okno-storage", "okno-cluster"]),
-    ("okno-signing", &[]),
-    ("okno-signer", &["okno-settings", "okno-signing"]),
-    ("okno-data-kinds", &["okno-client"]),
-    ("okno-smev", &["okno-pki", "okno-client", "okno-connectors", "okno-data-kinds", "okno-signing"]),
-    ("okno-state", &[]),
-    ("okno-reports", &["okno-domain"]),
-    ("okno-scans", &[]),
-    ("okno-templates", &[]),
-    ("okno-connectors", &["okno-pki", "okno-proto", "okno-client", "okno-templates"]),
-    ("okno-ops", &["okno-settings", "okno-storage", "okno-cluster", "okno-proto", "okno-client"]),
-    (
-        "okno-node",
-        &[
-            "okno-settings",
-            "okno-pki",
-            "okno-proto",
-            "okno-client",
-            "okno-connectors",
-            "okno-domain",
-            "okno-runtime",
-            "okno-cluster",
-            "okno-storage",
-            "okno-ops",
-            "okno-web",
-            "okno-scans",
-            "okno-templates",
-            "okno-reports",
-            "okno-signing",
-        ],
-    ),
-    ("okno-sealed", &["okno-storage"]),
-    (
-        "okno-office",
-        &[
-            "okno-settings",
-            "okno-pki",
-            "okno-proto",
-            "okno-client",
-            "okno-domain",
-            "okno-storage",
-            "okno-sealed",
-            "okno-runtime",
-            "okno-web",
-            "okno-node",
-        ],
-    ),
-    ("okno-web", &["okno-pki", "okno-proto", "okno-client"]),
-    ("okno-checks", &[]),
-    (
-        "okno-sim",
-        &["okno-client", "okno-domain", "okno-storage", "okno-cluster", "okno-runtime", "okno-checks"],
-    ),
-    ("okno-drills", &["okno-proto", "okno-client", "okno-connectors", "okno-checks"]),
-    ("okno-chaos", &["okno-checks", "okno-sim", "okno-drills"]),
-    ("okno-e2e", &["okno-proto", "okno-client", "okno-drills", "okno-signing"]),
-];
+/// ARCHITECTURE.md is an overview that a newcomer reads in one sitting.
+const ARCHITECTURE_BYTES_MAX: usize = 12_000;
 
 /// Crates that must stay free of I/O, clocks and the network: what they may not depend on, by name.
 const PURE: &[(&str, &[&str])] = &[(
@@ -128,7 +63,7 @@ fn dependencies(manifest: &toml::Table, section: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn every_source_says_what_it_is_for() {
+fn every_source_file_starts_with_a_module_comment() {
     let silent: Vec<_> = sources()
         .into_iter()
         .filter(|path| !fs::read_to_string(path).expect("a source").trim_start().starts_with("//!"))
@@ -137,7 +72,7 @@ fn every_source_says_what_it_is_for() {
 }
 
 #[test]
-fn no_source_holds_two_things() {
+fn no_source_file_exceeds_the_line_limit() {
     let long: Vec<_> = sources()
         .into_iter()
         .map(|path| (fs::read_to_string(&path).expect("a source").lines().count(), path))
@@ -146,18 +81,108 @@ fn no_source_holds_two_things() {
     assert!(long.is_empty(), "over {FILE_LINES_MAX} lines: {long:#?}");
 }
 
+fn architecture() -> String {
+    fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md")
+}
+
+/// A row of the import table in ARCHITECTURE.md.
+#[derive(Debug, PartialEq)]
+struct Row {
+    folder: String,
+    name: String,
+    /// The workspace crates that `[dependencies]` may name. Dev-dependencies are not restricted.
+    imports: Vec<String>,
+}
+
+/// Reads the rows that have a folder, a crate, a description and the imports without their prefix `okno-`.
+fn import_table(page: &str) -> Vec<Row> {
+    let row = |line: &str| {
+        let cells: Vec<&str> = line.strip_prefix('|')?.strip_suffix('|')?.split('|').map(str::trim).collect();
+        let [folder, name, _, imports] = cells[..] else { return None };
+        let imports = imports.split(',').map(|import| import.trim().trim_matches('`'));
+        Some(Row {
+            folder: folder.strip_prefix('`')?.strip_suffix("/`")?.to_owned(),
+            name: name.strip_prefix('`')?.strip_suffix('`')?.to_owned(),
+            imports: imports.filter(|import| *import != "–").map(|import| format!("okno-{import}")).collect(),
+        })
+    };
+    page.lines().map(str::trim).filter_map(row).collect()
+}
+
 #[test]
-fn crates_import_only_whom_they_may() {
-    let manifests = manifests();
-    let rules: BTreeMap<_, _> = MAY_IMPORT.iter().copied().collect();
-    let known: BTreeSet<_> = manifests.keys().map(String::as_str).collect();
-    assert_eq!(known, rules.keys().copied().collect(), "the rule table and the workspace differ");
-    for (name, (_, manifest)) in &manifests {
-        let allowed = rules[name.as_str()];
-        for dependency in dependencies(manifest, "dependencies").iter().filter(|d| d.starts_with("okno-")) {
-            assert!(allowed.contains(&dependency.as_str()), "{name} may not import {dependency}");
+fn the_import_table_is_parsed() {
+    let page = "| Folder | Crate | Purpose | Imports |\n|---|---|---|---|\n\
+                | `libs/a/` | `okno-a` | first | – |\n| `b/` | `okno-b` | second, too | a, data-kinds |\n";
+    let row = |folder: &str, name: &str, imports: &[&str]| Row {
+        folder: folder.to_owned(),
+        name: name.to_owned(),
+        imports: imports.iter().map(ToString::to_string).collect(),
+    };
+    let expected = [row("libs/a", "okno-a", &[]), row("b", "okno-b", &["okno-a", "okno-data-kinds"])];
+    assert_eq!(import_table(page), expected);
+}
+
+#[test]
+fn the_import_table_lists_every_crate_with_its_folder() {
+    let rows = import_table(&architecture());
+    let mut listed: Vec<_> = rows.into_iter().map(|row| (row.name, root().join(row.folder))).collect();
+    listed.sort();
+    let members: Vec<_> = manifests().into_iter().map(|(name, (folder, _))| (name, folder)).collect();
+    assert_eq!(listed, members, "the table in ARCHITECTURE.md and the workspace differ");
+}
+
+#[test]
+fn crates_import_only_listed_crates_of_earlier_rows() {
+    let (rows, mut faults) = (import_table(&architecture()), Vec::new());
+    for (name, (_, manifest)) in manifests() {
+        let position = rows.iter().position(|row| row.name == name);
+        let position = position.unwrap_or_else(|| panic!("ARCHITECTURE.md has no row for {name}"));
+        let allowed = &rows[position].imports;
+        for import in allowed {
+            if !rows[..position].iter().any(|earlier| earlier.name == *import) {
+                faults.push(format!("the row of {name} lists {import}, which is not in an earlier row"));
+            }
+        }
+        for section in ["dependencies", "build-dependencies"] {
+            for import in dependencies(&manifest, section) {
+                if import.starts_with("okno-") && !allowed.contains(&import) {
+                    faults.push(format!("{name} imports {import}, which its row does not list"));
+                }
+            }
         }
     }
+    assert!(faults.is_empty(), "ARCHITECTURE.md: {faults:#?}");
+}
+
+/// `proto/` is the exception, because outsiders refer to its paths.
+#[test]
+fn a_folder_is_a_crate_or_a_folder_of_crates() {
+    let folders: Vec<PathBuf> = manifests().into_values().map(|(folder, _)| folder).collect();
+    for outer in folders.iter().filter(|folder| **folder != root().join("proto")) {
+        let inner = folders.iter().find(|inner| *inner != outer && inner.starts_with(outer));
+        assert_eq!(inner, None, "{} is a crate and contains another one", outer.display());
+    }
+}
+
+#[test]
+fn the_office_server_links_neither_rocksdb_nor_the_cli() {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--package", "okno-office", "--edges", "normal", "--prefix", "none"])
+        .current_dir(root())
+        .output()
+        .expect("cargo starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let tree = String::from_utf8_lossy(&output.stdout);
+    let reached: BTreeSet<&str> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
+    assert!(reached.contains("okno-storage"), "{tree}");
+    for banned in ["rocksdb", "librocksdb-sys", "okno-ctl"] {
+        assert!(!reached.contains(banned), "see `cargo tree -p okno-office -e normal -i {banned}`");
+    }
+}
+
+#[test]
+fn pure_crates_have_no_impure_dependencies() {
+    let manifests = manifests();
     for (name, banned) in PURE {
         let manifest = &manifests[*name].1;
         for section in ["dependencies", "dev-dependencies", "build-dependencies"] {
@@ -179,14 +204,14 @@ fn every_crate_obeys_the_workspace_lints() {
 }
 
 #[test]
-fn the_architecture_page_names_what_is_there() {
-    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
-    for (name, (folder, _)) in manifests() {
-        let folder = folder.strip_prefix(root()).expect("inside").display().to_string();
-        assert!(page.contains(&format!("`{folder}/`")), "ARCHITECTURE.md does not name `{folder}/` ({name})");
-        assert!(page.contains(&format!("`{name}`")), "ARCHITECTURE.md does not name `{name}`");
-    }
-    // Every path it names in backticks exists: a map must not name dead rooms.
+fn the_architecture_page_is_short() {
+    let bytes = architecture().len();
+    assert!(bytes <= ARCHITECTURE_BYTES_MAX, "ARCHITECTURE.md has {bytes} bytes");
+}
+
+#[test]
+fn every_path_on_the_architecture_page_exists() {
+    let page = architecture();
     for (number, line) in page.lines().enumerate() {
         for path in line.split('`').skip(1).step_by(2) {
             let names_a_file = path.contains('/')
@@ -206,11 +231,64 @@ fn the_architecture_page_names_what_is_there() {
 }
 
 #[test]
-fn tests_are_neither_ignored_nor_retried() {
+fn no_test_is_ignored() {
     // The attribute is spelled in two pieces so that this file does not find itself.
     let ignored = concat!("#[ign", "ore");
     for path in sources() {
         let text = fs::read_to_string(&path).expect("a source");
         assert!(!text.contains(ignored), "{} has an ignored test", path.display());
+    }
+}
+
+#[test]
+fn no_test_is_retried() {
+    for file in [".config/nextest.toml", "Makefile", ".ci/run"] {
+        let text = fs::read_to_string(root().join(file)).expect(file).to_lowercase();
+        let mut lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        assert_eq!(lines.find(|line| line.contains("retries")), None, "{file} retries tests");
+    }
+}
+
+/// Every test binary is linked separately, which is slow. The Makefile selects the binaries by these names.
+#[test]
+fn a_crate_has_one_integration_binary() {
+    for (name, (folder, manifest)) in manifests() {
+        let targets = manifest.get("test").and_then(toml::Value::as_array).cloned().unwrap_or_default();
+        let mut roots = Vec::new();
+        for target in &targets {
+            let binary = target["name"].as_str().expect("a name");
+            // The panic hook belongs to a whole process, so its test has a `main` of its own.
+            assert!(["integration", "e2e", "panic_hook"].contains(&binary), "{name} has the test {binary}");
+            let path = target.get("path").and_then(toml::Value::as_str);
+            roots.push(folder.join(path.map_or_else(|| format!("tests/{binary}.rs"), str::to_owned)));
+        }
+        // A file that no module declares would never be compiled, and its tests would silently not run.
+        let is_source = |path: &&PathBuf| path.starts_with(folder.join("tests")) && !roots.contains(path);
+        for path in sources().iter().filter(is_source) {
+            let module =
+                if path.ends_with("mod.rs") { path.with_file_name("") } else { path.with_extension("") };
+            let parent = module.parent().expect("a folder");
+            let declaration = format!("mod {};", module.file_name().expect("a name").display());
+            let declared = [parent.join("main.rs"), parent.join("mod.rs"), parent.with_extension("rs")]
+                .iter()
+                .any(|file| fs::read_to_string(file).is_ok_and(|text| text.contains(&declaration)));
+            assert!(declared, "{} is not part of the test binary of {name}", path.display());
+        }
+    }
+}
+
+/// The Makefile builds no test harness for programs, so their tests belong in the crate's library.
+#[test]
+fn programs_have_no_tests_of_their_own() {
+    let sources = sources();
+    for (folder, _) in manifests().into_values() {
+        let (source, has_library) = (folder.join("src"), folder.join("src/lib.rs").exists());
+        for path in sources.iter().filter(|path| path.starts_with(&source)) {
+            let in_program =
+                !has_library || *path == source.join("main.rs") || path.starts_with(source.join("bin"));
+            let text = fs::read_to_string(path).expect("a source");
+            let has_tests = text.contains("#[test]") || text.contains("#[tokio::test");
+            assert!(!(in_program && has_tests), "the tests in {} would not run", path.display());
+        }
     }
 }

@@ -15,7 +15,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, SystemTime};
 use tempfile::TempDir;
 
-/// Where Debian and `make setup` put them; `/sbin/upsd` is a script that asks whether the service is enabled.
+/// Where Debian and `make setup-test` put them; `/sbin/upsd` is a script that asks whether the service is enabled.
 const PROGRAMS: [&str; 2] = ["/lib/nut", "/usr/local/lib/nut"];
 /// Drivers and server start within a moment, on a busy machine within a few.
 const STARTS_WITHIN: Duration = Duration::from_secs(20);

@@ -290,7 +290,7 @@ fn spreadsheets(folder: &Path, shown: &[(String, Vec<f64>)]) {
         .arg(folder)
         .args(files)
         .output()
-        .expect("soffice is missing: `make setup` installs it");
+        .expect("soffice is missing: `make setup-test` installs it");
     assert!(done.status.success(), "{done:?}");
     for (name, totals) in shown {
         let sheet = std::fs::read_to_string(folder.join(format!("{name}.fods")))

@@ -117,7 +117,7 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
          TaxPeriod=0|DocNo=0|DocDate=0|"
     );
     assert_eq!(
-        String::from_utf8_lossy(&read.expect("zbarimg, which `make setup` installs").stdout),
+        String::from_utf8_lossy(&read.expect("zbarimg, which `make setup-test` installs").stdout),
         expected
     );
     clerk.go(&format!("{home}/cases/{case}")).await;

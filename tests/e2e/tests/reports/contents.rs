@@ -291,7 +291,7 @@ fn opened_by_libreoffice(file: &Path, filter: &[&str]) -> (Vec<String>, bool) {
     command.arg(format!("-env:UserInstallation=file://{}", folder.display())).args(filter);
     let output =
         command.args(["--headless", "--convert-to", "fods", "--outdir"]).args([&folder, file]).output();
-    assert!(output.expect("LibreOffice: make setup").status.success());
+    assert!(output.expect("LibreOffice: make setup-test").status.success());
     let xml = fs::read_to_string(folder.join(file.with_extension("fods").file_name().unwrap())).unwrap();
     let between =
         |text: &str, from: &str, to: &str| Some(text.split_once(from)?.1.split_once(to)?.0.to_owned());

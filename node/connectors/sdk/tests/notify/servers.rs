@@ -35,7 +35,7 @@ impl Exim {
         let program = ["/usr/local/lib/exim4/exim4", "/usr/sbin/exim4"]
             .into_iter()
             .find(|path| Path::new(path).exists());
-        let program = program.expect("Exim is there: make setup");
+        let program = program.expect("Exim is there: make setup-test");
         let folder = tempfile::tempdir().expect("a folder");
         let home = folder.path();
         let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
