@@ -66,6 +66,7 @@ impl<V> Views<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::{fs, sync::mpsc, time::Duration};
 
     #[test]
     fn the_newest_waits_and_what_it_replaced_is_told() {
@@ -81,10 +82,25 @@ mod tests {
 
     #[test]
     fn one_that_waits_is_woken() {
+        const WITHIN: Duration = Duration::from_secs(60);
         let (digests, views) = digests();
-        let taker = std::thread::spawn(move || (views.next(), views.next()));
+        let ((send_path, path), (send_view, view)) = (mpsc::channel(), mpsc::channel());
+        std::thread::spawn(move || {
+            send_path.send(fs::canonicalize("/proc/thread-self/stat").unwrap()).unwrap();
+            (0..2).try_for_each(|_| send_view.send(views.next()))
+        });
+        // The thread can sleep only inside `next`. The kernel shows a sleeping thread in state S.
+        let path = path.recv().unwrap();
+        let wait_until_asleep = || {
+            while !fs::read_to_string(&path).unwrap().contains(") S ") {
+                std::thread::yield_now();
+            }
+        };
+        wait_until_asleep();
         digests.put(1, ());
+        assert_eq!(view.recv_timeout(WITHIN), Ok(Some((1, ()))), "a new view wakes the thread");
+        wait_until_asleep();
         drop(digests);
-        assert_eq!(taker.join().expect("no panic"), (Some((1, ())), None));
+        assert_eq!(view.recv_timeout(WITHIN), Ok(None), "closing wakes the thread");
     }
 }

@@ -1,5 +1,5 @@
-//! The line breaks in the middle of a reception, and is back two hours later (R-R8, R-R10). The scene is played once for each
-//! trouble, on one cluster. As root, the office's machine is in a network namespace.
+//! The WAN link breaks in the middle of a reception and is back two hours later (R-R8, R-R10). Each test plays this
+//! scene with other failures. As root, the office server runs in a network namespace.
 
 use super::{
     home,
@@ -53,16 +53,28 @@ struct Scene {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reception_goes_on_whatever_happens_to_the_line() {
+async fn a_reception_goes_on_when_the_link_is_cut_or_silent() {
     let mut scene = Scene::set().await;
     let case = scene.play(Trouble::Cut).await;
     scene.task(&case).await;
-    for trouble in [Trouble::Silence, Trouble::Flapping, Trouble::LeaderLostInTheSync, Trouble::NodeRestored]
-    {
-        let began = Instant::now();
-        scene.play(trouble).await;
-        println!("{trouble:?}: the scene took {:?}", began.elapsed());
-    }
+    // This scene hands out the result of the first scene's case.
+    scene.play(Trouble::Silence).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reception_goes_on_while_the_link_flaps() {
+    Scene::set().await.play(Trouble::Flapping).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reception_is_synced_although_the_leader_is_lost_in_the_sync() {
+    Scene::set().await.play(Trouble::LeaderLostInTheSync).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reception_is_synced_beside_a_restored_node_and_the_server_is_then_replaced() {
+    let mut scene = Scene::set().await;
+    scene.play(Trouble::NodeRestored).await;
     scene.given_up().await;
 }
 

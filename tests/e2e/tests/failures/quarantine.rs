@@ -32,11 +32,11 @@ fn copy(from: &Path, to: &Path) {
 /// Status code and body of a plain GET.
 fn get(address: SocketAddr, path: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(address).expect("the port of health is open");
-    stream.set_read_timeout(Some(PATIENCE)).expect("the test's own files");
+    stream.set_read_timeout(Some(PATIENCE)).expect("the node's HTTP port answers");
     write!(stream, "GET {path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")
-        .expect("the test's own files");
+        .expect("the node's HTTP port answers");
     let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("the test's own files");
+    stream.read_to_string(&mut answer).expect("the node's HTTP port answers");
     let code = answer.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status line");
     (code, answer.split_once("\r\n\r\n").expect("a body").1.to_owned())
 }
@@ -100,9 +100,9 @@ async fn closed(cluster: &Cluster, node: u64, case: &str) -> proto::GetStatusRes
 async fn damaged_data_close_the_node_and_say_so() {
     let mut cluster = Cluster::start(3).await;
     let officer = cluster.officer();
-    let case = officer.open(1).await.expect("the test's own files");
+    let case = officer.open(1).await.expect("a case is opened");
     for n in 0..20 {
-        officer.add(&case, &format!("прежде-{n}")).await.expect("the test's own files");
+        officer.add(&case, &format!("прежде-{n}")).await.expect("a document is added");
     }
     let node = cluster.follower().await;
     cluster.terminate(node).await;
@@ -134,7 +134,7 @@ async fn damaged_data_close_the_node_and_say_so() {
         let status = closed(&cluster, node, &case).await;
         println!("  {} / {}", status.reason, status.remedy);
         // Nobody needs it.
-        officer.add(&case, &format!("без него-{n}")).await.expect("the test's own files");
+        officer.add(&case, &format!("без него-{n}")).await.expect("a document is added");
         // A second start tells the same, and how long it has been so.
         cluster.terminate(node).await;
         assert!(data.join("quarantine.json").exists(), "{name}");
@@ -155,8 +155,7 @@ async fn damaged_data_close_the_node_and_say_so() {
     assert_eq!(status.reason, "row digest differs (since 2026-01-01T00:00:00Z)");
     assert_eq!(status.remedy, "add it anew");
     cluster.terminate(node).await;
-    let verified =
-        okno_e2e::cluster::okno(&["verify", "--dir", data.to_str().expect("the test's own files")]);
+    let verified = okno_e2e::cluster::okno(&["verify", "--dir", data.to_str().expect("a UTF-8 path")]);
     assert_eq!(verified.status.code(), Some(1), "{verified:?}");
     assert!(String::from_utf8_lossy(&verified.stderr).contains("row digest differs"), "{verified:?}");
     fs::remove_file(data.join("quarantine.json")).expect("the test's own files");
@@ -169,7 +168,7 @@ async fn damaged_data_close_the_node_and_say_so() {
     fs::rename(cluster.scratch().join("unmounted"), data.join("db")).expect("the test's own files");
     cluster.start_node(node);
     cluster.wait_ready().await;
-    officer.add(&case, "снова вместе").await.expect("the test's own files");
+    officer.add(&case, "снова вместе").await.expect("a document is added");
     cluster.assert_alike().await;
 }
 
@@ -179,19 +178,26 @@ async fn damaged_data_close_the_node_and_say_so() {
 async fn verify_finds_rot_and_changes_nothing() {
     let mut cluster = Cluster::start(1).await;
     let officer = cluster.officer();
-    let case = officer.open(1).await.expect("the test's own files");
+    let case = officer.open(1).await.expect("a case is opened");
     for n in 0..50 {
-        officer.add(&case, &format!("лист-{n}")).await.expect("the test's own files");
+        officer.add(&case, &format!("лист-{n}")).await.expect("a document is added");
     }
-    // Killed, so that the write-ahead log holds everything; longer after the last write than identity lags behind.
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    // `identity` records the synced end of the log with a delay. It must cover the part that is corrupted below.
+    let identity = cluster.entry(1).data.join("identity");
+    let read_identity = || fs::read(&identity).expect("the node has an identity file");
+    let before = read_identity();
+    officer.add(&case, "последний").await.expect("a document is added");
+    eventually("identity records the end of the log", PATIENCE, async || {
+        if read_identity() == before { Err("unchanged") } else { Ok(()) }
+    })
+    .await;
+    // The node is killed, so that the write-ahead log holds everything.
     cluster.kill(1);
     let data = cluster.entry(1).data.clone();
     let whole = cluster.scratch().join("whole");
     copy(&data, &whole);
     let verify = |data: &Path| {
-        let output =
-            okno_e2e::cluster::okno(&["verify", "--dir", data.to_str().expect("the test's own files")]);
+        let output = okno_e2e::cluster::okno(&["verify", "--dir", data.to_str().expect("a UTF-8 path")]);
         let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         (output.status.code(), report, String::from_utf8_lossy(&output.stderr).into_owned())
     };
@@ -199,8 +205,8 @@ async fn verify_finds_rot_and_changes_nothing() {
     assert_eq!(code, Some(0), "{told}");
     assert_eq!(
         (
-            report["faults"].as_array().expect("the test's own files").len(),
-            report["doubts"].as_array().expect("the test's own files").len()
+            report["faults"].as_array().expect("the report has this list").len(),
+            report["doubts"].as_array().expect("the report has this list").len()
         ),
         (0, 0)
     );
@@ -218,7 +224,8 @@ async fn verify_finds_rot_and_changes_nothing() {
     let (code, report, told) = verify(&data);
     assert_eq!(code, Some(1), "{report}");
     assert!(
-        told.contains("was synced") && report["doubts"].as_array().expect("the test's own files").len() == 1,
+        told.contains("was synced")
+            && report["doubts"].as_array().expect("the report has this list").len() == 1,
         "{told} {report}"
     );
 
@@ -231,5 +238,5 @@ async fn verify_finds_rot_and_changes_nothing() {
     fs::write(&log, bytes).expect("the test's own files");
     let (code, report, told) = verify(&data);
     println!("a flipped byte in the last record: exit {code:?}, {told}");
-    assert!(!report["doubts"].as_array().expect("the test's own files").is_empty(), "{report}");
+    assert!(!report["doubts"].as_array().expect("the report has this list").is_empty(), "{report}");
 }
