@@ -146,10 +146,8 @@ async fn one_becomes_three_and_one_again() {
     })
     .await;
     let mut removed = change_members(&heir, MemberChange::Remove { node_id: 1 }).await;
-    for _ in 0..100 {
-        if removed.is_ok() {
-            break;
-        }
+    let until = Instant::now() + crate::support::PATIENCE;
+    while removed.is_err() && Instant::now() < until {
         tokio::time::sleep(Duration::from_millis(50)).await;
         removed = change_members(&heir, MemberChange::Remove { node_id: 1 }).await;
     }

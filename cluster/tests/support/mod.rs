@@ -125,10 +125,14 @@ impl ForwardHandler for Echo {
     }
 }
 
-/// The port is free again when the listener is dropped; the node takes it.
+/// Reserves a loopback port until the process ends, so that no other test gets it while its node is down.
+///
+/// The socket never listens, and `SO_REUSEADDR` lets the node bind the same port.
 pub async fn free_address() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
-    listener.local_addr().expect("bound").to_string()
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.set_reuseaddr(true).expect("a socket option");
+    socket.bind(([127, 0, 0, 1], 0).into()).expect("loopback");
+    Box::leak(Box::new(socket)).local_addr().expect("bound").to_string()
 }
 
 /// Makes the identities of a cluster of three, on ports of the system's choice.

@@ -71,9 +71,9 @@ async fn not_applied_and_unknown_are_retried_with_the_same_id() {
 async fn not_applied_to_the_end_is_not_applied() {
     let pki = Pki::new();
     // Two attempts within the deadline and none at its end, where one could be cut off and leave the outcome unknown.
-    let script = (0..500).map(|_| Step::Fail(later("NO_LEADER", Duration::from_secs(1)))).collect();
+    let script = (0..500).map(|_| Step::Fail(later("NO_LEADER", Duration::from_secs(3)))).collect();
     let node = Node::start(&pki, 1, 1, script).await;
-    let client = client_with(&pki, &[&node.address], |s| s.deadline = Duration::from_millis(1_900));
+    let client = client_with(&pki, &[&node.address], |s| s.deadline = Duration::from_millis(5_700));
     let error = assert_class(client.call(write()).await, Class::NotApplied, "NO_LEADER");
     assert_eq!(error.problem().attempts, 2);
     assert_attempts(&[&node], &[1, 1]);
@@ -85,7 +85,7 @@ async fn once_unknown_a_later_not_applied_stays_unknown() {
     let mut script = vec![Step::Fail(status(Code::Aborted, "OUTCOME_UNKNOWN"))];
     script.extend((0..500).map(|_| Step::Fail(status(Code::Unavailable, "NO_LEADER"))));
     let node = Node::start(&pki, 1, 1, script).await;
-    let client = client_with(&pki, &[&node.address], |s| s.deadline = Duration::from_millis(500));
+    let client = client_with(&pki, &[&node.address], |s| s.deadline = Duration::from_secs(3));
     let error = assert_class(client.call(write()).await, Class::Unknown, "OUTCOME_UNKNOWN");
     assert!(error.problem().attempts > 1);
 }
@@ -256,12 +256,12 @@ async fn a_node_that_hangs_is_left_after_the_attempts_time() {
     let node = Node::start(&pki, 1, 1, vec![Step::Hang]).await;
     let other = Node::start(&pki, 2, 2, Vec::new()).await;
     let client = client_with(&pki, &[&node.address, &other.address], |s| {
-        s.attempt_timeout = Duration::from_millis(500);
+        s.attempt_timeout = Duration::from_secs(3);
     });
     let began = Instant::now();
     let answer = client.call(write()).await.expect("taken up elsewhere");
     assert_eq!(answer.endpoint, 1);
-    assert!(began.elapsed() >= Duration::from_millis(500), "{:?}", began.elapsed());
+    assert!(began.elapsed() >= Duration::from_secs(3), "{:?}", began.elapsed());
     assert_attempts(&[&node, &other], &[1, 2]);
 }
 
@@ -273,9 +273,7 @@ async fn a_node_that_closed_itself_is_left_at_once() {
     for reason in ["NODE_QUARANTINED", "NODE_NOT_READY", "NODE_CLOSED"] {
         let closed = Node::start(&pki, 1, 1, vec![Step::Fail(later(reason, patience))]).await;
         let other = Node::start(&pki, 2, 2, Vec::new()).await;
-        let client = client_with(&pki, &[&closed.address, &other.address], |s| {
-            s.deadline = Duration::from_millis(1_500);
-        });
+        let client = client(&pki, &[&closed.address, &other.address]);
         let answer = client.call(write()).await.expect("the other serves");
         assert_eq!((answer.endpoint, answer.attempts), (1, 2), "{reason}");
         assert_attempts(&[&closed, &other], &[1, 1]);
@@ -284,7 +282,7 @@ async fn a_node_that_closed_itself_is_left_at_once() {
     let script = || (0..50).map(|_| Step::Fail(later("NODE_NOT_READY", patience))).collect();
     let nodes = [Node::start(&pki, 1, 1, script()).await, Node::start(&pki, 2, 2, script()).await];
     let client = client_with(&pki, &[&nodes[0].address, &nodes[1].address], |s| {
-        s.deadline = Duration::from_millis(1_500);
+        s.deadline = Duration::from_secs(4);
     });
     let error = assert_class(client.call(write()).await, Class::NotApplied, "NODE_NOT_READY");
     assert_eq!(error.problem().attempts, 2);

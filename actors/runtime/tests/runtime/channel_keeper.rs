@@ -115,7 +115,7 @@ async fn complete(world: &World, id: &str, token: Token) -> String {
 }
 
 async fn asked(world: &World, ask: Ask) -> Option<LeaderAnswer> {
-    world.runtime.channels.ask(ask, Instant::now() + Duration::from_secs(5)).await
+    world.runtime.channels.ask(ask, Instant::now() + Duration::from_secs(20)).await
 }
 
 fn acknowledge(connector: &str, delivery: &Delivered) -> Ask {

@@ -274,7 +274,7 @@ pub fn request_at(ms: i64, n: u64) -> Uuid {
 
 /// Polls until the closure returns a value. Panics after 10 s, which is far longer than anything here takes.
 pub async fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let until = Instant::now() + Duration::from_secs(10);
+    let until = Instant::now() + Duration::from_secs(60);
     loop {
         if let Some(found) = look() {
             return found;

@@ -276,10 +276,10 @@ async fn a_server_that_drops_or_breaks_off_is_a_failure() {
         let verdict = ask(&bench.connector(server.port, USUAL)).await;
         assert!(failed(&verdict).contains(expected), "{manner:?}: {verdict:?}");
     }
-    // Nobody listens there.
-    let closed = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
+    // Nothing listens on this port. It stays bound, so that no other test takes it.
+    let closed = tokio::net::TcpSocket::new_v4().expect("a socket");
+    closed.bind((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
     let port = closed.local_addr().expect("bound").port();
-    drop(closed);
     assert!(failed(&ask(&bench.connector(port, USUAL)).await).contains("no connection"));
 }
 

@@ -177,10 +177,11 @@ impl Node {
     }
 }
 
-/// An address where nothing listens.
+/// Returns an address that refuses connections. The port stays bound, so that no other test starts to listen on it.
 pub async fn dead_address() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("port");
-    listener.local_addr().expect("address").to_string()
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
+    Box::leak(Box::new(socket)).local_addr().expect("address").to_string()
 }
 
 pub fn client(pki: &Pki, nodes: &[&str]) -> Client {

@@ -42,9 +42,14 @@ impl Exim {
         let own = fs::metadata(home).expect("there");
         let (user, group) = if own.uid() == 0 { (NOBODY, NOBODY) } else { (own.uid(), own.gid()) };
         std::os::unix::fs::chown(home, Some(user), Some(group)).expect("its own");
-        let listeners =
-            [(); 2].map(|()| std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port"));
-        let [starttls, tls] = listeners.map(|listener| listener.local_addr().expect("bound").port());
+        // These sockets reserve the ports until Exim listens. `SO_REUSEADDR` lets Exim bind them too.
+        let reserved = [(); 2].map(|()| {
+            let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+            socket.set_reuseaddr(true).expect("a socket option");
+            socket.bind((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
+            socket
+        });
+        let [starttls, tls] = reserved.each_ref().map(|socket| socket.local_addr().expect("bound").port());
         let settings = format!(
             r#"primary_hostname = mail.example.test
 exim_path = {program}
