@@ -39,12 +39,12 @@ sed -n 's/.*runbook_url: file:\/\///p' "$root/usr/share/doc/okno/prometheus/rule
 # Completion scripts are what their shells read.
 bash -n "$root/usr/share/bash-completion/completions/okno" "$root/usr/share/bash-completion/completions/oknoctl" ||
     fail "the completion cannot be read by bash"
-inside okno --version
-inside oknoctl --version
-inside okno-https --version
-inside okno-notify --version
-inside okno-smev --version
-inside okno-phone --version
+# Every program reports the package's version, a commit and a feature level.
+version=$(dpkg-deb --field "$deb" Version)
+for program in okno oknoctl okno-https okno-notify okno-phone okno-signer okno-smev okno-state; do
+    inside "$program" --version | grep -E "^$program ${version%-*} \(commit [0-9a-f]{7,}(-dirty)?, feature level [0-9]+\)$" ||
+        fail "$program --version does not give version ${version%-*}, commit and feature level"
+done
 zcat "$root/usr/share/man/man1/okno-https.1.gz" | grep -q '^\.TH okno-https 1' || fail "okno-https(1) is no manual page"
 # The connector's example, as packaged, is good up to its certificates: the first of them is what is missing.
 example=/usr/share/doc/okno/examples/egrn.toml
@@ -68,14 +68,14 @@ echo '# edited by hand' >>"$root/etc/okno/okno.toml"
 rm "$root/etc/systemd/system/multi-user.target.wants/okno.service"
 inside dpkg -i /tmp/okno.deb
 tail -n 1 "$root/etc/okno/okno.toml" | grep -q 'edited by hand' || fail "the same package again lost settings"
+# dpkg runs the same scripts for a package of the installed version as for an upgrade.
 newer="$root/tmp/newer"
 dpkg-deb --raw-extract "$deb" "$newer"
-sed -i 's/^Version: .*/&+newer/' "$newer/DEBIAN/control"
 echo '# a newer example' >>"$newer/etc/okno/okno.toml"
 (cd "$newer" && find . -type f ! -path './DEBIAN/*' -printf '%P\0' | sort -z | xargs -0 md5sum >DEBIAN/md5sums)
 dpkg-deb -Znone --root-owner-group --build "$newer" "$root/tmp/newer.deb" >/dev/null
 inside dpkg --force-confold -i /tmp/newer.deb
-inside dpkg-query -W -f '${Version}\n' okno | grep -q '+newer$' || fail "not upgraded"
+grep -q 'a newer example' "$root/etc/okno/okno.toml.dpkg-dist" || fail "the newer example was not installed"
 tail -n 1 "$root/etc/okno/okno.toml" | grep -q 'edited by hand' || fail "an upgrade lost settings"
 [ "$(inside stat -c '%a %U:%G' /etc/okno/okno.toml)" = "640 root:okno" ] || fail "okno.toml: wrong after an upgrade"
 [ ! -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "an upgrade enabled the unit again"
