@@ -1,11 +1,11 @@
-//! Parts that pages are made of, in both languages.
+//! The components that pages are built from, in Russian and English.
 
 pub mod page;
 pub mod parts;
 pub mod time;
 pub mod words;
 
-/// Texts are written in both languages where they stand: `l.t("Вызвать", "Call")`.
+/// The language of a page. Texts are written inline in both languages: `l.t("Вызвать", "Call")`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Language {
     #[default]
@@ -33,7 +33,8 @@ impl Language {
     }
 }
 
-/// A number with the right form of a Russian noun: `counted(3, ["дело", "дела", "дел"])` is "3 дела".
+/// Formats a number with the matching plural form of a Russian noun: `counted(3, ["дело", "дела", "дел"])` is
+/// "3 дела".
 pub fn counted(count: u64, forms: [&str; 3]) -> String {
     let form = match (count % 10, count % 100) {
         (_, 11..=14) => 2,

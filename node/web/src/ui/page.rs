@@ -1,10 +1,11 @@
-//! The frame of every page. The script replaces `main` when one goes from page to page, so that the page's connection stays open.
+//! The layouts of all pages. On navigation the script replaces only `main`, so that the page's WebSocket
+//! stays open.
 
 use super::{Language, words};
 use crate::{assets, screens::office::notice::Notice, visit::Signed};
 use maud::{DOCTYPE, Markup, html};
 
-/// A page and the way to it: address, words, roles.
+/// A menu item: its path, its Russian and English labels, and the roles that see it.
 type Place = (&'static str, &'static str, &'static str, &'static [&'static str]);
 
 const OFFICERS: &[&str] = &["officer", "head"];
@@ -52,13 +53,14 @@ fn document(l: Language, title: &str, body: Markup) -> Markup {
     }
 }
 
-/// A page for somebody who has not signed in: nothing but its content.
+/// Renders a page with no menu, for users who are not signed in.
 pub fn bare(l: Language, title: &str, content: Markup) -> Markup {
     document(l, title, html! { body.bare { main #main tabindex="-1" { (content) } } })
 }
 
-/// A page of visitors: kiosk, board, or what an applicant sees at home. `class` chooses its look, `live` is the address of its open
-/// connection if it has one, and `lost` what it says while the system cannot be reached.
+/// Renders a page for visitors: the kiosk, the board or a public page. `class` selects its styling, `live` is
+/// the URL of its WebSocket if it has one, and `lost` is the message displayed while the system is
+/// unreachable.
 pub fn visitors(
     l: Language,
     title: &str,
@@ -76,11 +78,11 @@ pub fn visitors(
     document(l, title, body)
 }
 
-/// A page of somebody who has signed in, with the places of the role and, at a window, the queue's strip.
+/// Renders a page for a signed-in person, with the role's menu and, for officers and heads, the queue strip.
 pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
-    // Until the account is ready for work, there is nothing else.
+    // Hide the menu until the password and second factor have been set up.
     let working = !signed.me.password_due && !signed.me.second_factor_due;
     let places = PLACES.iter().filter(|(.., roles)| working && roles.contains(&signed.me.role.as_str()));
     let officer = working && OFFICERS.contains(&signed.me.role.as_str());

@@ -1,4 +1,4 @@
-//! Registers for officers: looking entries up, writing one by hand, putting it right, striking it out.
+//! The officer's register pages: searching entries, adding one manually, correcting it and striking it out.
 
 use super::{Ask, Sent, WORKERS, beside, listing, public, registers, shown};
 use crate::{
@@ -23,7 +23,7 @@ use maud::{Markup, html};
 use okno_client::v1::{self, ColumnKind};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Before the code of a column in the name of its field.
+/// The prefix that precedes a column's code in the name of its form field.
 const VALUES: &str = "values.";
 
 type Values = BTreeMap<String, String>;
@@ -96,7 +96,8 @@ async fn one(signed: Signed, Path(code): Path<String>, Query(ask): Query<Ask>) -
     Ok(page::full(&signed, &register.name, content))
 }
 
-/// The page of a register, or of an entry. Whatever stands in `code` has named a register by now.
+/// Redirects to an entry's page, or to the register's page if `number` is 0. The cluster has already accepted
+/// `code` as a register's code.
 fn to(code: &str, number: u64) -> Redirect {
     let code: String =
         code.chars().filter(|letter| letter.is_ascii_alphanumeric() || "._-".contains(*letter)).collect();

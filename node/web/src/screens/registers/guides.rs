@@ -1,4 +1,5 @@
-//! Guides to services: beside the officer's work, on a page of their own with a search, and for administrators to write.
+//! Guides to services: a panel beside the officer's work, a searchable page, and an editor for
+//! administrators.
 
 use super::{KEEPERS, Sent, WORKERS, beside, further, search};
 use crate::{
@@ -36,13 +37,13 @@ async fn guide(signed: &Signed, service: &str) -> Shown<v1::Guide> {
         .unwrap_or_default())
 }
 
-/// The address of a service's guide.
+/// Returns the URL of a service's guide.
 pub fn of(service: &str) -> String {
     address("/guides", &[("service", service)])
 }
 
-/// The guide of a service beside other work, with its checklists open if `checking`. Nothing if there is none, or it cannot be
-/// read now: the work goes on without.
+/// Renders a service's guide as a panel, with its checklists expanded if `checking` is set. It renders
+/// nothing if there is no guide or it cannot be read, so that work can continue.
 pub async fn panel(signed: &Signed, service: &str, checking: bool) -> Markup {
     let l = signed.l;
     let found = if service.is_empty() {
@@ -73,7 +74,7 @@ fn articles(l: Language, articles: &[v1::GuideArticle], open: impl Fn(ArticleKin
                     " " (article.title)
                 }
                 @for line in &article.lines {
-                    // Ticks help the eye, and are kept nowhere.
+                    // The checkboxes are only a visual aid, and their state is not stored.
                     @if article.kind() == ArticleKind::Checklist { label { input type="checkbox"; span { (line) } } } @else { p { (line) } }
                 }
             }

@@ -1,4 +1,4 @@
-//! Public registers, for anybody, without signing in.
+//! The pages of public registers, which anyone can read without signing in.
 
 use super::{Ask, listing, registers};
 use crate::{
@@ -22,7 +22,8 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route(PATH, get(all)).route("/open/{code}", get(one))
 }
 
-/// From the node's own store: what anybody may ask for must not cost the leader anything.
+/// Returns options for reading from the node's local store, so that anonymous requests put no load on the
+/// leader.
 fn read() -> Option<v1::ReadOptions> {
     Some(v1::ReadOptions { consistency: v1::Consistency::Local.into(), ..Default::default() })
 }

@@ -1,4 +1,5 @@
-//! Requests and answers by letter and telephone: the list of those that wait, and their ways on the page of a case.
+//! Interagency requests and answers exchanged by letter or phone: the list of unanswered requests, and the
+//! delivery details on a case's page.
 
 use super::{Ask, WORKERS, further};
 use crate::{
@@ -30,7 +31,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/requests", get(waiting))
 }
 
-/// What [`fields`] send.
+/// The delivery details submitted by [`fields`]: how a request was sent or its answer arrived.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Way {
@@ -46,7 +47,8 @@ pub struct Way {
     day: String,
 }
 
-/// How a request goes, or its answer came. Both forms stand on one page, so ids begin with the step.
+/// Renders the fields for how a request was sent or, if `answer` is set, how its answer arrived. Both forms
+/// are on one page, so element ids are prefixed with the step.
 pub fn fields(l: Language, step: &str, answer: bool) -> Markup {
     let id = |name: &str| format!("{step}-{name}");
     let line = |name, label| field(Field { id: &id(name), name, label, ..Field::default() });
@@ -70,7 +72,8 @@ pub fn fields(l: Language, step: &str, answer: bool) -> Markup {
 }
 
 impl Way {
-    /// Takes the step with its way. False: no way was chosen, or the step has none; nothing was done.
+    /// Performs the step together with its delivery details. Returns false and does nothing if no means of
+    /// delivery was chosen or the step has no such details.
     pub async fn record(
         self,
         signed: &Signed,
@@ -95,7 +98,8 @@ impl Way {
     }
 }
 
-/// When a request left or its answer came, and how: `25.12.2026 письмом, исх. № 12`. Without a way: when it was recorded.
+/// Describes when and how a request was sent or its answer arrived, e.g. `25.12.2026 письмом, исх. № 12`.
+/// Without delivery details it returns `recorded`, the time of recording.
 pub fn told(l: Language, way: Option<&v1::RequestWay>, answer: bool, recorded: &str) -> String {
     let Some(way) = way else { return recorded.to_owned() };
     let means = MEANS

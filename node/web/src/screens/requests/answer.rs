@@ -1,4 +1,4 @@
-//! One request: what was asked, how it stands, and the answer as an officer reads it.
+//! The page of one request to an authority: its contents, its status and the answer in readable form.
 
 use super::{Asked, advice, hidden, is_awaited, money, tag};
 use crate::{
@@ -117,7 +117,7 @@ fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> M
     }
 }
 
-/// Attachments, then the messages as they travelled.
+/// Renders download links for the attachments, followed by the raw messages as sent and received.
 fn saved(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFile]) -> Markup {
     let item = |(place, file): (usize, &v1::AnswerFile)| {
         let link = match file.file.as_str() {
@@ -142,7 +142,8 @@ fn saved(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFil
     } }
 }
 
-/// Always to be saved, never shown: what came from outside must not run as a page of ours.
+/// Serves a file of an answer as an attachment and never inline, so that external content cannot run as one
+/// of our pages.
 pub(super) async fn file(
     signed: Signed,
     Path((id, number, place)): Path<(String, u32, usize)>,

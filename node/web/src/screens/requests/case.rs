@@ -1,4 +1,5 @@
-//! The part of a case's page: what is needed and why, how requests stand, and what else can be asked.
+//! The requests section of a case's page: which requests are needed and why, the status of those sent, and
+//! what else can be requested.
 
 use super::{Asked, advice, tag};
 use crate::{
@@ -10,25 +11,26 @@ use axum::extract::{Path, Query};
 use maud::{Markup, html};
 use okno_client::v1;
 
-/// What a case can ask and has asked.
+/// The requests that a case can send and has sent.
 #[derive(Debug, Default)]
 pub struct Requests {
     proposed: v1::ProposeRequestsResponse,
     made: Vec<v1::KindExchange>,
-    /// The office works alone, and can ask nothing.
+    /// True if the office is offline, so that no electronic request can be sent.
     waits: bool,
-    /// Since when it works alone.
+    /// The time at which the office went offline, in milliseconds since the Unix epoch.
     alone_ms: Option<i64>,
 }
 
 impl Requests {
-    /// Does this part of the page show the interagency request with this number?
+    /// Returns true if this section displays the interagency request with this number.
     pub fn has(&self, number: u32) -> bool {
         self.made.iter().any(|one| !one.letter && one.number == number)
     }
 }
 
-/// A node of the release before knows none of it, and the case is shown all the same.
+/// Fetches a case's proposed and sent requests. Errors yield empty lists, so that the case is still displayed
+/// on a node of the previous release, which lacks these calls.
 pub async fn load(signed: &Signed, id: &str) -> Requests {
     let (proposed, made) = tokio::join!(
         signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }),
@@ -68,7 +70,7 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
     };
     let mut by_module = all.clone();
     by_module.sort_by_key(|(_, kind)| &kind.module_title);
-    // A case that waits for answers looks otherwise when they have come.
+    // Answers change the state of a waiting case, so the whole page must reload when they arrive.
     let waits = case.state() == v1::CaseState::Interagency;
     html! { @if !all.is_empty() || !requests.made.is_empty() || requests.waits {
         section #asks.panel {
@@ -117,7 +119,7 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
     } }
 }
 
-/// What the case has filled in, in one line.
+/// Summarises in one line the field values that were prefilled from the case.
 fn filled(proposal: &v1::RequestProposal, kind: &v1::DataKind) -> String {
     let told = kind.fields.iter().filter(|field| !field.fixed).filter_map(|field| {
         let value = proposal.values.get(&field.name)?;

@@ -1,4 +1,5 @@
-//! The fields of one request, as its module describes them: filled in from the case, and checked while they are typed.
+//! The form for one request, built from the fields that its module describes. They are prefilled from the
+//! case and validated while the officer types.
 
 use crate::{
     screens::cases::WORKERS,
@@ -19,16 +20,16 @@ use okno_client::v1;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Before the names of a kind's fields, which must not be taken for the form's own.
+/// The prefix of a data kind's field names, which separates them from the form's own fields.
 const OWN: &str = "f.";
 
-/// Case, kind, applicant.
+/// The URL path parameters: the case id, the data kind's code and the applicant's number.
 type Place = Path<(String, String, u32)>;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 pub(super) struct Like {
-    /// An earlier request whose values the form begins with.
+    /// The number of an earlier request whose values prefill the form, or 0.
     like: u32,
 }
 
@@ -118,7 +119,7 @@ fn input(
     let hint = if one.hint.is_empty() { usual } else { &one.hint };
     let (check, told) = (format!("{action}/check"), format!("checked-{place}"));
     let selector = format!("#{told}");
-    // A day is judged beside the others, when the form is sent.
+    // Dates are validated against the other fields, so only when the form is submitted.
     let checked = !matches!(holds, "text" | "day");
     html! { div data-holds=(holds) {
         @if matches!(holds, "choice" | "document") {
@@ -150,7 +151,7 @@ async fn faults(signed: &Signed, id: &str, request: &v1::KindRequest) -> Shown<B
     Ok(signed.call(request).await?.faults)
 }
 
-/// What stands under the one field that is being typed.
+/// Renders the validation result displayed below the field that is being typed.
 pub(super) async fn check(
     signed: Signed,
     Path((id, kind, applicant)): Place,
@@ -175,7 +176,8 @@ pub(super) async fn send(
     signed.needs(WORKERS)?;
     let request = typed(kind, applicant, &fields);
     let faults = faults(&signed, &id, &request).await?;
-    // Of a field that nobody can type, the cluster's refusal tells.
+    // If a fault concerns a field that cannot be edited, send the request anyway and let the cluster's
+    // refusal report it.
     if !faults.is_empty() && faults.keys().all(|name| request.values.contains_key(name)) {
         let trouble = Trouble::new(
             signed.l,

@@ -1,7 +1,10 @@
-//! Requests to authorities in pages (R-C5, R-I3; `docs/administrator/requests.md`).
+//! The pages for electronic requests to authorities (R-C5, R-I3; `docs/administrator/requests.md`).
 //!
-//! - `case` the part of a case's page: what is needed, how requests stand · `form` the fields of one request
-//! - `answer` a request with what came · `money` charges and payments · here: sending, and how a request stands in words
+//! - This module: sending requests, and describing their status.
+//! - `case`: the section of a case's page with the needed and the sent requests.
+//! - `form`: the fields of one request.
+//! - `answer`: a request and its answer.
+//! - `money`: charges and payments.
 
 mod answer;
 mod case;
@@ -44,17 +47,18 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/answers/{number}/payment", post(money::print))
 }
 
-/// What a page tells the parts of it that follow by themselves.
+/// The query parameters that a page passes to its self-refreshing fragments.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
 struct Asked {
-    /// The office's, in minutes.
+    /// The office's UTC offset, in minutes.
     offset: i32,
-    /// The number is a letter's.
+    /// True if the number in the path identifies an inbound message rather than a request.
     letter: bool,
 }
 
-/// Sends requests. One leads to its own page, where its answer appears; several to the case's.
+/// Sends requests. It redirects to the request's own page, where the answer will appear, or to the case's
+/// page if there are several.
 async fn send(
     signed: &Signed,
     id: &str,
@@ -65,7 +69,7 @@ async fn send(
     let request =
         v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
     let to = match signed.call(request).await?.requests.as_slice() {
-        // Its own page shows the message, which an office that works alone has not.
+        // A request's page displays its message, which an offline office does not have.
         [number] if !signed.visit.is_alone() => format!("/cases/{id}/answers/{number}"),
         _ => format!("/cases/{id}#asks"),
     };
@@ -102,7 +106,7 @@ async fn send_needed(
 #[serde(default)]
 struct Earlier {
     request: String,
-    /// Of the request; to give up, of its ask.
+    /// The number of the request to repeat or, when giving up, of the group of requests that it belongs to.
     number: u32,
     next_page: bool,
 }
@@ -125,12 +129,13 @@ fn is_awaited(request: &v1::KindExchange) -> bool {
     matches!(request.state.as_str(), "planned" | "sent")
 }
 
-/// It was made while the office has been alone, which it is since `alone_ms`: it lies in the office's journal.
+/// Returns true if a request was made after the office went offline at `alone_ms`, so that it is still only
+/// in the office's journal.
 fn has_not_left(request: &v1::KindExchange, alone_ms: Option<i64>) -> bool {
     request.state == "sent" && alone_ms.is_some() && time::millis(request.asked_at.as_ref()) >= alone_ms
 }
 
-/// How a request stands, in a word or two.
+/// Renders a badge with a request's status.
 fn tag(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> Markup {
     let (class, words) = match request.state.as_str() {
         _ if has_not_left(request, alone_ms) => ("soon", l.t("ждёт связи", "waits for the line")),
@@ -146,7 +151,8 @@ fn tag(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> Markup
     html! { span class=(format!("tag {class}")) data-request-state=(request.state) data-awaited[is_awaited(request)] { (words) } }
 }
 
-/// What that means for the officer, and what to do; empty for one that is answered. `alone_ms`: since when the office works alone.
+/// Explains a request's status to the officer and says what to do. It is empty for an answered request.
+/// `alone_ms` is the time at which the office went offline, if it did.
 fn advice(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> &'static str {
     match (request.state.as_str(), request.held.as_str(), request.summary.as_str()) {
         _ if has_not_left(request, alone_ms) => l.t(

@@ -1,4 +1,5 @@
-//! Charges and payments of GIS GMP: date, amount, payer, payee and purpose of each (R-I7), and the payment document.
+//! Displays charges and payments from GIS GMP, the state payment system, with the date, amount, payer, payee
+//! and purpose of each (R-I7). It also prints payment documents.
 
 use super::hidden;
 use crate::{
@@ -17,7 +18,7 @@ use maud::{Markup, html};
 use okno_client::{money::roubles, v1};
 use serde::Deserialize;
 
-/// A line of facts; none without a value.
+/// Renders a label and its value, or nothing if the value is empty.
 fn fact(label: &str, value: &str) -> Markup {
     html! { @if !value.is_empty() { dt { (label) } dd { (value) } } }
 }
@@ -54,7 +55,8 @@ fn reconciled(l: Language, status: u32) -> &'static str {
     }
 }
 
-/// `print`: where a payment document is asked for, if it is `printable`.
+/// Renders a list of charges. If `printable` is set, due charges get a button that posts to `print` for a
+/// payment document.
 pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], printable: bool) -> Markup {
     html! { @if !charges.is_empty() { section #charges.panel.facts {
         h2 { (l.t("Начисления", "Charges")) " " span.count { (charges.len()) } }

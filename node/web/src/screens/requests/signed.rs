@@ -1,4 +1,5 @@
-//! A request that leaves with the officer's signature (docs/administrator/signatures.md): its text is shown, signed, and sent with it.
+//! Requests that carry the officer's signature (docs/administrator/signatures.md). The request's text is
+//! displayed, signed and sent together with the signature.
 
 use crate::{
     forms,
@@ -14,7 +15,8 @@ use axum::{
 use maud::{Markup, html};
 use okno_client::v1;
 
-/// The fields travel in the form, not in an address: there are people in them.
+/// Renders the signing page for a request. The field values are passed in the form rather than the URL,
+/// because they contain personal data.
 pub(super) async fn show(signed: &Signed, id: &str, request: v1::KindRequest) -> Shown<Markup> {
     let l = signed.l;
     let action = format!("/files/asks/{id}/{}/{}", request.kind, request.applicant);
@@ -33,7 +35,7 @@ pub(super) async fn show(signed: &Signed, id: &str, request: v1::KindRequest) ->
 
 pub(super) async fn send(Path((id, kind, applicant)): Path<(String, String, u32)>, form: Brought) -> Shown {
     form.signed.needs(WORKERS)?;
-    // Other fields than those that were signed make another text, which the cluster refuses.
+    // Values other than the signed ones would produce a different text, which the cluster refuses.
     let values = serde_urlencoded::from_str(form.text("values")).unwrap_or_default();
     let request = v1::AskSignedRequest {
         meta: forms::meta(form.text("request"), 0),

@@ -1,4 +1,5 @@
-//! Scans of a case's documents: beside each in the list, on a page of their own, and the file of a result.
+//! The scans of a case's documents: a preview in the document list, a page for editing each scan, and
+//! attaching the result's file.
 
 use super::{
     edit::Edit,
@@ -33,11 +34,11 @@ use okno_client::v1::{self, CaseState, Scan};
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// The kind of the document that holds what the authority has answered.
+/// The kind of the document that holds the authority's result.
 pub const RESULT: &str = "result";
-/// As `at`: the page opens at the document as one file, below its pages.
+/// The value of the `at` parameter that focuses the single-file version of the document, below its pages.
 const WHOLE: &str = "whole";
-/// Tries of a change while colleagues make theirs.
+/// The maximum number of attempts to save a change that conflicts with colleagues' changes.
 const TRIES_MAX: usize = 5;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -66,12 +67,13 @@ fn action(case: &str, document: u32) -> String {
     format!("/files/cases/{case}/{document}")
 }
 
-/// An officer has said that it matches the paper, by a signature that is not known to be bad.
+/// Returns true if an officer has certified that the scan matches the paper original, with a signature not
+/// known to be invalid.
 fn is_certified(scan: &Scan) -> bool {
     scan.certified.as_ref().is_some_and(|certified| certified.check() != v1::SignatureCheck::Invalid)
 }
 
-/// What stands beside a document in the case's list.
+/// Renders the scan cell of a row in the case's document list.
 pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &str) -> Markup {
     let id = format!("scan-{document}");
     html! {
@@ -89,7 +91,7 @@ pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &
     }
 }
 
-/// For what the authority sends after the acceptance.
+/// Renders the form that attaches the files which the authority sends after acceptance.
 pub fn result_form(l: Language, case: &v1::Case) -> Markup {
     html! {
         @if taken(case.state()) && case.state() != CaseState::Draft {
@@ -109,7 +111,7 @@ pub fn result_form(l: Language, case: &v1::Case) -> Markup {
 #[serde(default)]
 struct Asked {
     at: String,
-    /// The reception could not put its scan into the case.
+    /// Non-empty if the reception failed to attach its scan to the case.
     lost: String,
 }
 
@@ -158,7 +160,7 @@ async fn show(
     Ok(page::full(&signed, &title, content))
 }
 
-/// One file of the document, and the officer's signature of it.
+/// Renders the single-file version of the document, and the form with which the officer certifies it.
 fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Markup {
     html! {
         @if let Some(whole) = &scan.whole {
@@ -176,7 +178,7 @@ fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Ma
     }
 }
 
-/// Makes the case's scan, which was `before`, what `after` is. Done twice, it is done once.
+/// Changes a case's scan from `before` to `after`. It is idempotent.
 pub async fn store(signed: &Signed, case: &str, before: &Scan, after: &Scan) -> Shown<()> {
     let document = before.document;
     let only = |these: &Scan, those: &Scan| -> Vec<v1::FileRef> {
@@ -235,7 +237,8 @@ async fn compose(signed: Signed, Path((id, document)): Path<(String, u32)>) -> S
     let l = signed.l;
     signed.call(v1::ComposeScanRequest { meta: None, case_id: id.clone(), document }).await.map_err(
         |trouble| {
-            // The work goes on at this node; after a 503 the browser would begin it anew at the next.
+            // This node is still composing the file. A 503 would make the browser start again on another
+            // node.
             let russian = "Документ ещё собирается. Нажмите кнопку снова через минуту.";
             let later = Trouble::new(
                 l,
@@ -265,7 +268,7 @@ async fn result(Path(id): Path<String>, form: Brought) -> Shown {
     if files.is_empty() {
         return Err(Trouble::new(l, "").at("result", l.t("Выберите файл", "Choose a file")));
     }
-    // Tried on nothing first, so that a refusal leaves no empty document behind.
+    // Apply the edit to an empty scan first, so that a refusal does not leave an empty document in the case.
     let (add, mut scan) = (Edit::Add(files), Scan::default());
     add.apply(l, &mut scan)?;
     let request = v1::AddDocumentRequest {

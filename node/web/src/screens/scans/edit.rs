@@ -1,4 +1,4 @@
-//! What a form does to a scan, the same for a case and for a reception.
+//! The edits that a form can make to a scan, shared by cases and receptions.
 
 use crate::{
     screens::files::{Brought, SIGNATURE},
@@ -7,27 +7,27 @@ use crate::{
 };
 use okno_client::v1::{self, FileRef, Scan, ScanPage};
 
-/// As the cluster has them.
+/// The cluster's limits on the files and signatures of one scan.
 const FILES_MAX: usize = 100;
 const SIGNATURES_MAX: usize = 32;
 
 #[derive(Debug, Clone)]
 pub enum Edit {
-    /// Signatures among them go beside the files that they are named after.
+    /// Adds files. A signature among them is attached to the file that it is named after.
     Add(Vec<FileRef>),
-    /// To so many degrees.
+    /// Rotates a page to an absolute angle, in degrees.
     Turn(String, u32),
-    /// The first page goes before the second.
+    /// Moves the first page in front of the second.
     Before(String, String),
     After(String, String),
     Remove(String),
     Again(String, Vec<FileRef>),
-    /// A file goes, with its pages.
+    /// Removes a file and its pages.
     Drop(String),
     Sign(String, Vec<FileRef>),
 }
 
-/// How forms name a page.
+/// Returns the key that identifies a page in forms.
 pub fn key(page: &ScanPage) -> String {
     format!("{}-{}", page.file, page.page)
 }
@@ -55,7 +55,7 @@ impl Edit {
         })
     }
 
-    /// The button that was pressed, which keeps the focus; empty: none.
+    /// Returns the id of the pressed button, which should regain the focus, or an empty string.
     pub fn button(&self, form: &Brought) -> String {
         match self {
             Self::Turn(page, _) | Self::Before(page, _) | Self::After(page, _) => {
@@ -68,7 +68,8 @@ impl Edit {
         }
     }
 
-    /// A page that is gone needs nothing done: the form came twice, or a colleague was faster.
+    /// Applies the edit to a scan. An edit of a page that no longer exists is ignored, because the form was
+    /// submitted twice or a colleague was faster.
     pub fn apply(&self, l: Language, scan: &mut Scan) -> Shown<()> {
         let place = |scan: &Scan, name: &str| scan.pages.iter().position(|page| key(page) == name);
         match self {
@@ -108,7 +109,7 @@ impl Edit {
                     return Err(Trouble::new(l, format!("{}: {words}", file.name)));
                 }
                 let new: Vec<_> = files.iter().filter(|file| take(scan, file)).flat_map(pages_of).collect();
-                // Somebody has scanned it: if its place is gone, it goes last.
+                // If the page to replace is gone, append the new pages rather than lose the scan.
                 let end = scan.pages.len();
                 match place(scan, page) {
                     Some(_) if new.is_empty() => {
@@ -138,10 +139,11 @@ impl Edit {
     }
 }
 
-/// Ends the value of the button that turns against the clock.
+/// The suffix of the value of the button that rotates counterclockwise.
 pub const LEFT: &str = ":left";
 
-/// Whether it is new: scanners and people send things twice.
+/// Adds a file to a scan unless it is already there, and returns true if it was added. Scanners and people
+/// often send a file twice.
 fn take(scan: &mut Scan, file: &FileRef) -> bool {
     let new = scan.files.iter().all(|known| known.id != file.id);
     if new {
@@ -150,7 +152,8 @@ fn take(scan: &mut Scan, file: &FileRef) -> bool {
     new
 }
 
-/// Signers name `scan.pdf`'s signature `scan.pdf.sig` or `scan.sig`.
+/// Returns the id of the file that a signature belongs to. Signing tools name the signature of `scan.pdf`
+/// either `scan.pdf.sig` or `scan.sig`.
 fn signed_by(l: Language, scan: &Scan, signature: &FileRef) -> Shown<String> {
     let stem = |name: &str| name.rsplit_once('.').map_or(name, |(stem, _)| stem).to_lowercase();
     let (name, all) = (stem(&signature.name), || scan.files.iter().chain(&scan.whole));

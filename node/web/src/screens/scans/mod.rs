@@ -1,11 +1,13 @@
-//! Scans of documents: pages that are turned, moved and scanned again, signatures, and the officer's word (R-C3, docs/administrator/scans.md).
+//! Scans of documents: rotating, reordering and rescanning pages, attaching signatures, and certification by
+//! the officer (R-C3, docs/administrator/scans.md).
 //!
-//! Code map
-//! - `edit` what a form does to a scan · `view` the pages and files of one · `case` those of a case; `reception::scans` has those of a
-//!   visitor whose case is not opened yet
+//! Code map:
+//! - `edit`: applies a form's change to a scan.
+//! - `view`: renders a scan's pages and files.
+//! - `case`: the scans of a case. `reception::scans` handles those made before the case is opened.
 //!
-//! A form names a page by its file and number, and says how it shall be, not what changes. So it means the same when it comes twice, or
-//! minutes later behind a slow upload.
+//! A form identifies a page by its file and number, and describes the desired state rather than a relative
+//! change. It therefore has the same effect if it arrives twice, or minutes late behind a slow upload.
 
 pub mod case;
 pub mod edit;

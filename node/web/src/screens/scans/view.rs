@@ -1,4 +1,4 @@
-//! The pages and files of a scan, with the forms that change them.
+//! Renders the pages and files of a scan, with the forms that edit them.
 
 use super::edit::{LEFT, key};
 use crate::{
@@ -11,23 +11,23 @@ use crate::{
 use maud::{Markup, html};
 use okno_client::v1::{FileRef, Scan, ScanSignature, SignatureCheck};
 
-/// Pages whose pictures stand beside a document in a list.
+/// The maximum number of page thumbnails beside a document in a list.
 const GLANCE_MAX: usize = 4;
 
 pub struct Editor<'a> {
     pub l: Language,
     pub scan: &'a Scan,
-    /// Where its forms go.
+    /// The URL to which the editor's forms are posted.
     pub action: &'a str,
-    /// Files and pages can be changed.
+    /// True if files and pages can be changed.
     pub open: bool,
-    /// Signatures can be added.
+    /// True if signatures can be added.
     pub signs: bool,
     /// The id of the button that has the focus.
     pub at: &'a str,
 }
 
-/// `3 страницы`, or the files of a scan that has no pages.
+/// Formats a scan's size as a page count, e.g. `3 страницы`, or as a file count if it has no pages.
 pub fn extent(l: Language, scan: &Scan) -> String {
     let (count, russian, english) = match scan.pages.len() {
         0 => (scan.files.len(), ["файл", "файла", "файлов"], "file"),
@@ -39,7 +39,7 @@ pub fn extent(l: Language, scan: &Scan) -> String {
     }
 }
 
-/// The first pages, small, as a link to all of them.
+/// Renders thumbnails of the first pages as a link to the whole scan.
 pub fn glance(l: Language, scan: &Scan, address: &str) -> Markup {
     html! {
         a.glance href=(address) {
@@ -51,7 +51,7 @@ pub fn glance(l: Language, scan: &Scan, address: &str) -> Markup {
     }
 }
 
-/// The worst that is known of a scan's signatures; nothing if it has none.
+/// Renders a badge with the worst check result among a scan's signatures, or nothing if it has none.
 pub fn standing(l: Language, scan: &Scan) -> Markup {
     let has = |check: &SignatureCheck| {
         scan.signatures.iter().chain(&scan.certified).any(|one| one.check() == *check)
@@ -70,7 +70,7 @@ pub fn signature(l: Language, signature: &ScanSignature) -> Markup {
 }
 
 impl Editor<'_> {
-    /// The script draws these parts anew when an upload has ended.
+    /// Renders the editor. The script reloads its sections when an upload finishes.
     pub fn show(&self) -> Markup {
         let l = self.l;
         html! {
