@@ -1,4 +1,5 @@
-//! The handle everybody outside this crate holds: reads, proposals, members, status and figures.
+//! [`ClusterHandle`], the interface to the running cluster layer: reads, proposals, membership, status and
+//! metrics.
 
 use crate::{
     api::{
@@ -38,18 +39,19 @@ use std::{
 use tokio::sync::watch;
 use uuid::Uuid;
 
-/// How far the node's own threads are; compared with an earlier reading, it shows whether they make progress.
+/// Progress counters of the node's raft and apply threads. Compare two readings to see whether the threads
+/// advance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// Raft and apply run: neither quarantined nor going down.
+    /// True if the node is neither quarantined nor shutting down.
     pub runs: bool,
-    /// Turns of the raft thread; it ticks, so they grow in an idle cluster too.
+    /// The number of raft thread turns. Ticks increase it even in an idle cluster.
     pub turns: u64,
     pub committed: u64,
     pub applied: u64,
 }
 
-/// The one thing others hold.
+/// The handle through which other crates use this node's running cluster layer.
 pub struct ClusterHandle {
     hub: Arc<Hub>,
     cluster: Uuid,
@@ -61,7 +63,8 @@ impl ClusterHandle {
         Self { hub, cluster, threads: Mutex::new(threads) }
     }
 
-    /// A linearizable read point: the index returned was committed after this call began, and is applied here.
+    /// Performs a ReadIndex for a linearizable read. Returns an index that covers every commit acknowledged
+    /// before this call, once it has been applied on this node.
     pub async fn read_index(&self, deadline: Instant) -> Result<u64, ReadError> {
         if !self.hub.is_open() {
             return Err(ReadError::Closed);
@@ -70,7 +73,7 @@ impl ClusterHandle {
             return Err(ReadError::Overloaded);
         }
         let (id, answer) = self.hub.await_call();
-        // The driver answers at the deadline, also if the caller has gone: the slot is given back in any case.
+        // The driver responds by the deadline even if the caller is gone, so the slot is always released.
         let request = ReadRequest { id: ReadId::Call(id), deadline_ms: self.hub.ms_of(deadline) };
         self.hub.push(Event::Read(request));
         match tokio::time::timeout_at(deadline.into(), answer).await {
@@ -83,7 +86,7 @@ impl ClusterHandle {
         }
     }
 
-    /// Waits until apply has passed `index`; returns how far it is.
+    /// Waits until `index` has been applied on this node, and returns the applied index.
     pub async fn wait_applied(&self, index: u64, deadline: Instant) -> Result<u64, ReadError> {
         let applied = self.applied_index();
         if applied >= index {
@@ -132,15 +135,17 @@ impl ClusterHandle {
                 }
             })
             .collect();
-        // One consistent reading of the applied mark; `applied` above may be a little older. The raft thread's facts are up
-        // to a tick old while apply runs on: what is applied is committed and in the log, whatever they say.
+        // Read the applied watermark once, consistently; `applied` above may be slightly older. The raft
+        // thread's values can be a tick old while apply continues, so raise them to the watermark: whatever
+        // is applied is committed and in the log.
         let mark = self.hub.reader.view().mark().ok();
         let committed = mark.as_ref().map_or(applied, |m| m.commit.max(m.index));
         ClusterStatus {
             node_id: self.hub.own,
             cluster: self.cluster,
             term: role.term,
-            // From the same reading as the term: the raft thread's facts come a moment later, perhaps from another term.
+            // Take the leader from the same reading as the term. The raft thread's values may be from another
+            // term.
             leader: match role.role {
                 Role::Leader { .. } => Some(self.hub.own),
                 Role::Follower { leader } => leader,
@@ -159,7 +164,8 @@ impl ClusterHandle {
         }
     }
 
-    /// For watchdogs: cheap, and takes no lock that the raft thread holds for long.
+    /// Returns progress counters for watchdogs. It is cheap and takes no lock that the raft thread holds for
+    /// long.
     pub fn progress(&self) -> Progress {
         let applied = self.hub.reader.applied().0;
         Progress {
@@ -177,12 +183,12 @@ impl ClusterHandle {
         table.current.iter().map(|m| peers.report(m.node_id)).collect()
     }
 
-    /// Replaces this node's alarms, which the others are told with every gossip.
+    /// Replaces this node's alarms, which every gossip message sends to the other members.
     pub fn set_alarms(&self, alarms: Vec<MemberAlarm>) {
         *self.hub.own_alarms.lock() = alarms.into();
     }
 
-    /// Alarms by node: this one's, and those that the others last reported.
+    /// Returns the alarms of each node: this node's own, and those that the others last reported.
     pub fn alarms(&self) -> Vec<MemberAlarms> {
         let mut all = self.hub.peers.lock().alarms(self.hub.now_ms());
         let alarms = self.hub.own_alarms.lock().to_vec();
@@ -191,12 +197,12 @@ impl ClusterHandle {
         all
     }
 
-    /// Hands leadership over, to the named member or to the one that lacks the fewest entries. Returns who leads now,
-    /// verified.
+    /// Transfers leadership to `to`, or by default to the most up-to-date member. Returns the new leader once
+    /// it is confirmed.
     pub async fn transfer_leader(&self, to: Option<NodeId>) -> Result<NodeId, TransferError> {
         let (ticket, answer) = self.hub.await_transfer();
         self.hub.push(Event::Transfer { ticket, to });
-        // The driver answers by itself; the time is for a raft thread that hangs in its disk.
+        // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
         let patience = self.hub.settings.transfer_park + self.hub.settings.disk_slow * 2;
         match tokio::time::timeout(patience, answer).await {
             Ok(Ok(result)) => result,
@@ -205,24 +211,25 @@ impl ClusterHandle {
         }
     }
 
-    /// The members, as applied here.
+    /// Returns the member table as applied on this node.
     pub fn members(&self) -> Arc<MemberTable> {
         self.hub.members.lock().table().clone()
     }
 
-    /// The cluster's generation, and where its hash chain begins: a node that joined learns both from its first copy.
+    /// Returns the cluster's generation and the initial value of its hash chain. A node that joined learns
+    /// both from its first snapshot.
     pub fn origin(&self) -> (u64, [u8; 32]) {
         let record = self.hub.copies.record();
         (record.later.generation, record.genesis_chain())
     }
 
-    /// Changes the members by one step, or only says what it would lead to (`dry_run`). Answers once the change is applied
-    /// here; only the leader does it, others say who leads. The removal of the leader hands leadership over first, and
-    /// then says who leads.
+    /// Makes one membership change, or with `dry_run` only reports its effect. Returns once the change is
+    /// applied on this node. A node that does not lead returns `NotLeader` with a leader hint. To remove the
+    /// leader itself, it transfers leadership and returns `NotLeader` with the new leader.
     pub async fn change_members(&self, change: MemberChange, dry_run: bool) -> Result<Changed, ChangeError> {
         let (ticket, answer) = self.hub.await_change();
         self.hub.push(Event::Change { ticket, change: change.clone(), dry_run });
-        // The driver answers by itself; the time is for a raft thread that hangs in its disk.
+        // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
         let patience = Duration::from_millis(CHANGE_WITHIN_MS) + self.hub.settings.disk_slow * 2;
         let result = match tokio::time::timeout(patience, answer).await {
             Ok(Ok(result)) => result,
@@ -241,13 +248,14 @@ impl ClusterHandle {
         result
     }
 
-    /// Why the node does not answer at this address; `None`: it does, or this node cannot tell.
+    /// Probes `node` at `address` and returns the error if it does not respond. `None` means that it responds
+    /// or that this node cannot check.
     pub async fn absent_from(&self, node: NodeId, address: &str) -> Option<String> {
         let transport = self.hub.transport.get().filter(|_| self.hub.is_open())?;
         transport.reach(node, address.to_owned()).await.err().map(|error| error.to_string())
     }
 
-    /// Carries a call to another node on the batched stream.
+    /// Forwards a call to another node over the batched peer stream and returns its response.
     pub async fn forward(
         &self,
         to: NodeId,
@@ -260,15 +268,15 @@ impl ClusterHandle {
         }
     }
 
-    /// Registers who carries out calls forwarded to this node; until then they are refused unsent. The first
-    /// registration stays.
+    /// Registers the handler for calls forwarded to this node. Until then they fail as not sent. Only the
+    /// first registration takes effect.
     pub fn set_forward_handler(&self, handler: Arc<dyn ForwardHandler>) {
         if self.hub.handler.set(handler).is_err() {
             tracing::error!("a forward handler is registered already");
         }
     }
 
-    /// Adds a listener; it hears of what is applied from now on, so read the state after adding.
+    /// Adds an apply listener. It receives only later slices, so read the initial state after adding it.
     pub fn add_listener(&self, listener: Arc<dyn ApplyListener>) {
         self.hub.listeners.write().push(listener);
     }
@@ -277,7 +285,7 @@ impl ClusterHandle {
         self.hub.reader.clone()
     }
 
-    /// The log, for those who archive it; `None` while quarantined.
+    /// Returns the log for archiving, or `None` if the node started quarantined.
     pub fn log(&self) -> Option<LogStore> {
         self.hub.log.get().cloned()
     }
@@ -286,13 +294,14 @@ impl ClusterHandle {
         self.hub.phase.subscribe()
     }
 
-    /// Replicated feature level: no newer format is written.
+    /// Returns the replicated feature level. No format of a higher level may be written.
     pub fn level(&self) -> u32 {
         self.hub.reader.level()
     }
 
-    /// Members that are not known, now, to understand a level, with what each last said: the level may be raised only when
-    /// there are none (frozen formats). One that cannot be reached may be going back to an older program.
+    /// Returns the members that are not currently known to support `level`, each with the level that it last
+    /// reported. The level may be raised only if there are none (rule "frozen formats"). An unreachable
+    /// member is included, because it may be rolling back to an older release.
     pub fn below_level(&self, level: u32) -> Vec<(NodeId, Option<u32>)> {
         let reached =
             |node| node == self.hub.own || self.hub.transport.get().is_some_and(|t| t.connected(node));
@@ -301,24 +310,26 @@ impl ClusterHandle {
         all.filter(|(node, said)| !reached(*node) || said.is_none_or(|said| said < level)).collect()
     }
 
-    /// The log is archived up to here: what follows is kept for the archive, within the bytes that are kept for a member
-    /// that lags.
+    /// Records that the log is archived up to `index`. Later entries are retained for the archiver, within
+    /// the byte limit for lagging members.
     pub fn set_archived(&self, index: u64) {
         self.hub.archived.store(index, Release);
     }
 
-    /// Which learners have what lies beside the log, and may be promoted once they have the log. `None`: nothing lies there.
+    /// Sets the learners that hold all data stored outside the log, and so may be promoted once their log has
+    /// caught up. `None` means that there is no such data.
     pub fn set_complete(&self, learners: Option<std::collections::BTreeSet<NodeId>>) {
         *self.hub.complete.lock() = learners;
     }
 
-    /// The own disk is full, or has room again. While it is, entries from a leader are not taken in; the node votes,
-    /// reads and keeps up its links.
+    /// Sets whether this node's disk is full. While it is, the node accepts no entries from a leader, but
+    /// still votes, serves reads and maintains its peer links.
     pub fn set_disk_stopped(&self, stopped: bool) {
         self.hub.disk_stopped.store(stopped, Release);
     }
 
-    /// Of the disk: how many appends took longer than `disk_slow`, and whether one is under way for that long now.
+    /// Returns the number of appends that took longer than `disk_slow`, and whether the current append has
+    /// already taken that long.
     pub fn disk_slow(&self) -> (u64, bool) {
         let since = self.hub.disk_busy_since_ms.load(Acquire);
         let limit = u64::try_from(self.hub.settings.disk_slow.as_millis()).unwrap_or(u64::MAX);
@@ -326,8 +337,8 @@ impl ClusterHandle {
         (self.hub.count.slow_appends.load(Relaxed), now)
     }
 
-    /// How long appends took, as a histogram: (upper bound in seconds, how many up to it), the last without a bound;
-    /// and the sum of their times in seconds.
+    /// Returns a cumulative histogram of append durations as (upper bound in seconds, count), ending with an
+    /// infinite bound, and the total duration in seconds.
     pub fn append_times(&self) -> (Vec<(f64, u64)>, f64) {
         let mut up_to = 0;
         let bounds = APPEND_BOUNDS_US.iter().map(|us| *us as f64 / 1e6).chain([f64::INFINITY]);
@@ -342,12 +353,13 @@ impl ClusterHandle {
         self.hub.own
     }
 
-    /// Closes the node to raft and clients (stop on wrong data); for faults found outside this crate, as by a scrub.
+    /// Quarantines the node, closing it to raft and clients (rule "stop on wrong data"). Use it for faults
+    /// detected outside this crate, such as by a scrub.
     pub fn quarantine(&self, reason: &str, remedy: &str) {
         self.hub.quarantine(reason, remedy);
     }
 
-    /// Figures for metrics: (name, value). Names ending in `_total` only grow.
+    /// Returns metrics as (name, value). Names that end in `_total` are counters.
     pub fn figures(&self) -> Vec<(&'static str, f64)> {
         let c = &self.hub.count;
         let of = |n: &std::sync::atomic::AtomicU64| n.load(Relaxed) as f64;
@@ -385,7 +397,8 @@ impl ClusterHandle {
         out
     }
 
-    /// Hands leadership over, ends links and threads, syncs the identity. Returns when all threads have ended.
+    /// Transfers leadership, stops the threads and peer links, and syncs the identity file. Returns when all
+    /// threads have ended.
     pub async fn shutdown(&self) {
         if self.hub.leads() && self.members().voters().count() > 1 {
             match self.transfer_leader(None).await {
@@ -406,7 +419,7 @@ impl ClusterHandle {
         let threads = std::mem::take(&mut *self.threads.lock());
         let joined = tokio::task::spawn_blocking(move || {
             for thread in threads {
-                // A panic was reported by the thread itself.
+                // A thread that panicked has already reported it.
                 let _ = thread.join();
             }
         });
@@ -418,7 +431,7 @@ impl ClusterHandle {
     }
 }
 
-/// A wait for an index, given up when dropped: the index may never come.
+/// Cancels a wait for an index when dropped, since that index may never be applied.
 struct Waiting<'a> {
     hub: &'a Hub,
     index: u64,
@@ -496,7 +509,8 @@ impl Proposer for ClusterHandle {
 }
 
 impl Drop for ClusterHandle {
-    /// A handle dropped without `shutdown` (a test that crashes a node) stops its threads without waiting.
+    /// Stops the threads without waiting if the handle is dropped without `shutdown`, as when a test
+    /// simulates a crash.
     fn drop(&mut self) {
         if !self.hub.stopped.load(Acquire) {
             self.hub.inbox.stop();

@@ -1,7 +1,7 @@
-//! Starting the cluster part of a node: opens its stores, checks them, and starts the threads and the links.
+//! Starts a node's cluster layer: opens and checks its stores, then starts the threads and peer links.
 //!
-//! Invariant: data that cannot be used do not end the process; the node starts quarantined, with health and admin open
-//! (stop on wrong data).
+//! Invariant: unusable data does not end the process. The node starts quarantined, with its health and admin
+//! services available (rule "stop on wrong data").
 
 use crate::{
     api::{Role, RoleState},
@@ -43,10 +43,11 @@ use std::{
 };
 use uuid::Uuid;
 
-/// How often members tell each other their clocks and hashes.
+/// The interval at which members gossip their clocks and hashes.
 const GOSSIP_EVERY: Duration = Duration::from_millis(250);
 
-/// Why the cluster part did not start. If it is the data, the node starts quarantined: [`Cluster::start_quarantined`].
+/// An error that prevented the cluster layer from starting. If the data is at fault, use
+/// [`Cluster::start_quarantined`].
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
     #[error(transparent)]
@@ -69,24 +70,25 @@ impl From<OpenError> for ClusterError {
     }
 }
 
-/// What a node brings along.
+/// The dependencies that the node supplies to its cluster layer.
 pub struct ClusterParts {
     pub engine: Arc<dyn Engine>,
     pub identity: Identity,
-    /// Where databases live whose live one is `engine`. `None`: this node neither takes nor installs copies.
+    /// The location of the node's databases, of which `engine` is the live one. If `None`, the node neither
+    /// takes nor installs snapshots.
     pub home: Option<Arc<dyn Home>>,
     pub connector: Arc<dyn PeerConnector>,
-    /// [`crate::ProcessExit`] in production.
+    /// The handler of fatal errors: [`crate::ProcessExit`] in production.
     pub fatal: Arc<dyn Fatal>,
 }
 
-/// Starts the cluster part of a node.
+/// The entry point for starting a node's cluster layer.
 pub struct Cluster;
 
 impl Cluster {
-    /// Opens log and state, starts the raft and apply threads and the links to the other members. Must be called
-    /// within a tokio runtime. The service is to be served by the node's peer listener, whose TLS layer inserts
-    /// [`crate::PeerIdentity`] into each request's extensions.
+    /// Opens the log and the state, and starts the raft and apply threads and the peer links. It must be
+    /// called inside a tokio runtime. Serve the returned service on the node's peer listener, whose TLS layer
+    /// inserts [`crate::PeerIdentity`] into each request's extensions.
     pub async fn start(
         settings: ClusterSettings,
         parts: ClusterParts,
@@ -94,8 +96,8 @@ impl Cluster {
         Self::open_and_run(settings, parts, None).await
     }
 
-    /// Starts a node whose data cannot be used: raft and links stay closed; phase, status and health say why.
-    /// `parts.engine` is empty and stands in for those data, so that nobody touches them.
+    /// Starts a node whose data is unusable. Raft and peer links stay closed, and the phase, status and
+    /// health report the reason. `parts.engine` is an empty stand-in, so that the real data stays untouched.
     pub async fn start_quarantined(
         settings: ClusterSettings,
         parts: ClusterParts,
@@ -120,7 +122,7 @@ impl Cluster {
     }
 }
 
-/// Stores opened and checked, nothing running yet.
+/// A cluster layer whose stores are opened and checked, but whose threads have not started.
 struct Opened {
     hub: Arc<Hub>,
     cluster: Uuid,
@@ -129,7 +131,7 @@ struct Opened {
     state: StateStore,
     founded: bool,
     unreadable: Unreadable,
-    /// `None`: the node is quarantined and raft does not run.
+    /// The raft driver, or `None` if the node is quarantined.
     driver: Option<Driver>,
 }
 
@@ -186,7 +188,7 @@ impl Opened {
         }
         let mut threads = Vec::new();
         let Some(driver) = self.driver else {
-            // Quarantined at the start: no thread, no link; health and status answer.
+            // A node that starts quarantined runs no threads or links. It only serves health and status.
             transport.close();
             for event in hub.inbox.close() {
                 hub.answer_unseen(event);
@@ -201,7 +203,7 @@ impl Opened {
         let joined = self.identity.record().later.joined && self.identity.record().pins.is_empty();
         let state = Arc::new(Mutex::new(self.state));
         let (digests, views) = digests();
-        // Set once: a node opens its log once.
+        // This cannot fail, because a node opens its log only once.
         let _ = hub.log.set(self.log.clone());
         let apply = ApplyThread {
             hub: hub.clone(),
@@ -234,7 +236,7 @@ impl Opened {
     }
 }
 
-/// A thread whose panic ends the process.
+/// Spawns a thread whose panic ends the process.
 fn thread(
     hub: &Arc<Hub>,
     name: &str,
@@ -258,7 +260,7 @@ async fn gossip(hub: Arc<Hub>, transport: Arc<dyn Transport>) {
             _ = phase.changed() => {}
         }
         if matches!(*phase.borrow_and_update(), NodePhase::Quarantined { .. }) {
-            // Say why we go, then go: raft is closed.
+            // Announce the quarantine to the peers before closing the links.
             transport.gossip(&hub.gossip());
             tokio::time::sleep(GOSSIP_EVERY).await;
             transport.close();

@@ -1,37 +1,39 @@
-//! What a node says about itself and about the cluster, for health checks, the admin service and `oknoctl`.
+//! Status types that describe a node and its cluster, for health checks, the admin service and `oknoctl`.
 
 use crate::api::{NodeId, Role};
 use okno_proto::address::AddressError;
 use okno_storage::members::MemberRefusal;
 use uuid::Uuid;
 
-/// What cures a quarantine that is no damage: the data are for a newer program than this.
+/// The remedy for a quarantine caused by intact data that a newer release wrote.
 pub const REMEDY_NEWER_PROGRAM: &str = "start the newer program";
-/// What cures damaged data.
+/// The remedy for corrupt data.
 pub const REMEDY_REBUILD: &str = "this node's data are damaged: remove them and add the node as a new member";
 
-/// Why a removed node closes itself.
+/// The quarantine reason of a node that was removed from the cluster.
 pub const REASON_REMOVED: &str = "removed: this node is not a member of the cluster any more";
-/// What brings such a machine back.
+/// The remedy that returns a removed node's host to the cluster.
 pub const REMEDY_NEW_ID: &str = "remove this node's data, run `okno init --join` under an id that was never used, and add it as a new member";
 
-/// What to do with a node that lost its data while other members have its old incarnation pinned.
+/// The remedy for a node that lost its data while other members have its old incarnation pinned.
 pub const REMEDY_DISOWNED: &str = "keep this directory closed; bring the old data directory back, or add this machine as a new member \
                                    under a node id that was never used";
 
-/// Where a node is in its life. Followed through [`crate::ClusterHandle::phases`].
+/// The lifecycle phase of a node. Watch it with [`crate::ClusterHandle::phases`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NodePhase {
-    /// Opening stores.
+    /// The node is opening its stores.
     Starting,
-    /// Waiting until all founders have accepted this node's hello; then all incarnations are known. Until then it neither
-    /// votes nor serves. `refused_by`: those that never will, because they have pinned another incarnation of it.
+    /// The node waits until all founders have accepted its handshake, so that all incarnations (ids of the
+    /// nodes' data directories) are known. Until then it neither votes nor serves. `refused_by` lists those
+    /// that never will, because they have pinned another incarnation of this node.
     Pinning { missing: Vec<NodeId>, refused_by: Vec<NodeId> },
-    /// In the cluster. Whether it leads, and whether there is a leader, is the role's business.
+    /// The node takes part in the cluster. Its role shows whether it leads and whether a leader exists.
     Serving,
-    /// Closed to raft and clients; health and admin stay open (stop on wrong data).
+    /// The node is closed to raft and clients. Health and admin services stay available (rule "stop on wrong
+    /// data").
     Quarantined { reason: String, remedy: String },
-    /// Going down.
+    /// The node is shutting down.
     Stopping,
 }
 
@@ -39,7 +41,8 @@ impl NodePhase {
     pub fn is_serving(&self) -> bool {
         matches!(self, Self::Serving)
     }
-    /// While pinning: what the node waits for, and the remedy.
+    /// In the `Pinning` phase, returns a description of what the node waits for, and a remedy that may be
+    /// empty.
     pub fn waits(&self) -> Option<(String, &'static str)> {
         let Self::Pinning { missing, refused_by } = self else { return None };
         if refused_by.is_empty() {
@@ -52,7 +55,7 @@ impl NodePhase {
         Some((why, REMEDY_DISOWNED))
     }
 
-    /// One line: what it is, why, and what is to be done.
+    /// Returns a one-line description of the phase, with its reason and remedy if it has them.
     pub fn line(&self) -> String {
         if let Self::Quarantined { reason, remedy } = self {
             return format!("quarantined: {reason}. {remedy}");
@@ -64,7 +67,7 @@ impl NodePhase {
         }
     }
 
-    /// One word, for metrics and tables.
+    /// Returns the phase's one-word name, for metrics and tables.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Starting => "starting",
@@ -80,21 +83,21 @@ impl NodePhase {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberStatus {
     pub id: NodeId,
-    /// host:port other nodes reach it at.
+    /// The `host:port` at which other nodes reach the member.
     pub address: String,
-    /// This node's stream to it is up (always true for itself).
+    /// True if this node's stream to the member is up. Always true for the node itself.
     pub connected: bool,
-    /// Highest log index known to be on its disk; only a leader knows.
+    /// The highest log index known to be on the member's disk. Only a leader knows it.
     pub match_index: Option<u64>,
-    /// The applied index that it last reported.
+    /// The applied index that the member last reported.
     pub applied: Option<u64>,
-    /// Its clock minus ours, if heard within 2 s; 0 for this node.
+    /// The member's clock minus this node's, if it reported within the last 2 s. It is 0 for this node.
     pub clock_offset_ms: Option<i64>,
-    /// Highest feature level its binary knows, once it has said hello.
+    /// The highest feature level that the member's binary supports, known after its handshake.
     pub feature_level: Option<u32>,
-    /// It told us that it quarantined itself.
+    /// True if the member reported that it has quarantined itself.
     pub quarantined: bool,
-    /// It receives the log and does not vote.
+    /// True if the member is a learner, which receives the log but does not vote.
     pub learner: bool,
 }
 
@@ -110,26 +113,27 @@ pub struct ClusterStatus {
     pub applied: u64,
     pub last_index: u64,
     pub members: Vec<MemberStatus>,
-    /// Replicated time: the largest stamp applied.
+    /// Replicated time: the largest applied timestamp.
     pub time_ms: i64,
     /// Hash chain at `applied`.
     pub chain: [u8; 32],
     pub phase: NodePhase,
-    /// Replicated feature level: no newer format is written.
+    /// The replicated feature level. No format of a higher level may be written.
     pub level: u32,
-    /// What must be looked at; empty when all is well.
+    /// Problems that need an operator's attention. Empty on a healthy node.
     pub alarms: Vec<String>,
 }
 
-/// A condition of one node that an operator must see until it is gone. Members tell each other theirs, so that any of
-/// them can answer for all.
+/// A problem on one node, shown to operators for as long as it lasts. Members gossip their alarms, so that
+/// any member can report all of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberAlarm {
     /// Stable name, such as `DISK_LOW`.
     pub kind: String,
-    /// 1: to be looked at; 2: something does not work; 3: service is at risk.
+    /// The severity: 1 needs attention, 2 means that something does not work, and 3 means that service is at
+    /// risk.
     pub severity: u8,
-    /// Since when, on that node's clock.
+    /// The time at which the alarm was raised, by that node's clock.
     pub since_ms: i64,
     pub text_ru: String,
     pub text_en: String,
@@ -139,38 +143,38 @@ pub struct MemberAlarm {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberAlarms {
     pub node: NodeId,
-    /// How long ago it said so, milliseconds; 0 for this node.
+    /// The age of the report in milliseconds. It is 0 for this node.
     pub heard_ms_ago: u64,
     pub alarms: Vec<MemberAlarm>,
 }
 
-/// Who votes, before or after a change.
+/// The voters and quorum before or after a membership change.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct QuorumPlan {
     pub voters: Vec<NodeId>,
     pub learners: Vec<NodeId>,
-    /// Votes it takes.
+    /// The number of votes that make a majority.
     pub quorum: usize,
-    /// Voters heard within 2 s that have caught up.
+    /// The number of voters that have caught up and were heard from within the last 2 s.
     pub able: usize,
 }
 
-/// What a change of members leads to.
+/// The quorum before and after a membership change.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct MemberPlan {
     pub before: QuorumPlan,
     pub after: QuorumPlan,
 }
 
-/// A change of members that is in force, or would be.
+/// The result of a membership change or of its dry run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Changed {
-    /// Its index in the log; `None`: it was a dry run.
+    /// The log index of the change, or `None` for a dry run.
     pub index: Option<u64>,
     pub plan: MemberPlan,
 }
 
-/// Why the members were not changed.
+/// An error from a membership change.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
     #[error("this node does not lead")]
@@ -192,16 +196,16 @@ pub enum ChangeError {
     QuorumWouldBeLost(Box<MemberPlan>),
     #[error("node {node} lacks {behind} entries, or was not heard within 2 s")]
     LearnerBehind { node: NodeId, behind: u64 },
-    /// Of the cluster.
+    /// The cluster's feature level is too low for this change.
     #[error("feature level {level}, needed is {needs}")]
     LevelLow { level: u32, needs: u32 },
-    /// The node's program does not know the cluster's level, or has not said what it knows.
+    /// The node's binary does not support the cluster's feature level, or has not reported its own.
     #[error("node {node} is not known to understand feature level {needs}")]
     LevelUnsupported { node: NodeId, level: Option<u32>, needs: u32 },
-    /// The member to be removed is the leader: hand leadership over first.
+    /// The member to be removed is the leader, so leadership must be transferred first.
     #[error("the member to be removed leads")]
     Leads,
-    /// Another leader replaced it: nothing happened.
+    /// Another leader overwrote the change, so it had no effect.
     #[error("another leader replaced the change before it was committed")]
     NotApplied,
     #[error("the change may or may not take effect: look at the members")]
@@ -210,20 +214,20 @@ pub enum ChangeError {
     Closed,
 }
 
-/// A hash that must be the same on every member at this index.
+/// A log index and a hash that must be the same on every member at that index.
 pub type Point = (u64, [u8; 32]);
 
 /// The hashes that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberDigests {
     pub node: NodeId,
-    /// Hash chain at multiples of 1,024 and at markers, oldest first; the last 16.
+    /// The last 16 hash chain values, taken at multiples of 1,024 and at markers, oldest first.
     pub chains: Vec<Point>,
-    /// Digest of all rows at the newest marker it has digested.
+    /// The digest of all rows at the newest marker that the member has processed.
     pub digest: Option<Point>,
 }
 
-/// Why leadership was not handed over.
+/// An error from a leadership transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
     #[error("this node does not lead")]
@@ -236,7 +240,7 @@ pub enum TransferError {
     Busy,
     #[error("the target did not take over in time")]
     TimedOut,
-    /// Leadership went to another node than the one asked for.
+    /// A node other than the requested one became leader.
     #[error("another member took over")]
     Elsewhere { leader: NodeId },
     #[error("the node is closed")]

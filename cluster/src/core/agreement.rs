@@ -1,31 +1,33 @@
-//! Compares the hashes that members report for the same index. Pure.
+//! Detects diverged replicas by comparing the hashes that members report for the same index. The code is
+//! pure.
 //!
-//! The hash of a majority is right, and a member that differs quarantines itself. When no hash can reach a majority any
-//! more, nobody knows who is right, and intake stops everywhere. A node judges only indexes that it has a hash of itself:
-//! beyond them it may not know yet who the voters are.
+//! The hash of a majority is taken as correct, and a member that differs quarantines itself. If no hash can
+//! reach a majority, the correct state is unknown and all nodes stop admitting writes. A node checks only
+//! indexes for which it has its own hash, because it may not know the voters at later ones.
 
 use crate::{api::NodeId, status::Point};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Indexes remembered: a member that lags by no more than these is still compared when it gets there.
+/// The number of indexes retained. A member that lags by no more than these is still compared when it catches
+/// up.
 pub const POINTS_KEPT: usize = 64;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Finding {
-    /// A majority agrees on another hash than ours.
+    /// A majority agrees on a hash that differs from this node's.
     OwnMinority { index: u64 },
-    /// A majority agrees on our hash, and this member differs.
+    /// A majority agrees with this node's hash, and member `node` differs.
     Differs { index: u64, node: NodeId },
     /// No majority is possible at this index.
     Tie { index: u64 },
 }
 
-/// One series of hashes: the chain, or the digests at markers.
+/// Compares one series of hashes across members: either the hash chain or the digests at markers.
 #[derive(Debug)]
 pub struct Agreement {
     own: NodeId,
     voters: usize,
-    /// The voters, whose hashes make a majority; `None`: everybody's do.
+    /// The voters, whose hashes count towards a majority. If `None`, every node counts.
     only: Option<BTreeSet<NodeId>>,
     points: BTreeMap<u64, BTreeMap<NodeId, [u8; 32]>>,
 }
@@ -35,13 +37,13 @@ impl Agreement {
         Self { own, voters, only: None, points: BTreeMap::new() }
     }
 
-    /// The members changed.
+    /// Updates the voters after a membership change.
     pub fn set_voters(&mut self, voters: BTreeSet<NodeId>) {
         self.voters = voters.len();
         self.only = Some(voters);
     }
 
-    /// Notes what a member says, and judges if it is news.
+    /// Records a member's hash. If the report is new, returns the disagreement at that index, if any.
     pub fn note(&mut self, node: NodeId, (index, hash): Point) -> Option<Finding> {
         let oldest = self.points.first_key_value().map_or(0, |(i, _)| *i);
         if self.points.len() >= POINTS_KEPT && index < oldest {
@@ -58,13 +60,14 @@ impl Agreement {
         finding
     }
 
-    /// What a member said, oldest first.
+    /// Returns the hashes that a member has reported, oldest first.
     pub fn said(&self, node: NodeId) -> Vec<Point> {
         self.points.iter().filter_map(|(i, by)| by.get(&node).map(|h| (*i, *h))).collect()
     }
 }
 
-/// A learner's hash is compared with the voters' and decides nothing.
+/// Checks the hashes reported for one index. A learner's hash is compared with the voters' but does not count
+/// towards a majority.
 fn judge(
     own: NodeId,
     voters: usize,
@@ -110,7 +113,7 @@ mod tests {
     fn a_minority_learns_it_is_one() {
         let mut a = Agreement::new(1, 3);
         assert_eq!(a.note(1, (1024, A)), None);
-        // Two that differ out of three: nobody knows yet.
+        // Two of the three nodes differ, so there is no result yet.
         assert_eq!(a.note(2, (1024, B)), None);
         assert_eq!(a.note(3, (1024, B)), Some(Finding::OwnMinority { index: 1024 }));
     }
@@ -121,11 +124,12 @@ mod tests {
         a.note(1, (1024, A));
         a.note(2, (1024, A));
         assert_eq!(a.note(3, (1024, B)), Some(Finding::Differs { index: 1024, node: 3 }));
-        // Said again: no news.
+        // A repeated report is ignored.
         assert_eq!(a.note(3, (1024, B)), None);
     }
 
-    /// n1 was alone once, its data have rotted since, and n2 was away while 2 and 3 became voters.
+    /// Node 1 was once the only voter, and its data has since been corrupted. Node 2 was away while nodes 2
+    /// and 3 became voters.
     #[test]
     fn who_has_not_come_so_far_accuses_nobody() {
         let mut b = Agreement::new(2, 1);

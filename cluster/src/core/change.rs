@@ -1,14 +1,17 @@
-//! Changing the members: one change at a time, proposed by the leader, in force once apply has reached its entry.
+//! Membership changes. The leader proposes one change at a time, and it takes effect on a node when apply
+//! reaches its entry.
 //!
-//! Invariants
-//! - A change is proposed only when all earlier ones are applied: raft-rs would silently make an empty entry of it.
-//!   So it is checked against the table that it will be applied to, and is not refused then.
-//! - A change of voters leaves a quorum that was heard lately and lacks few entries (`Timing::caught_up`).
+//! Invariants:
+//! - A change is proposed only after all earlier ones are applied; otherwise raft-rs would silently replace
+//!   it with an empty entry. It is therefore validated against the table that it will be applied to, and
+//!   cannot be refused at apply time.
+//! - A change of voters leaves a quorum that was heard from recently and has caught up (`Timing::caught_up`).
 //! - `table` and raft's own configuration change together, in [`Driver::configure`].
-//! - A node applies its own removal, and closes, only when others know that it is committed. A leader waits until a
-//!   majority of the remaining voters has confirmed that; any other node waits until a leader says so. Before that, the
-//!   others may need its vote to find out (raft thesis, 4.2.2: removed servers take part in elections for a like reason).
-//! - A leader that applies its own removal has ceased to lead before raft takes it out.
+//! - A node applies its own removal, and closes, only when others know that it is committed. A leader waits
+//!   for a majority of the remaining voters to confirm that; any other node waits for a leader to report it.
+//!   Until then the others may need its vote (Raft thesis, 4.2.2, where removed servers take part in
+//!   elections for a similar reason).
+//! - A leader that applies its own removal steps down before raft removes it.
 
 use super::{driver::Driver, event::Effects, pins::Members};
 use crate::{
@@ -32,35 +35,39 @@ use std::{
 };
 use uuid::Uuid;
 
-/// A change without a known outcome by then is answered `OutcomeUnknown`.
+/// A change that has no outcome after this time is reported as `OutcomeUnknown`.
 pub const CHANGE_WITHIN_MS: u64 = 10_000;
 
-/// For this long after its election, a leader takes a reachable member that has not answered yet for unknown, not behind.
+/// For this long after an election, the leader treats the position of a reachable member that has not
+/// responded as unknown rather than lagging.
 const ANSWERS_WITHIN_MS: u64 = 2_000;
 
-/// What the shell knows of other nodes, told to the driver whenever it has changed.
+/// The shell's knowledge of other nodes, passed to the driver whenever it changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Known {
-    /// Replicated feature level: no newer format is written.
+    /// The replicated feature level. No format of a higher level may be written.
     pub level: u32,
-    /// Highest level that each node's program knows, as its hello said.
+    /// The highest feature level that each node supports, from its handshake.
     pub levels: BTreeMap<NodeId, u32>,
-    /// Members heard within 2 s.
+    /// The members heard from within the last 2 s.
     pub heard: BTreeSet<NodeId>,
     /// Nodes with a known incarnation that are not removed: their messages are accepted, unless they are barred.
     pub admitted: BTreeSet<NodeId>,
-    /// Nodes whose messages are refused, members or not: the member table names another incarnation.
+    /// The nodes whose messages are rejected, members or not, because the member table names another
+    /// incarnation.
     pub barred: BTreeSet<NodeId>,
-    /// Incarnations, as pinned here.
+    /// The incarnation that this node has pinned for each node.
     pub incarnations: BTreeMap<NodeId, Uuid>,
-    /// New addresses that the table of members is to be told.
+    /// New addresses that are still to be committed to the member table.
     pub to_move: BTreeMap<NodeId, String>,
-    /// The learners that have what lies beside the log; the leader promotes no other by itself. `None`: nothing lies there.
+    /// The learners that hold all data stored outside the log. The leader promotes only these automatically.
+    /// `None` means that there is no such data.
     pub complete: Option<BTreeSet<NodeId>>,
 }
 
 impl Known {
-    /// `level`: the replicated one; `heard`: members heard within 2 s.
+    /// Collects the peer information. `level` is the replicated feature level, and `heard` the members heard
+    /// from within the last 2 s.
     pub fn new(level: u32, heard: BTreeSet<NodeId>, members: &Members) -> Self {
         Self {
             level,
@@ -75,10 +82,10 @@ impl Known {
     }
 }
 
-/// A change under way.
+/// A membership change in progress.
 #[derive(Debug)]
 pub struct Changing {
-    /// `None`: nobody asked, the leader promotes a learner by itself.
+    /// The caller's ticket, or `None` if the leader started the change itself or has already responded.
     ticket: Option<u64>,
     plan: MemberPlan,
     index: u64,
@@ -92,11 +99,11 @@ pub struct Reaching {
     pub index: u64,
     pub term: u64,
     pub change: ConfChangeV2,
-    /// The table after it.
+    /// The member table after this entry.
     pub table: Arc<MemberTable>,
 }
 
-/// What a configuration entry led to.
+/// The configuration that results from applying a configuration entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Configured {
     pub index: u64,
@@ -105,9 +112,10 @@ pub struct Configured {
     pub table: Arc<MemberTable>,
 }
 
-/// Decodes a configuration entry: raft's part and ours. Unknown bytes are an error (frozen formats).
+/// Decodes a configuration entry into raft's change and the member change embedded in it. Unknown bytes are
+/// an error (rule "frozen formats").
 pub fn decode(data: &[u8]) -> Result<(ConfChangeV2, MemberChange), String> {
-    // Raft's bytes carry no version; ours within them do.
+    // Raft's encoding is unversioned, but the embedded member change has a version.
     let change = ConfChangeV2::decode(data).map_err(|e| e.to_string())?;
     let ours = MemberChange::decode(&change.context).map_err(|e| e.to_string())?;
     if change != conf_change(&ours)? {
@@ -117,7 +125,7 @@ pub fn decode(data: &[u8]) -> Result<(ConfChangeV2, MemberChange), String> {
 }
 
 fn conf_change(change: &MemberChange) -> Result<ConfChangeV2, String> {
-    // A move changes nothing for raft, which passes over node 0 and takes no empty change.
+    // An address change means nothing to raft. It rejects an empty change but ignores node 0, so use that.
     let node_id = change.node_id().unwrap_or_default();
     let mut single = ConfChangeSingle { node_id, ..ConfChangeSingle::default() };
     single.set_change_type(match change {
@@ -132,7 +140,8 @@ fn conf_change(change: &MemberChange) -> Result<ConfChangeV2, String> {
 impl Driver {
     pub(super) fn change(&mut self, ticket: u64, change: &MemberChange, dry_run: bool, fx: &mut Effects) {
         let change = &self.named(change.clone());
-        // Append what is queued first: whether a member has caught up is judged by the log in front of the change.
+        // Append queued proposals first, because catching up is measured against the log that precedes the
+        // change.
         self.flush(fx);
         match self.plan(change) {
             Ok(plan) if dry_run => fx.changes.push((ticket, Ok(Changed { index: None, plan }))),
@@ -141,8 +150,9 @@ impl Driver {
         }
     }
 
-    /// Adds what only the leader knows: a new member's incarnation, so that all members can refuse this id after its data were
-    /// lost, even those that had not met it before; and the term of a move.
+    /// Fills in the fields that only the leader knows: the term of an address change, and a new member's
+    /// incarnation. The incarnation lets every member reject that id after a data loss, even if it has never
+    /// met the node.
     fn named(&self, mut change: MemberChange) -> MemberChange {
         match &mut change {
             MemberChange::AddLearner { node_id, incarnation: incarnation @ None, .. } => {
@@ -154,7 +164,7 @@ impl Driver {
         change
     }
 
-    /// What the change would lead to, or why it is refused.
+    /// Validates a change and returns its effect on the quorum.
     fn plan(&self, change: &MemberChange) -> Result<MemberPlan, ChangeError> {
         let other = self.leader().filter(|l| *l != self.id);
         let (_, first) = self.leading.ok_or(ChangeError::NotLeader { leader: other })?;
@@ -164,7 +174,7 @@ impl Driver {
         if self.transferring() {
             return Err(ChangeError::Transferring);
         }
-        // Raised within a second.
+        // This is temporary: the level is raised within a second.
         let (level, needs) = (self.known.level, change.level());
         if level < needs {
             return Err(ChangeError::LevelLow { level, needs });
@@ -210,8 +220,9 @@ impl Driver {
         Ok(plan)
     }
 
-    /// The addresses that a change names can be dialled, and are no other member's in another spelling. The table does not check
-    /// this, because logs hold what it took before.
+    /// Checks that a change's addresses can be dialled and are not another member's address in a different
+    /// spelling. The member table cannot check this, because existing logs may contain addresses that it
+    /// accepted earlier.
     fn check_addresses(&self, change: &MemberChange) -> Result<(), ChangeError> {
         let named = match change {
             MemberChange::AddLearner { node_id, peer_address, .. } => {
@@ -242,24 +253,25 @@ impl Driver {
         }
     }
 
-    /// Entries this member is known to lack.
+    /// Returns the number of entries that a member has not acknowledged.
     fn behind(&self, node: NodeId) -> u64 {
         let last = self.node.raft.raft_log.last_index();
         last - self.node.raft.prs().get(node).map_or(0, |p| p.matched.min(last))
     }
 
-    /// Reachable, but its log position is still unknown.
+    /// Returns true if the member is reachable but its log position is not known yet.
     fn is_unknown(&self, node: NodeId) -> bool {
         let answered = || self.node.raft.prs().get(node).is_some_and(|p| p.matched > 0);
         self.now_ms < self.led_since_ms + ANSWERS_WITHIN_MS && self.known.heard.contains(&node) && !answered()
     }
 
-    /// The refusal, or `NotReady` while the log position of one of these nodes is still unknown.
+    /// Returns `why`, or `NotReady` while the log position of one of `nodes` is unknown.
     fn unless_unknown(&self, nodes: &[NodeId], why: ChangeError) -> ChangeError {
         if nodes.iter().any(|node| self.is_unknown(*node)) { ChangeError::NotReady } else { why }
     }
 
-    /// Heard lately and caught up: it can count towards a quorum at once.
+    /// Returns true if the member was heard from recently and has caught up, so that it can count towards a
+    /// quorum at once.
     fn is_able(&self, node: NodeId) -> bool {
         node == self.id || self.known.heard.contains(&node) && self.behind(node) <= self.caught_up()
     }
@@ -277,7 +289,7 @@ impl Driver {
                 entry.set_entry_type(EntryType::EntryConfChangeV2);
                 self.append(vec![entry]).map_err(|_| ChangeError::Transferring)
             }
-            // Only an address that is too long cannot be encoded, and the table has refused it before.
+            // Only an overlong address fails to encode, and the table has already refused that.
             Err(_) => Err(ChangeError::Refused(MemberRefusal::Address)),
         };
         match proposed {
@@ -291,7 +303,7 @@ impl Driver {
         self.after_raft(fx);
     }
 
-    /// With every tick: a learner that has caught up becomes a voter.
+    /// Promotes a learner that has caught up. Called on every tick.
     pub(super) fn promote(&mut self, fx: &mut Effects) {
         if self.leading.is_none() || self.changing.is_some() {
             return;
@@ -299,7 +311,7 @@ impl Driver {
         let complete = |node: &NodeId| self.known.complete.as_ref().is_none_or(|all| all.contains(node));
         let learners: Vec<NodeId> = self.table.learners().filter(complete).collect();
         if !learners.is_empty() {
-            // As in `change`.
+            // Append queued proposals first, for the same reason as in `change`.
             self.flush(fx);
         }
         for node_id in learners {
@@ -310,7 +322,7 @@ impl Driver {
         }
     }
 
-    /// With every tick: addresses that this node was told while it was stopped come into the table.
+    /// Proposes the member addresses that were given to this node while it was stopped. Called on every tick.
     pub(super) fn move_told(&mut self, fx: &mut Effects) {
         if self.leading.is_none() || self.changing.is_some() || self.known.to_move.is_empty() {
             return;
@@ -321,11 +333,12 @@ impl Driver {
         }
     }
 
-    /// Apply has reached a configuration entry and waits: from here on raft uses the new configuration.
+    /// Switches raft to the configuration of an entry that apply has reached. Apply is blocked until this is
+    /// done.
     pub(super) fn configure(&mut self, entry: Reaching, fx: &mut Effects) {
         let Reaching { index, term, ref change, ref table } = entry;
-        // A copy has replaced this entry, or is about to: raft uses the copy's configuration, and apply is told of the copy
-        // and stops waiting.
+        // A snapshot has replaced this entry or is about to. Raft uses the snapshot's configuration, and
+        // installing it unblocks apply.
         if index <= self.applied() || self.node.raft.raft_log.unstable_snapshot().is_some() {
             return;
         }
@@ -334,7 +347,7 @@ impl Driver {
             return;
         }
         if table.is_removed(self.id) && self.leading.is_some() {
-            // raft-rs would go on to lead without a progress of its own, and panic at the next entry that it commits.
+            // raft-rs would keep leading without a progress record for itself, and panic at its next commit.
             self.node.raft.become_follower(self.term(), INVALID_ID);
             self.after_raft(fx);
         }
@@ -356,14 +369,14 @@ impl Driver {
         }
     }
 
-    /// Tries this node's own removal again: the others may know of it by now.
+    /// Retries applying this node's own removal, since the others may have learned of it by now.
     pub(super) fn leave_if_known(&mut self, fx: &mut Effects) {
         if let Some(entry) = self.leaving.take() {
             self.configure(entry, fx);
         }
     }
 
-    /// The remaining members can find out without this node that `index` is committed.
+    /// Returns true if the remaining members can learn without this node that `index` is committed.
     fn others_know(&self, index: u64, table: &MemberTable) -> bool {
         if self.leading.is_none() {
             return self.told_commit >= index;
@@ -375,7 +388,7 @@ impl Driver {
         know > all / 2
     }
 
-    /// Answers the change under way once apply has reached it.
+    /// Reports the outcome of the pending change once apply has reached its index.
     pub(super) fn settle_change(&mut self, fx: &mut Effects) {
         let applied = self.applied();
         let Some(change) = self.changing.take_if(|c| c.index <= applied) else { return };
@@ -394,13 +407,14 @@ impl Driver {
         let log = &self.node.raft.raft_log;
         let cut_off = |c: &mut Changing| log.term(c.index).ok() != Some(c.term);
         if let Some(change) = self.changing.take_if(cut_off) {
-            // Another leader's log replaced it here, and may be shorter; another node may still hold the entry.
+            // Another leader's log, possibly shorter, replaced the entry here. Another node may still hold
+            // it.
             fx.changes.extend(change.ticket.map(|ticket| (ticket, Err(ChangeError::OutcomeUnknown))));
             return;
         }
         let now = self.now_ms;
-        // While it is in the log it will be applied or replaced, and no other change is proposed before that. Only the
-        // caller is answered now.
+        // Respond to the caller but keep tracking the entry. It will be applied or replaced, and no other
+        // change may be proposed until then.
         let Some(change) = self.changing.as_mut().filter(|c| now >= c.deadline_ms) else { return };
         if let Some(ticket) = change.ticket.take() {
             fx.changes.push((ticket, Err(ChangeError::OutcomeUnknown)));
@@ -413,7 +427,7 @@ impl Driver {
         }
     }
 
-    /// The members, as applied here.
+    /// Returns the member table as applied on this node.
     pub fn table(&self) -> &MemberTable {
         &self.table
     }

@@ -1,12 +1,12 @@
-//! What an inbound raft message must satisfy before raft-rs sees it. Invalid input makes raft-rs panic, so what a correct
-//! peer never sends is dropped here, and what proves that data were lost quarantines the node.
+//! Validates inbound raft messages before raft-rs sees them, because invalid input makes it panic. A message
+//! that a correct peer would never send is dropped. One that proves local data loss quarantines the node.
 
 use super::event::Quarantine;
 use crate::{api::NodeId, settings::FRAME_RECEIVE_MAX};
 use okno_storage::commit::COMMIT_BYTES_MAX;
 use raft::eraftpb::{EntryType, Message, MessageType};
 
-/// Longest context of a read or a vote.
+/// The maximum size of a read or vote context.
 const CONTEXT_BYTES_MAX: usize = 64;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -16,16 +16,17 @@ pub enum Verdict {
     Quarantine(Quarantine),
 }
 
-/// What the check needs to know of this node.
+/// The state of this node that validation needs.
 #[derive(Debug, Clone, Copy)]
 pub struct Facts {
     pub own: NodeId,
     pub term: u64,
     pub last_index: u64,
     pub leads: bool,
-    /// The sender is a member, or shook hands and is not removed: the newest members may not be known here yet.
+    /// True if the sender is a member, or has completed a handshake and is not removed. The latter covers new
+    /// members that this node does not know yet.
     pub admitted: bool,
-    /// Apply is so far behind that no more entries are taken in.
+    /// True if apply lags so far that no more entries are accepted.
     pub backlog: bool,
 }
 
@@ -49,11 +50,11 @@ pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
     if m.context.len() > CONTEXT_BYTES_MAX {
         return Drop("context too long");
     }
-    // Terms grow by at most one a tick. A number this large is not honest, and adding to it must not overflow.
+    // Terms grow by at most one per tick, so such a number is invalid. Rejecting it prevents overflow.
     if m.term > u64::MAX / 2 || m.index > u64::MAX / 2 || m.commit > u64::MAX / 2 {
         return Drop("number out of range");
     }
-    // raft-rs takes a message without a term for a local one and skips its checks; only reads travel without one.
+    // raft-rs treats a message without a term as local and skips its checks. Only reads are sent without one.
     if m.term == 0 && kind != MessageType::MsgReadIndex {
         return Drop("without a term");
     }
@@ -81,8 +82,8 @@ pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
             Step
         }
         MessageType::MsgHeartbeat => {
-            // A leader never tells a follower a commit beyond what the follower has confirmed: if our log is
-            // shorter, it lost entries that were synced. raft-rs would panic.
+            // A leader never sends a commit index beyond what the follower has acknowledged. If this log is
+            // shorter, it has lost synced entries, and raft-rs would panic.
             if m.term >= facts.term && m.commit > facts.last_index {
                 return Verdict::Quarantine(Quarantine {
                     reason: format!(
@@ -116,8 +117,8 @@ pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
         | MessageType::MsgRequestPreVoteResponse
         | MessageType::MsgHeartbeatResponse
         | MessageType::MsgTimeoutNow => Step,
-        // A node that does not lead refuses proposals, raft never forwards them; transfers are asked of the leader itself;
-        // snapshots travel as files; the rest are local.
+        // Proposals are never forwarded, transfers are requested on the leader, and snapshots are sent as
+        // files. The other kinds are local.
         MessageType::MsgPropose
         | MessageType::MsgTransferLeader
         | MessageType::MsgSnapshot

@@ -1,22 +1,23 @@
-//! The time that a leader may stamp, from the clocks that members report (replicated time).
+//! Computes the timestamp that a leader may give a commit, from the clocks that members report (rule
+//! "replicated time").
 //!
-//! A report is kept with the monotonic time at which it came, and that clock is assumed to have run on since. Our own wall
-//! clock is read anew for each verdict, so that a jump shows in the very next stamp, not only after new reports.
-//! Delay makes a clock look slow: a slow network can only hold stamps back, never let them run ahead.
+//! Each report is stored with its monotonic arrival time and extrapolated from there. The local wall clock is
+//! read for every check, so a jump affects the very next timestamp without waiting for new reports. Network
+//! delay makes a peer's clock look slow, so it can only hold timestamps back, never push them ahead.
 
 use crate::api::{NodeId, StampError};
 use okno_storage::planted::{self, Mutant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A clock not heard for longer does not count.
+/// A clock report older than this is ignored.
 pub const HEARD_WITHIN_MS: u64 = 2_000;
-/// What a leader may stamp beyond the lower median.
+/// How far a leader's timestamp may exceed the lower median of the members' clocks.
 pub const TOLERANCE_MS: i64 = 500;
-/// A step forward beyond this needs a majority of agreeing clocks.
+/// A larger forward jump of replicated time needs a majority of agreeing clocks.
 pub const STEP_MS: i64 = 10 * 60 * 1_000;
-/// How near to each other agreeing clocks are; a leader farther from the median hands over.
+/// Clocks within this distance agree. A leader that is farther from the median transfers leadership.
 pub const AGREE_MS: i64 = 10_000;
-/// Clocks below which a deviation only raises an alarm.
+/// With fewer clocks than this, a deviation only raises an alarm.
 pub const CLOCKS_MIN: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,44 +27,46 @@ struct Heard {
 }
 
 impl Heard {
-    /// What it shows now.
+    /// Extrapolates the reported time to the monotonic time `now_ms`.
     fn shows(&self, now_ms: u64) -> i64 {
         let since = i64::try_from(now_ms.saturating_sub(self.at_ms)).unwrap_or(i64::MAX);
         self.said_ms.saturating_add(since)
     }
 }
 
-/// The clocks heard. `at_ms` and `now_ms` are monotonic.
+/// Tracks the members' reported clocks. `at_ms` and `now_ms` are monotonic.
 #[derive(Debug)]
 pub struct ClockGuard {
     voters: usize,
-    /// Whose clocks count beside our own; `None`: everybody's.
+    /// The voters, whose clocks count besides this node's. If `None`, every node counts.
     only: Option<BTreeSet<NodeId>>,
     heard: BTreeMap<NodeId, Heard>,
 }
 
-/// What the clocks say at one moment. Valid only for the wall clock reading it was made with.
+/// The result of comparing this node's clock with the members'. It is valid only for the wall clock reading
+/// that produced it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Verdict {
-    /// Most that may be added to our clock; `None` with too few clocks.
+    /// The largest allowed offset of a timestamp from this node's clock, or `None` if there are too few
+    /// clocks.
     pub ceiling_ms: Option<i64>,
     /// A majority of voters is within [`AGREE_MS`] of each other.
     pub agreed: bool,
-    /// Our clock minus the lower median.
+    /// This node's clock minus the lower median.
     pub ahead_ms: i64,
     pub clocks: usize,
 }
 
 impl Verdict {
-    /// Before anything was heard.
+    /// Returns the result for a node that has no reports yet.
     pub fn alone(voters: usize) -> Self {
         Self { ceiling_ms: None, agreed: voters == 1, ahead_ms: 0, clocks: 1 }
     }
-    /// A node with this clock should not lead.
+    /// Returns true if this node's clock deviates so much that it should not lead.
     pub fn outlier(&self) -> bool {
         self.clocks >= CLOCKS_MIN && self.ahead_ms.saturating_abs() > AGREE_MS
     }
-    /// Somebody should look at the clocks.
+    /// Returns true if this node's clock deviates enough to raise an alarm.
     pub fn alarm(&self) -> bool {
         self.ahead_ms.saturating_abs() > TOLERANCE_MS && self.clocks > 1
     }
@@ -74,26 +77,26 @@ impl ClockGuard {
         Self { voters, only: None, heard: BTreeMap::new() }
     }
 
-    /// The members changed.
+    /// Updates the voters after a membership change.
     pub fn set_voters(&mut self, voters: BTreeSet<NodeId>) {
         self.voters = voters.len();
         self.only = Some(voters);
     }
 
-    /// A member said that its clock shows `theirs_ms`. Times that are not after 1970 are ignored.
+    /// Records a member's reported wall clock. Times at or before the Unix epoch are ignored.
     pub fn hear(&mut self, node: NodeId, theirs_ms: i64, now_ms: u64) {
         if theirs_ms > 0 {
             self.heard.insert(node, Heard { said_ms: theirs_ms, at_ms: now_ms });
         }
     }
 
-    /// A member's clock minus ours, if heard lately.
+    /// Returns a member's clock minus this node's, if it has reported recently.
     pub fn offset(&self, node: NodeId, wall_ms: i64, now_ms: u64) -> Option<i64> {
         let heard = self.heard.get(&node).filter(|h| fresh(h, now_ms))?;
         Some(heard.shows(now_ms).saturating_sub(wall_ms))
     }
 
-    /// `wall_ms` is what our clock shows now.
+    /// Compares this node's current wall clock `wall_ms` with the voters' recent reports.
     pub fn verdict(&self, wall_ms: i64, now_ms: u64) -> Verdict {
         let voters =
             self.heard.iter().filter(|(node, _)| self.only.as_ref().is_none_or(|o| o.contains(node)));
@@ -118,8 +121,8 @@ fn fresh(heard: &Heard, now_ms: u64) -> bool {
     now_ms.saturating_sub(heard.at_ms) <= HEARD_WITHIN_MS
 }
 
-/// The time to stamp. `wall_ms` is the reading of our clock that the verdict was made with, `replicated_ms` is replicated
-/// time: 0 before the first commit, which is exempt from the check for steps.
+/// Returns the timestamp for a commit. `wall_ms` must be the reading that produced `verdict`. `replicated_ms`
+/// is replicated time; it is 0 before the first commit, which is exempt from the jump check.
 pub fn stamp(verdict: &Verdict, wall_ms: i64, replicated_ms: i64) -> Result<i64, StampError> {
     let capped = match verdict.ceiling_ms.filter(|_| !planted::is(Mutant::FastClockExpires)) {
         Some(ceiling) => wall_ms.min(wall_ms.saturating_add(ceiling)),

@@ -1,4 +1,4 @@
-//! What goes into the driver and what comes out: the whole interface between decision and I/O.
+//! The driver's inputs ([`Event`]) and outputs ([`Effects`]): the whole interface between raft logic and I/O.
 
 use super::{
     change::{Configured, Known, Reaching},
@@ -16,8 +16,8 @@ use okno_storage::{
 use raft::eraftpb::Message;
 use std::sync::Arc;
 
-/// Something that happened. All that waits is handed in together: one call of the driver is one turn, and a turn
-/// makes at most one append.
+/// An input to the driver. All pending events are passed in one call, which is called a turn and makes at
+/// most one append.
 #[derive(Debug)]
 pub enum Event {
     /// One tick of raft's clock has passed.
@@ -28,78 +28,80 @@ pub enum Event {
         messages: Vec<Message>,
     },
     Propose(Vec<Proposal>),
-    /// Ends a lane; stands behind the lane's proposals.
+    /// Closes a lane. It follows the lane's proposals in the queue.
     CloseLane(Lane),
     Read(ReadRequest),
     /// The append with this sequence number is on stable storage.
     Persisted(u64),
-    /// Apply has reached `index`; `founded` once the founding commit is among what it applied.
+    /// Apply has reached `index`. `founded` is true once the founding commit has been applied.
     Applied {
         index: u64,
         founded: bool,
     },
-    /// Hand leadership over; answered in [`Effects::transfers`].
+    /// Requests a leadership transfer. The result appears in [`Effects::transfers`].
     Transfer {
         ticket: u64,
         to: Option<NodeId>,
     },
-    /// Change the members, or only say what it would lead to; answered in [`Effects::changes`].
+    /// Requests a membership change or its dry run. The result appears in [`Effects::changes`].
     Change {
         ticket: u64,
         change: MemberChange,
         dry_run: bool,
     },
-    /// Apply has reached a configuration entry and waits until raft uses it; answered in [`Effects::configured`].
+    /// Apply has reached a configuration entry and waits for raft to adopt it. The result appears in
+    /// [`Effects::configured`].
     Configuration(Box<Reaching>),
-    /// What is known of other nodes.
+    /// Updated information about other nodes.
     Known(Box<Known>),
-    /// The copy asked for by [`Effects::take_copy`] is ready to be sent, or could not be taken.
+    /// The snapshot requested by [`Effects::take_copy`] is ready to send. `None` means that taking it failed.
     Copied(Option<CopyFacts>),
-    /// A copy was sent and installed by `to`, or not.
+    /// A snapshot transfer to `to` has ended. `installed` is true if it succeeded.
     Sent {
         to: NodeId,
         installed: bool,
     },
-    /// A whole copy was received, checked, and waits to be installed under this number.
+    /// A complete, verified snapshot was received and is staged for installation under the number `copy`.
     Received {
         from: NodeId,
         message: Box<Message>,
         copy: u64,
     },
-    /// An offered copy was refused because this node has applied all that it holds; raft's message says which copy.
+    /// An offered snapshot was declined because this node has already applied its contents. `message`
+    /// identifies the snapshot.
     NotNeeded {
         from: NodeId,
         message: Box<Message>,
     },
-    /// The members, as an installed copy has them; comes before its `Persisted`.
+    /// The member table of an installed snapshot. This event precedes the snapshot's `Persisted`.
     Installed {
         table: Arc<MemberTable>,
     },
-    /// The encoded founding commit asked for by [`Effects::found`].
+    /// The encoded founding commit requested by [`Effects::found`].
     Found {
         term: u64,
         data: Bytes,
     },
-    /// A commit of the leader's own that nobody waits for. Dropped unless this node leads in its term and takes proposals;
-    /// then it is made again later.
+    /// An internal commit of the leader, for which no caller waits. It is dropped unless this node leads in
+    /// `term` and accepts proposals; its source then retries later.
     Own {
         term: u64,
         data: Bytes,
     },
     /// Messages to this peer were lost.
     Unreachable(NodeId),
-    /// All incarnations are pinned on disk: the node may vote and campaign.
+    /// All incarnations are pinned on disk, so the node may vote and campaign.
     Pinned,
-    /// No hash can reach a majority of members any more: nothing more is admitted.
+    /// No hash can reach a majority of members any more, so no further proposals are admitted.
     StopIntake,
-    /// The node is closed, for good.
+    /// The node is closed permanently.
     Close,
 }
 
-/// Names an open read.
+/// Identifies a pending read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ReadId {
-    /// A shard asks whether this node still leads; only a leader answers it with success.
+    /// A shard's check that this node still leads. It succeeds only on the leader.
     Shard { shard: u16, ticket: u64 },
     /// A linearizable read on any node.
     Call(u64),
@@ -108,22 +110,22 @@ pub enum ReadId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadRequest {
     pub id: ReadId,
-    /// Driver time after which it is answered `TimedOut`.
+    /// The driver time after which the read fails with `TimedOut`.
     pub deadline_ms: u64,
 }
 
-/// A proposal that stands in the log and waits to be applied.
+/// A proposal that is in the log and waits to be applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Waiter {
     pub index: u64,
     pub term: u64,
     pub lane: Lane,
     pub seq: u64,
-    /// Encoded size: what its slot gives back.
+    /// The encoded size, which is released from the in-flight budget when the proposal settles.
     pub bytes: usize,
 }
 
-/// The one answer to a proposal, with the size its slot gives back.
+/// A proposal's outcome, with the bytes to release from the in-flight budget.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
     pub settled: Settled,
@@ -136,90 +138,94 @@ impl Answer {
     }
 }
 
-/// An append to carry out: lower the mark in `identity`, write term and vote to it, append to the log synced — in this
-/// order — then hand in [`Event::Persisted`]. A failed write ends the process: nobody knows then what is on disk.
+/// An append for the shell to perform. In this order, it lowers the synced watermark in `identity`, writes
+/// term and vote there, appends to the log with a sync, and sends [`Event::Persisted`]. A failed write ends
+/// the process, because the disk's contents are then unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Persist {
     pub sequence: u64,
-    /// A received copy to be installed before the entries are appended; it takes term and vote along.
+    /// A received snapshot to install, together with term and vote, before the entries are appended.
     pub install: Option<Install>,
-    /// The synced mark of `identity`, lowered before a conflicting tail is cut: the shorter log must not look like a loss.
+    /// The new synced watermark for `identity`. It is lowered before a conflicting tail is truncated, so that
+    /// the shorter log does not look like data loss.
     pub lower: Option<(u64, u64)>,
-    /// What the log keeps beside the entries: term, vote and commit index, if one of them moved. The commit index is
-    /// written with every append, so that a node that holds an entry also knows which changes of members its leader had
-    /// applied when it made the entry. So no node campaigns with a configuration that the cluster has left for good.
+    /// The term, vote and commit index to store with the entries, if any of them changed. The commit index is
+    /// written with every append, so a node that holds an entry also knows which membership changes its
+    /// leader had applied by then. This prevents a node from campaigning with an obsolete configuration.
     pub hard_state: Option<HardState>,
-    /// Term or vote changed: they are synced in `identity`, too, before a message leaves.
+    /// True if term or vote changed. They must then also be synced to `identity` before any message is sent.
     pub voted: bool,
     pub entries: Vec<LogEntry>,
 }
 
 impl Persist {
-    /// Term and vote, if they changed.
+    /// Returns the hard state if term or vote changed.
     pub fn vote(&self) -> Option<HardState> {
         self.hard_state.filter(|_| self.voted)
     }
 }
 
-/// A copy to be installed.
+/// A received snapshot to install.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Install {
     pub copy: u64,
     pub index: u64,
-    /// Term and vote as raft has them now.
+    /// Raft's current term and vote.
     pub vote: (u64, u64),
 }
 
-/// Why the node must close itself to raft and clients (stop on wrong data).
+/// The reason and remedy for closing the node to raft and clients (rule "stop on wrong data").
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quarantine {
     pub reason: String,
     pub remedy: String,
 }
 
-/// What must be done after a turn, in the order of the fields.
+/// The actions that the shell must perform after a turn, in the order of the fields.
 #[derive(Debug, Default)]
 pub struct Effects {
-    /// Proposals that now stand in the log; register before anything can apply.
+    /// Proposals that are now in the log. Register them before anything can be applied.
     pub proposed: Vec<Waiter>,
-    /// Leadership ended: the outcome of proposals beyond this index is unknown.
+    /// Set if leadership ended. Proposals after this index have an unknown outcome.
     pub lost: Option<u64>,
-    /// Proposals that never reached the log.
+    /// The outcomes of proposals that never reached the log.
     pub answers: Vec<Answer>,
     pub closed_lanes: Vec<(Lane, u64)>,
-    /// Reads confirmed at an index; to be answered once it is applied.
+    /// Reads confirmed at an index. Respond to them once that index is applied.
     pub reads: Vec<(u64, Vec<ReadRequest>)>,
     pub reads_failed: Vec<(ReadRequest, ReadError)>,
     pub transfers: Vec<(u64, Result<NodeId, TransferError>)>,
     pub changes: Vec<(u64, Result<Changed, ChangeError>)>,
-    /// Apply waits for this.
+    /// The new configuration, for which apply is waiting.
     pub configured: Option<Configured>,
-    /// A member lacks entries that were cut from the log: take a copy, and hand in [`Event::Copied`].
+    /// True if a member needs truncated entries. Take a snapshot and send [`Event::Copied`].
     pub take_copy: bool,
-    /// Copies to be sent, each to its message's `to`; the message goes along. Answered by [`Event::Sent`].
+    /// Snapshot messages. Send the snapshot with each message to its `to`, and report the result with
+    /// [`Event::Sent`].
     pub send_copies: Vec<Message>,
-    /// The copy that was taken is not needed any more.
+    /// True if the snapshot that was taken can be deleted.
     pub drop_copy: bool,
-    /// Received copies that are not needed.
+    /// The numbers of received snapshots that can be deleted.
     pub discard: Vec<u64>,
     pub role: Option<RoleState>,
-    /// To be sent at once.
+    /// Raft messages to send immediately.
     pub messages: Vec<Message>,
-    /// Everything up to here may be applied.
+    /// The index up to which entries may be applied.
     pub watermark: Option<u64>,
-    /// This node leads a cluster without a first commit: encode it and hand in [`Event::Found`].
+    /// Set to the term if this node leads a cluster that has no first commit. Encode the founding commit and
+    /// send [`Event::Found`].
     pub found: Option<u64>,
-    /// (term, index) of the last synced entry, to be noted in `identity`.
+    /// The (term, index) of the last synced entry, to record in `identity`.
     pub synced: Option<(u64, u64)>,
     pub quarantine: Option<Quarantine>,
-    /// Inbound messages refused by `check`.
+    /// The number of inbound messages that `check` rejected.
     pub refused: u64,
-    /// Last, because it takes longest; the next turn begins with its `Persisted`.
+    /// The append. It comes last because it is slowest, and the next turn starts with its `Persisted`.
     pub persist: Option<Persist>,
 }
 
 impl Effects {
-    /// True if something here is for those who wait for an index.
+    /// Returns true if any effect concerns proposals or reads that wait for an index.
     pub fn concerns_waiters(&self) -> bool {
         !self.proposed.is_empty()
             || self.lost.is_some()

@@ -1,7 +1,7 @@
-//! The log as raft-rs wants to see it.
+//! Adapts the log to the raft-rs `Storage` trait.
 //!
-//! Entries that raft asks for to hand them to apply, or to look for configuration changes among them, come
-//! without their data: apply reads the log itself, so raft need not copy a megabyte to say "up to here".
+//! When raft reads entries to pass them to apply or to scan for configuration changes, normal entries are
+//! returned without their data. Apply reads the log itself, so copying the data would be wasted.
 
 use super::snapshots::Copies;
 use okno_storage::{
@@ -14,11 +14,11 @@ use raft::{
 };
 use std::sync::{Arc, OnceLock};
 
-/// Entries read at once when raft wants all of a range: bounds the memory of a start far behind.
+/// The chunk size for reading an unbounded range. It bounds memory when a node starts with a large backlog.
 const CHUNK_BYTES: usize = 8 << 20;
 
-/// Why raft could not read the log. Raft-rs panics on any such error; what stands here says whether the process ends
-/// (i/o) or the node quarantines (damaged data).
+/// Holds the first error that raft hit while reading the log. raft-rs panics on any such error; this value
+/// decides whether the process exits (I/O error) or the node quarantines itself (corrupt data).
 pub type Unreadable = Arc<OnceLock<StoreError>>;
 
 pub struct LogView {
@@ -29,7 +29,7 @@ pub struct LogView {
 }
 
 impl LogView {
-    /// `hard_state` is the larger of what `identity` and the database say.
+    /// Creates the adapter. `hard_state` is the newer of the states in `identity` and in the database.
     pub(super) fn new(
         log: LogStore,
         hard_state: HardState,
@@ -44,7 +44,7 @@ impl LogView {
 
     fn unreadable(&self, error: StoreError) -> Error {
         let text = error.to_string();
-        // The first error is the cause.
+        // Retain only the first error, which is the root cause.
         let _ = self.unreadable.set(error);
         Error::Store(StorageError::Other(text.into()))
     }
@@ -57,7 +57,7 @@ pub fn entry_type(kind: EntryKind) -> EntryType {
     }
 }
 
-/// The stored form of what raft appends.
+/// Converts a raft entry to its stored form.
 pub fn to_log(entry: Entry) -> LogEntry {
     let kind = match entry.get_entry_type() {
         EntryType::EntryNormal => EntryKind::Normal,
@@ -87,7 +87,7 @@ impl Storage for LogView {
         max_size: impl Into<Option<u64>>,
         context: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
-        // Only reading for a follower may be asynchronous; everything else looks at numbers and kinds.
+        // Only reads for a follower may be asynchronous. All other reads need just indexes, terms and kinds.
         let with_data = context.can_async();
         if low < self.log.first_index() {
             return Err(Error::Store(StorageError::Compacted));

@@ -1,8 +1,9 @@
-//! What waits for the raft thread. All of it is taken at once, so that load makes batches by itself. Production has a lock
-//! around it (`shell::inbox`), the simulator none.
+//! The raft thread's input queue. Each turn takes all of it, so batches grow with load. Production wraps it
+//! in a lock (`shell::inbox`); the simulator uses it directly.
 //!
-//! Bounds: proposals and reads hold slots before they get here, closed lanes are as many as activations, raft
-//! messages are dropped beyond [`INBOX_MESSAGES_MAX`]; the rest is coalesced.
+//! The queue is bounded: proposals and reads reserve slots before they arrive, there is at most one lane
+//! closure per activation, raft messages beyond [`INBOX_MESSAGES_MAX`] are dropped, and the other inputs are
+//! coalesced.
 
 use super::event::Event;
 use crate::{api::NodeId, settings::INBOX_MESSAGES_MAX};
@@ -23,19 +24,19 @@ pub struct Mailbox {
     closed: bool,
 }
 
-/// What a turn begins with.
+/// The inputs taken from the mailbox for one turn.
 #[derive(Debug, Default)]
 pub struct Taken {
     pub events: Vec<Event>,
-    /// Incarnations to be written to `identity`.
+    /// The founders' incarnations to write to `identity`.
     pub pins: Option<Pins>,
-    /// As above, of members that came after the founders.
+    /// The incarnations of later members to write to `identity`.
     pub later_pins: Option<Pins>,
     pub stop: bool,
 }
 
 impl Mailbox {
-    /// Gives the event back if the raft thread has ended.
+    /// Queues an event, or returns it if the raft thread has ended.
     pub fn push(&mut self, event: Event) -> Result<(), Event> {
         if self.closed {
             return Err(event);
@@ -44,7 +45,8 @@ impl Mailbox {
         Ok(())
     }
 
-    /// False: dropped, because there is no room.
+    /// Queues raft messages from a peer. Returns false if they were dropped because the mailbox is full or
+    /// closed.
     pub fn messages(&mut self, from: NodeId, messages: Vec<Message>) -> bool {
         if self.closed || self.messages + messages.len() > INBOX_MESSAGES_MAX {
             return false;
@@ -54,12 +56,12 @@ impl Mailbox {
         true
     }
 
-    /// Raft messages that wait.
+    /// Returns the number of queued raft messages.
     pub fn messages_waiting(&self) -> usize {
         self.messages
     }
 
-    /// How far apply has come.
+    /// Records apply's progress, replacing any earlier value.
     pub fn applied(&mut self, index: u64, founded: bool) {
         self.applied = Some((index, founded));
     }
@@ -76,14 +78,14 @@ impl Mailbox {
         self.stop = true;
     }
 
-    /// Nothing is taken in any more; returns what still waits.
+    /// Closes the mailbox and returns the events still queued.
     pub fn close(&mut self) -> Vec<Event> {
         self.closed = true;
         std::mem::take(&mut self.events)
     }
 
-    /// Is there something that a turn is to begin for? How far apply has come counts only if it is `wanted`; otherwise the
-    /// next turn is early enough.
+    /// Returns true if there is input that should start a turn. Apply progress counts only if `wanted`;
+    /// otherwise it can wait for the next turn.
     pub fn waits(&self, wanted: bool) -> bool {
         !self.events.is_empty()
             || self.pins.is_some()
@@ -92,7 +94,7 @@ impl Mailbox {
             || wanted && self.applied.is_some()
     }
 
-    /// Takes everything. `spare` becomes the next buffer.
+    /// Takes all queued input. `spare` becomes the new event buffer.
     pub fn take(&mut self, spare: Vec<Event>) -> Taken {
         self.messages = 0;
         let mut events = std::mem::replace(&mut self.events, spare);

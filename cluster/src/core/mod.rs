@@ -1,14 +1,17 @@
-//! Pure state machines of the cluster: no I/O, no clock, no threads, no randomness but the seed's.
+//! The cluster's pure state machines. They use no I/O, clocks or threads, and only seeded randomness.
 //!
-//! - [`driver`] raft-rs behind `on(events, now) → effects`, with [`proposals`], [`reads`] and [`transfer`]
-//! - [`change`] changing the members · [`snapshots`] copies for members that lack entries cut from the log ·
-//!   [`retention`] how much of the log is kept
-//! - [`check`] what an inbound raft message must satisfy before it is stepped
-//! - [`log_view`] the log as raft-rs wants to see it
-//! - [`table`] who waits for which index
-//! - [`turn`] the raft thread's turns, from what waits ([`mailbox`]) to the last effect, for production and simulator
-//! - [`open`] from stores to a driver · [`steps`] what is done with stores, in the order production and simulator share
-//! - [`clock`] what a leader may stamp · [`agreement`] comparing hashes · [`pins`] who may shake hands
+//! - [`driver`]: wraps raft-rs as `on(events, now) → effects`, using [`proposals`], [`reads`] and
+//!   [`transfer`].
+//! - [`change`]: membership changes.
+//! - [`snapshots`]: snapshots for members that lack truncated entries. [`retention`]: log truncation.
+//! - [`check`]: validation of inbound raft messages.
+//! - [`log_view`]: the raft-rs `Storage` adapter for the log.
+//! - [`table`]: proposals and reads that wait for an index.
+//! - [`turn`]: one turn of the raft thread, from its [`mailbox`] to the last effect, shared by production and
+//!   the simulator.
+//! - [`open`]: builds a driver from the stores. [`steps`]: storage operations shared by production and the
+//!   simulator.
+//! - [`clock`]: the leader's timestamps. [`agreement`]: hash comparison. [`pins`]: peer admission.
 
 pub mod agreement;
 pub mod change;

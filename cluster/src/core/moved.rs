@@ -1,8 +1,9 @@
-//! New addresses that a stopped node was given, because without a leader no change of members could say them.
+//! New member addresses given to a stopped node. They are needed when the members cannot reach each other,
+//! since a membership change requires a leader.
 //!
-//! They count until a leader has moved members later than they were given. The next leader that knows of them does: see
-//! [`Driver::on`](super::driver::Driver::on) and `change`. Until then, and if a node was not told, a node is tried at every
-//! address that is known for it; its certificate and its hello say whether it is the one.
+//! The addresses apply until a leader commits a later address change. The next leader that knows them does
+//! so; see [`Driver::on`](super::driver::Driver::on) and `change`. Until then, and on nodes that were not
+//! given them, a peer is dialled at every known address. Its certificate and handshake confirm its identity.
 
 use crate::api::NodeId;
 use okno_storage::members::{Members as MemberTable, Place};
@@ -10,13 +11,13 @@ use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Moved {
-    /// The end of the node's log when it was told.
+    /// The end of the node's log when it was given the addresses.
     pub since: Place,
     pub addresses: BTreeMap<NodeId, String>,
 }
 
 impl Moved {
-    /// What the table of members does not say yet.
+    /// Returns the addresses that the member table does not reflect yet.
     pub fn open(&self, table: &MemberTable) -> BTreeMap<NodeId, String> {
         if table.moved_at > self.since {
             return BTreeMap::new();
