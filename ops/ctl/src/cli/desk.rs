@@ -1,4 +1,5 @@
-//! Requests to authorities by kinds of data (`oknoctl ask`, `docs/administrator/requests.md`).
+//! `oknoctl ask`: sends interagency requests to authorities and reads their answers. Each request is of a
+//! data kind that an installed module defines; see `docs/administrator/requests.md`.
 
 use super::{
     Failure, Session, bodies, cases,
@@ -12,67 +13,68 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub enum AskCommand {
-    /// The kinds of data that modules have brought, with their fields
+    /// List the data kinds of the installed modules, with their fields
     Kinds,
-    /// What a case needs and what else it can ask, with what it fills in
+    /// List the requests that a case needs or can make, with their prefilled fields
     Propose {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// Send requests; fields that are not named are filled in from the case
+    /// Send requests; omitted fields are filled in from the case
     Send {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// Each kind with its fields behind it, e.g. gmp.charges-by-uin uin=18810000000000000001 fns.egrul
+        /// Data kinds, each followed by its fields, e.g. gmp.charges-by-uin uin=18810000000000000001
+        /// fns.egrul
         #[arg(value_name = "KIND|FIELD=VALUE", required_unless_present = "needed")]
         words: Vec<String>,
-        /// All that are needed, filled in and not asked yet
+        /// Send every needed request that is fully prefilled and not sent yet
         #[arg(long, conflicts_with_all = ["words", "dry_run"])]
         needed: bool,
-        /// Whom they are about: the place among the case's applicants, from 1
+        /// Position of the applicant that the requests are about, starting at 1
         #[arg(long, default_value_t = 0, hide_default_value = true, conflicts_with = "needed")]
         applicant: u32,
-        /// Each leaves when the one before is answered
+        /// Send each request only after the previous one is answered
         #[arg(long)]
         in_order: bool,
-        /// Check the fields and send nothing
+        /// Validate the fields without sending anything
         #[arg(long)]
         dry_run: bool,
     },
-    /// Send an earlier request again, or ask for the next page of its answer
+    /// Resend an earlier request, or request the next page of its answer
     Again {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
         number: u32,
-        /// Its next page
+        /// Request the next page of the answer
         #[arg(long)]
         next_page: bool,
     },
-    /// How the requests of a case stand
+    /// List a case's requests with their status
     List {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// A request with its answer; the reading is recorded
+    /// Show a request and its answer; the read is logged
     Show {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
         number: u32,
-        /// The number is that of a letter that came unasked
+        /// The number refers to an unsolicited inbound message instead of a request
         #[arg(long)]
         letter: bool,
-        /// Save one of its messages or attachments, by its number in the list
+        /// Save the message or attachment with this number in the list of files
         #[arg(long, value_name = "N", requires = "out")]
         file: Option<usize>,
-        /// Into this new file
+        /// New file to save it to
         #[arg(long, value_name = "FILE", requires = "file")]
         out: Option<PathBuf>,
     },
-    /// Make the payment document for a charge in an answer, and keep it with the case
+    /// Print the payment document for a charge in an answer, and store it with the case
     Payment {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// Of the request whose answer has the charge
+        /// Number of the request whose answer contains the charge
         number: u32,
         uin: String,
         #[command(flatten)]
@@ -205,7 +207,7 @@ async fn ask(
     Ok(())
 }
 
-/// What authorities say must not steer a terminal.
+/// Replaces control characters with spaces, so that text from an authority cannot manipulate the terminal.
 fn plain(text: &str) -> String {
     text.replace(char::is_control, " ")
 }

@@ -1,4 +1,4 @@
-//! `oknoctl directory …`
+//! `oknoctl directory …`: edits and displays offices, service windows and staff.
 
 use super::{
     Failure, Session,
@@ -15,48 +15,49 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum DirectoryCommand {
-    /// Offices
+    /// Manage offices
     #[command(subcommand)]
     Office(OfficeCommand),
-    /// Windows of an office
+    /// Manage the service windows of an office
     #[command(subcommand)]
     Window(WindowCommand),
-    /// People who work with the system
+    /// Manage the people who work with the system
     #[command(subcommand)]
     Person(PersonCommand),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum OfficeCommand {
-    /// Add an office, or change what is named of one
+    /// Add an office, or update the given fields of an existing one
     Put(OfficeArgs),
     /// Show an office with its windows, or list all offices
     Show { code: Option<String> },
-    /// Remove an office that no window or person names
+    /// Remove an office that no window or person refers to
     Remove { code: String },
 }
 
 #[derive(Debug, Args)]
 pub struct OfficeArgs {
     code: String,
-    /// Needed for a new office
+    /// Name of the office; required for a new office
     #[arg(long)]
     name: Option<String>,
     #[arg(long)]
     address: Option<String>,
-    /// Code of the region whose holidays count with the country's
+    /// Code of the region whose holidays apply in addition to the federal ones
     #[arg(long)]
     region: Option<String>,
-    /// IANA name such as Asia/Novokuznetsk, or МСК+4; the offset to UTC follows from it. Moscow's for a new office without either
+    /// IANA time zone such as Asia/Novokuznetsk, or МСК+4; determines the UTC offset. A new office with
+    /// neither a zone nor an offset gets Moscow time
     #[arg(long)]
     time_zone: Option<String>,
-    /// Minutes ahead of UTC, where no zone says them
+    /// Offset from UTC in minutes, if no time zone is given
     #[arg(long, allow_negative_numbers = true)]
     utc_offset: Option<i32>,
-    /// Ids of the kiosks that give out tickets here; "" for none
+    /// Ids of the office's ticket kiosks; "" for none
     #[arg(long, value_delimiter = ',')]
     kiosks: Option<Vec<String>>,
-    /// Categories of citizens called first here; "" for none
+    /// Categories of citizens who are called with priority; "" for none
     #[arg(long, value_delimiter = ',')]
     priority_categories: Option<Vec<String>>,
     #[command(flatten)]
@@ -64,7 +65,7 @@ pub struct OfficeArgs {
 }
 
 impl OfficeArgs {
-    /// The office with what was named. `before`: as it is.
+    /// Applies the given options to the office's current entry `before`, or to a new entry if that is `None`.
     fn over(&self, before: Option<Office>) -> Result<Office, Failure> {
         let is_new = before.is_none();
         if is_new && self.name.is_none() {
@@ -80,12 +81,12 @@ impl OfficeArgs {
                 place.clone_from(given);
             }
         }
-        // Of zone and offset one follows from the other, so neither may stay behind.
+        // The zone and the offset depend on each other, so setting either one resets the other.
         if self.time_zone.is_some() || self.utc_offset.is_some() {
             office.time_zone = self.time_zone.clone().unwrap_or_default();
             office.utc_offset_minutes = self.utc_offset.unwrap_or_default();
         } else if is_new {
-            // Both, because a node of version 0.1.0 works none of them out.
+            // Set both, because a node of version 0.1.0 derives neither from the other.
             (office.time_zone, office.utc_offset_minutes) = ("Europe/Moscow".to_owned(), 180);
         }
         office.kiosks = edit::list(self.kiosks.clone(), office.kiosks);
@@ -96,7 +97,7 @@ impl OfficeArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum WindowCommand {
-    /// Add a window, or change what is named of one
+    /// Add a window, or update the given fields of an existing one
     Put(WindowArgs),
     /// List the windows of an office
     Show { office: String },
@@ -108,10 +109,11 @@ pub enum WindowCommand {
 pub struct WindowArgs {
     office: String,
     number: String,
-    /// Letters of the ticket groups it serves; "" for all, as a new window does
+    /// Prefix letters of the ticket groups that the window serves; "" for all, which is the default for a new
+    /// window
     #[arg(long, value_delimiter = ',')]
     groups: Option<Vec<String>>,
-    /// Id of the workstation that stands there; "" for none
+    /// Id of the workstation installed at the window; "" for none
     #[arg(long)]
     stands: Option<String>,
     #[command(flatten)]
@@ -122,10 +124,10 @@ pub struct WindowArgs {
 pub struct PersonArgs {
     /// The id in the person's certificate
     pub id: String,
-    /// Needed for a new person
+    /// The person's name; required for a new person
     #[arg(long)]
     pub name: Option<String>,
-    /// officer, head, administrator or auditor; a new person is an officer
+    /// Role: officer, head, administrator or auditor; defaults to officer for a new person
     #[arg(long)]
     pub role: Option<String>,
     /// Codes of the offices the person works in; "" for none
@@ -135,7 +137,7 @@ pub struct PersonArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum PersonCommand {
-    /// Add a person, or change what is named of one
+    /// Add a person, or update the given fields of an existing one
     Put {
         #[command(flatten)]
         person: PersonArgs,
@@ -145,7 +147,7 @@ pub enum PersonCommand {
     /// Show a person, or list people
     Show {
         id: Option<String>,
-        /// Only people of this office
+        /// List only the people of this office
         #[arg(long, default_value = "", conflicts_with = "id")]
         office: String,
     },
@@ -281,7 +283,7 @@ async fn person(session: &Session, command: PersonCommand) -> Result<(), Failure
     Ok(())
 }
 
-/// Adds a person, or changes what is named of one.
+/// Adds a person to the directory, or updates the given fields of an existing entry.
 pub async fn put_person(
     session: &Session,
     args: &PersonArgs,

@@ -1,28 +1,33 @@
-//! Changing a part of an entry that the cluster replaces as a whole: what is not named stays. Nobody's change is lost: the entry is
-//! put with the version at which it was read, and read again if somebody else was quicker.
+//! Read-modify-write for directory entries, which the cluster can only replace as a whole.
+//!
+//! Fields that the command does not mention keep their values. Concurrent changes are never lost: the entry
+//! is written with the version at which it was read, and the edit is retried if someone else changed it
+//! first.
 
 use super::{Failure, Session};
 use clap::Args;
 use okno_client::{Call, v1::RequestMeta};
 
-/// How often somebody else may be quicker.
+/// The maximum number of attempts when concurrent changes conflict with an edit.
 const TRIES: usize = 8;
 
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct SeenArgs {
-    /// Refuse if the entry has changed since this version of the directory, which `show -o json` tells
+    /// Refuse the change if the entry was modified after this directory version, as printed by `show -o json`
     #[arg(long, value_name = "VERSION")]
     pub seen_version: Option<u64>,
 }
 
-/// Reads an entry and puts it. `put` gets the identity of the call for the version that it has read.
+/// Runs the read-modify-write closure `put`, retrying it on `ENTRY_CHANGED`. `put` receives a function that
+/// builds the request metadata from the directory version it read.
 pub async fn edit<T>(
     session: &Session,
     seen: SeenArgs,
     put: impl AsyncFn(&dyn Fn(u64) -> Option<RequestMeta>) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     let meta = |read: u64| session.meta_seen(seen.seen_version.unwrap_or(read));
-    // Whoever names a version wants to know; and a call that is repeated must stay the same.
+    // Do not retry if the user gave a version, since they want to see the conflict, or a request id, since a
+    // repeated request must not change.
     let tries = if seen.seen_version.is_some() || session.repeats() { 1 } else { TRIES };
     for _ in 1..tries {
         match put(&meta).await {
@@ -33,7 +38,8 @@ pub async fn edit<T>(
     put(&meta).await
 }
 
-/// An entry that may be missing. `Err`: it is, and at which version of the directory.
+/// Reads an entry that may not exist. The inner `Err` means that it is missing, and holds the directory
+/// version at which it was.
 pub async fn find<C: Call>(session: &Session, read: C) -> Result<Result<C::Response, u64>, Failure> {
     match session.call(read).await {
         Ok(found) => Ok(Ok(found)),
@@ -45,7 +51,8 @@ pub async fn find<C: Call>(session: &Session, read: C) -> Result<Result<C::Respo
     }
 }
 
-/// A list that was typed with commas; an empty one clears.
+/// Returns the trimmed, non-empty items of a list option, or `before` if the option was not given. An empty
+/// value clears the list.
 pub fn list(items: Option<Vec<String>>, before: Vec<String>) -> Vec<String> {
     let trimmed = |items: Vec<String>| {
         items.iter().map(|item| item.trim().to_owned()).filter(|item| !item.is_empty()).collect()

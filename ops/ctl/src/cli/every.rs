@@ -1,17 +1,17 @@
-//! One question to every endpoint: for commands whose answer is the sum of what single nodes say.
+//! Sends one request to every endpoint, for commands that combine the responses of individual nodes.
 
 use super::Session;
 use futures::future::join_all;
 use okno_client::{Call, CallError, CallOptions};
 
-/// What one endpoint said.
+/// One endpoint's response or error.
 pub struct Said<R> {
     pub index: usize,
     pub endpoint: String,
     pub answer: Result<R, CallError>,
 }
 
-/// Asks every endpoint, or that of `--node`, once.
+/// Sends the request concurrently to every endpoint, or only to that of `--node`, without retries.
 pub async fn ask<C: Call>(session: &Session, request: C) -> Vec<Said<C::Response>> {
     let endpoints: Vec<String> = session.client.endpoints().map(str::to_owned).collect();
     let wanted: Vec<usize> = match session.endpoint() {

@@ -1,4 +1,5 @@
-//! What a case asks of channels, and what it got (`oknoctl case ask` and its neighbours).
+//! The `oknoctl case` subcommands for integration channels: they send a case's outbound requests and show the
+//! messages it exchanged.
 
 use super::{
     Failure, Session, bodies, cases,
@@ -14,34 +15,34 @@ use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub enum ExchangeCommand {
-    /// Ask channels what the process of the case's service defines under a code
+    /// Send the outbound request that the process of the case's service defines under a code
     Ask {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
         code: String,
-        /// A body for each request, in their order: subject and file, e.g. "Сведения о браке=request.xml"
+        /// Subject and body file of each message, in the defined order, e.g. "Сведения о браке=request.xml"
         #[arg(long = "body", value_name = "SUBJECT=FILE", required = true)]
         bodies: Vec<String>,
     },
-    /// Stop waiting for an ask
+    /// Stop waiting for an outbound request
     GiveUp {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// Number of the ask, as exchanges shows it
+        /// Number of the outbound request, as listed by exchanges
         ask: u32,
     },
-    /// Asks, requests and letters of a case
+    /// List a case's outbound requests, their messages, and its inbound messages
     Exchanges {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// A message as it was sent or received; the reading is recorded
+    /// Show a message body exactly as it was sent or received; the read is logged
     Message {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// As exchanges shows it
+        /// Name of the body, as listed by exchanges
         body: String,
-        /// Write the bytes as they are into this new file
+        /// Write the raw bytes to this new file
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },
@@ -89,12 +90,12 @@ fn body_of(text: &str) -> Result<AskBody, Failure> {
     Ok(AskBody { subject: subject.to_owned(), key: String::new(), body: Bytes::from(body) })
 }
 
-/// How a body is named on the command line.
+/// Returns the name of a body on the command line: `<holder>#<number>`.
 fn name(body: &BodyReference) -> String {
     format!("{}#{}", body.holder, body.number)
 }
 
-/// A body that the case does not list: the cluster says so.
+/// Builds a reference for a name that the case does not list, so that the error comes from the cluster.
 fn unlisted(name: &str) -> BodyReference {
     let (holder, number) = name.split_once('#').unwrap_or((name, ""));
     let number = number.parse().unwrap_or_default();

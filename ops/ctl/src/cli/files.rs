@@ -1,4 +1,4 @@
-//! `oknoctl file`: files to and from the cluster, and how each node's copies stand.
+//! `oknoctl file`: uploads and downloads files, and reports the status of each node's replicas.
 
 use super::{
     Failure, Session,
@@ -16,42 +16,43 @@ use std::{
 
 #[derive(Debug, Subcommand)]
 pub enum FileCommand {
-    /// Upload a file; given again, an upload that broke off goes on
+    /// Upload a file; repeating the command resumes an interrupted upload
     Put {
         file: PathBuf,
-        /// Whose officers may read it; portals and connectors name none
+        /// Office whose officers may read the file; portals and connectors omit it
         #[arg(long, default_value = "")]
         office: String,
     },
-    /// Download a file into a new one, and check it against its id
+    /// Download a file to a new path and verify it against its id
     Get {
-        /// Its SHA-256
+        /// Id of the file (its SHA-256)
         id: String,
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Draw a page of a scan into a new JPEG file
+    /// Render a page of a scan to a new JPEG file
     Picture {
-        /// Its SHA-256
+        /// Id of the file (its SHA-256)
         id: String,
-        /// From 1
+        /// Page number, starting at 1
         #[arg(long, default_value_t = 1)]
         page: u32,
-        /// Degrees clockwise: 0, 90, 180 or 270
+        /// Clockwise rotation in degrees: 0, 90, 180 or 270
         #[arg(long, default_value_t = 0)]
         turn: u32,
-        /// 240 pixels along the longer side instead of 1,754
+        /// Make the longer side 240 pixels instead of 1,754
         #[arg(long)]
         small: bool,
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// What a file is, and how long it is kept
+    /// Show a file's type and size, and how long it is retained
     Show {
-        /// Its SHA-256
+        /// Id of the file (its SHA-256)
         id: String,
     },
-    /// What each node lacks; exit code 1 when one keeps no files or a file is lost
+    /// Show how many files each node is missing; exit code 1 if a node's file store is unavailable or a file
+    /// is lost
     Status,
 }
 
@@ -59,7 +60,7 @@ pub fn of_path(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
 }
 
-/// Uploads a file under its own name.
+/// Uploads the file at `path`, using its file name as the upload's name.
 pub async fn upload(session: &Session, office: &str, path: &Path) -> Result<v1::FileRef, Failure> {
     let (mut file, mut hash) = (File::open(path).map_err(of_path(path))?, Sha256::new());
     if !file.metadata().map_err(of_path(path))?.is_file() {
@@ -90,7 +91,7 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
             let request = v1::GetFileContentRequest { id, read: session.read(), ..Default::default() };
             let content = session.client.file_content(request).await?;
             let file = content.file().clone();
-            // For its owner only: there are people in it.
+            // Make the file readable by its owner only, because it contains personal data.
             let to = OpenOptions::new()
                 .write(true)
                 .create_new(true)

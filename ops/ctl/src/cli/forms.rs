@@ -1,4 +1,4 @@
-//! `oknoctl form`: templates of printed forms, and what was printed for a case.
+//! `oknoctl form`: manages the templates of printed forms, and prints forms for a case.
 
 use super::{
     Failure, Session, cases, files,
@@ -13,26 +13,26 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Of a template's file: the longest one, in UTF-16.
+/// The maximum size of a template file. It fits the longest allowed template encoded in UTF-16.
 const TEMPLATE_BYTES_MAX: u64 = 128 * 1024;
 
 #[derive(Debug, Args)]
 pub struct Which {
-    /// Its code, as `form list` shows it
+    /// Code of the form, as listed by `form list`
     form: String,
-    /// For the application: the service whose own template it is
+    /// For the application form: the service that the template is specific to
     #[arg(long, default_value = "", hide_default_value = true)]
     service: String,
 }
 
 #[derive(Debug, Args)]
 pub struct Out {
-    /// Write it into this new file, not to the terminal
+    /// Write the output to this new file instead of the terminal
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
 
-/// What a paper copy is made of.
+/// The electronic original of a paper copy.
 #[derive(Debug, Args)]
 pub struct Original {
     /// For a paper copy: the number of a document with a scan
@@ -41,65 +41,65 @@ pub struct Original {
     /// For a paper copy: the number of a request that a channel answered
     #[arg(long, group = "of")]
     answer: Option<u32>,
-    /// For a paper copy: the number of a letter that a channel brought
+    /// For a paper copy: the number of an inbound message from a channel
     #[arg(long, group = "of")]
     letter: Option<u32>,
-    /// It is an extract from an authority's information system
+    /// The original is an extract from an authority's information system
     #[arg(long, requires = "of")]
     extract: bool,
-    /// Whose certificate it was signed with
+    /// Holder of the certificate that signed the original
     #[arg(long, requires = "of")]
     signer: Option<String>,
-    /// That certificate's serial number
+    /// Serial number of the signing certificate
     #[arg(long, requires = "of")]
     serial: Option<String>,
-    /// From when to when that certificate is valid
+    /// Validity period of the signing certificate
     #[arg(long, requires = "of")]
     valid: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum FormCommand {
-    /// The forms, and the versions in force
+    /// List the forms and their current versions
     List,
-    /// The versions of a template
+    /// List the versions of a template
     Versions(Which),
-    /// The text of a template
+    /// Show the text of a template
     Show {
         #[command(flatten)]
         which: Which,
-        /// Not the one in force; 0 is the shipped one
+        /// Version to show instead of the current one; 0 is the built-in template
         #[arg(long = "number", value_name = "VERSION")]
         number: Option<u32>,
         #[command(flatten)]
         out: Out,
     },
-    /// Fill a template with a made-up example; nothing changes
+    /// Render a template file with sample data, without storing it
     Preview {
-        /// Its code, as `form list` shows it
+        /// Code of the form, as listed by `form list`
         form: String,
         file: PathBuf,
         #[command(flatten)]
         out: Out,
     },
-    /// Put a new version of a template in force
+    /// Store a new version of a template, effective immediately
     Put {
         #[command(flatten)]
         which: Which,
         file: PathBuf,
-        /// What has changed
+        /// Description of the change
         #[arg(long, default_value = "", hide_default_value = true)]
         note: String,
     },
-    /// Go back to the shipped template; the versions stay readable
+    /// Revert to the built-in template; earlier versions remain readable
     Reset(Which),
-    /// Fill a form with a case, and keep it there
+    /// Render a form for a case and store the sheet with the case
     Print {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// receipt, issue, application, consent, paper-copy or refusal
+        /// Form to print: receipt, issue, application, consent, paper-copy or refusal
         form: String,
-        /// Printed on it
+        /// Note to print on the sheet
         #[arg(long, default_value = "", hide_default_value = true)]
         note: String,
         #[command(flatten)]
@@ -107,31 +107,32 @@ pub enum FormCommand {
         #[command(flatten)]
         out: Out,
     },
-    /// What was printed for a case
+    /// List the sheets printed for a case
     Prints {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// A sheet that was printed, byte for byte; the reading is recorded
+    /// Show a stored sheet exactly as it was printed; the read is logged
     Again {
-        /// The id of its file, as `form prints` shows it
+        /// Id of the sheet's file, as listed by `form prints`
         file: String,
         #[command(flatten)]
         out: Out,
     },
-    /// Put the scan of the signed paper beside what was printed
+    /// Attach the scan of the signed paper to a printed sheet
     Signed {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// The print's number, as `form prints` shows it
+        /// Number of the print, as listed by `form prints`
         print: u32,
-        /// PDF, JPEG, PNG or TIFF
+        /// Scan of the signed sheet: PDF, JPEG, PNG or TIFF
         file: PathBuf,
     },
 }
 
 impl FormCommand {
-    /// It is an officer's, not an administrator's.
+    /// Returns true if the command works on a case, so that it needs an officer's identity instead of an
+    /// administrator's.
     pub fn is_of_case(&self) -> bool {
         matches!(self, Self::Print { .. } | Self::Prints { .. } | Self::Again { .. } | Self::Signed { .. })
     }
@@ -222,14 +223,14 @@ impl Out {
         text: fn(&mut M) -> &mut String,
     ) -> Result<(), Failure> {
         let Some(path) = self.out else {
-            // Control characters steer a terminal.
+            // Strip control characters, which could manipulate the terminal.
             let shown =
                 text(&mut response).replace(|sign: char| sign.is_control() && !"\n\t".contains(sign), "");
             output::print(session.format, &response, |_| shown.trim_end().to_owned());
             return Ok(());
         };
         let text = std::mem::take(text(&mut response));
-        // For its owner only: there may be people in it.
+        // Make the file readable by its owner only, because it may contain personal data.
         let file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
         file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|error| unusable(&path, &error))?;
         output::print(session.format, &response, |_| format!("{}: {} bytes", path.display(), text.len()));
@@ -241,7 +242,7 @@ fn unusable(path: &Path, why: &dyn std::fmt::Display) -> Failure {
     Failure::Usage(format!("{}: {why}", path.display()))
 }
 
-/// The bytes of a template as they are: the node tells their encoding, for every client alike.
+/// Reads a template's raw bytes. The node detects the encoding, so that all clients behave the same.
 fn saved(path: &Path) -> Result<bytes::Bytes, Failure> {
     let mut bytes = Vec::new();
     let read =

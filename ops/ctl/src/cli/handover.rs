@@ -1,4 +1,5 @@
-//! Transfer registers and sets (`oknoctl transfer`), and the office's inbox (`oknoctl inbox`).
+//! `oknoctl transfer`, for transfer registers and the document sets sent to authorities, and `oknoctl inbox`,
+//! for an office's electronic applications.
 
 use super::{
     Failure, Session, cases,
@@ -12,51 +13,51 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum TransferCommand {
-    /// Cases that can go on a register, with what their sets lack
+    /// List the cases that can be added to a register, with any documents missing from their sets
     Ready {
         #[arg(long)]
         office: String,
-        /// Code of an authority; without it, for any
+        /// Code of an authority; defaults to all
         #[arg(long, default_value = "")]
         authority: String,
-        /// Results that nobody came for
+        /// List unclaimed results instead
         #[arg(long)]
         unclaimed: bool,
     },
-    /// Begin a register for an authority
+    /// Open a register for an authority
     Open {
         authority: String,
         #[arg(long)]
         office: String,
-        /// A register of results that nobody came for
+        /// Open a register for returning unclaimed results
         #[arg(long)]
         unclaimed: bool,
     },
-    /// Put a case on a register
+    /// Add a case to a register
     Add {
-        /// OFFICE:NUMBER, as list shows it
+        /// Id of the register (OFFICE:NUMBER), as shown by list
         transfer: String,
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// Why it goes though its set is incomplete
+        /// Reason for sending the case although its document set is incomplete
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Take a case off a register that is still open
+    /// Remove a case from a register that is still open
     Remove { transfer: String, case: String },
-    /// Print a register; the sheet is a file that is kept with it
+    /// Print a register and store the sheet with it as a file
     Print { transfer: String },
-    /// Both sides have signed the printed register
+    /// Record that both parties have signed the printed register
     HandOver {
         transfer: String,
-        /// Who signed for the office
+        /// Name of the person who signed for the office
         #[arg(long, value_name = "NAME")]
         given_by: String,
-        /// Who signed for the authority
+        /// Name of the person who signed for the authority
         #[arg(long, value_name = "NAME")]
         taken_by: String,
     },
-    /// Keep the scan of the signed sheet with a register
+    /// Attach the scan of the signed sheet to a register
     Attach {
         transfer: String,
         /// Id of an uploaded file
@@ -64,46 +65,46 @@ pub enum TransferCommand {
         #[arg(long, default_value = "")]
         name: String,
     },
-    /// A result has come back for a case, or a refusal
+    /// Record that a result or a refusal has come back for a case
     CheckOff {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// Without it: the register that the case went on
+        /// Id of the register; defaults to the one on which the case was sent
         #[arg(long, default_value = "")]
         transfer: String,
-        /// The authority refuses, for this reason
+        /// Record a refusal, with the authority's reason
         #[arg(long, value_name = "REASON")]
         refusal: Option<String>,
         /// Number and date of the result or the refusal
         #[arg(long, default_value = "")]
         reference: String,
-        /// Make the case ready for issue at once
+        /// Also mark the case as ready for issue
         #[arg(long)]
         ready: bool,
     },
-    /// Give up a register that was not handed over
+    /// Cancel a register that has not been handed over
     Cancel { transfer: String },
-    /// A register with its cases, and what is still out
+    /// Show a register with its cases, and which of them are still with the authority
     Show { transfer: String },
-    /// Registers of an office, the newest first
+    /// List an office's registers, newest first
     List {
         #[arg(long)]
         office: String,
-        /// Only those that are open or have something out
+        /// List only registers that are open or still have cases with the authority
         #[arg(long)]
         unfinished: bool,
         #[arg(long, default_value_t = 100)]
         limit: u32,
     },
-    /// What of a case goes to the authority, and what is lacking
+    /// Show the documents of a case that go to the authority, and any that are missing
     Set { case: String },
-    /// Send the set of a case through a channel
+    /// Send a case's document set through an integration channel
     Send {
         case: String,
-        /// Code of the ask; without it, the service's first for sets
+        /// Code of the outbound request; defaults to the service's first one for document sets
         #[arg(long, default_value = "")]
         ask: String,
-        /// Why it goes though it is incomplete
+        /// Reason for sending the set although it is incomplete
         #[arg(long, default_value = "")]
         reason: String,
     },
@@ -111,21 +112,21 @@ pub enum TransferCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum InboxCommand {
-    /// Applications that wait for an officer; they are accepted as any draft
+    /// List the applications waiting for an officer; accept them like any other draft
     List {
         #[arg(long)]
         office: String,
     },
-    /// Ask the applicant for papers
+    /// Request documents from the applicant
     Ask {
         case: String,
-        /// As the applicant will read it
+        /// The documents requested, as the applicant will read it
         what: String,
-        /// The last day
+        /// Last day for submitting the documents
         #[arg(long, value_name = "DATE")]
         until: String,
     },
-    /// Refuse an application; it is closed
+    /// Refuse an application and close it
     Refuse { case: String, reason: String },
 }
 
@@ -135,7 +136,7 @@ const fn purpose(unclaimed: bool) -> i32 {
 
 pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(), Failure> {
     let (format, meta, read) = (session.format, session.meta(), session.read());
-    // Every command is answered with the register as it stands then.
+    // Every command responds with the register's resulting state, so one macro calls and prints.
     macro_rules! told {
         ($request:expr) => {
             output::print(format, &session.call($request).await?, |r| shown(r.transfer.as_ref()))

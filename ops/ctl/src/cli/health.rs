@@ -1,4 +1,5 @@
-//! `oknoctl health`: the named checks of every endpoint, and an exit code for scripts.
+//! `oknoctl health`: prints the health checks of every endpoint, and reports the result in the exit code for
+//! scripts.
 
 use super::{
     Failure, Session, every,

@@ -1,4 +1,5 @@
-//! `oknoctl journal`: what the cluster did by itself or was told to do, from the replicated journal.
+//! `oknoctl journal`: lists the cluster's own events from the replicated journal, both automatic ones and
+//! those caused by operators.
 
 use super::{
     Failure, Session,
@@ -7,12 +8,12 @@ use super::{
 use clap::Args;
 use okno_client::v1::ListSystemEventsRequest;
 
-/// Events of one page; the server gives no more.
+/// The number of events per page, which is the server's maximum.
 const PAGE: u32 = 200;
 
 #[derive(Debug, Args)]
 pub struct JournalArgs {
-    /// How many events, from the newest back
+    /// Number of most recent events to show
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     last: u32,
 }

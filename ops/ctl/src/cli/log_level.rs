@@ -1,4 +1,4 @@
-//! `oknoctl log-level`: what nodes log, changed while they run.
+//! `oknoctl log-level`: shows and changes the log filters of running nodes.
 
 use super::{
     Failure, Session, every,
@@ -11,17 +11,17 @@ use std::time::Duration;
 
 #[derive(Debug, Subcommand)]
 pub enum LogLevelCommand {
-    /// What every node logs now
+    /// Show the current log filter of every node
     Get,
-    /// Change it on every node, or on that of --node
+    /// Set the log filter on every node, or only on the one given by --node
     Set {
         /// Directives such as info,okno_cluster=debug
         filter: String,
-        /// Return to the settings by itself after this long, e.g. 10m
+        /// Revert to the configured filter after this time, e.g. 10m
         #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
         lasts: Option<Duration>,
     },
-    /// Return to what the settings say
+    /// Restore the filter configured in the node's settings
     Reset,
 }
 

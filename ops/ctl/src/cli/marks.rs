@@ -1,4 +1,4 @@
-//! `oknoctl mark`: quality marks added up, and the region's rules for them.
+//! `oknoctl mark`: shows aggregated quality ratings, and manages the region's rating rules.
 
 use super::{
     Failure, Session,
@@ -10,34 +10,34 @@ use okno_client::v1::{
 };
 use std::path::PathBuf;
 
-/// What the cluster takes.
+/// The maximum size of a rules file that the cluster accepts.
 const FILE_MAX: u64 = 64 * 1024;
 const SHIPPED: &str = include_str!("../../../marks/rules.toml");
 
 #[derive(Debug, Subcommand)]
 pub enum MarkCommand {
-    /// Mean marks of a period by office and service, and how many have reached the monitoring
+    /// Show a period's mean ratings by office and service, and how many reached the monitoring system
     Summary {
-        /// Left out: all that the caller may see
+        /// Office to summarize; defaults to all offices that you may see
         #[arg(long)]
         office: Option<String>,
-        /// The first day
+        /// First day of the period
         #[arg(long)]
         from: String,
-        /// The last day; at most 366 in all
+        /// Last day of the period, which may span at most 366 days
         #[arg(long)]
         to: String,
     },
-    /// Put a file of rules in place of the one before: ids of the monitoring, the table for regional marks
+    /// Replace the rules file, which holds the monitoring system's ids and the mapping for regional ratings
     Load {
         file: PathBuf,
-        /// Only check it
+        /// Validate the file without loading it
         #[arg(long)]
         dry_run: bool,
     },
-    /// The file of rules that counts now
+    /// Show the rules file currently in effect
     Rules {
-        /// The one that comes with this program instead
+        /// Show the built-in rules file instead
         #[arg(long)]
         shipped: bool,
     },

@@ -1,4 +1,4 @@
-//! `oknoctl member`: who belongs to the cluster, and changing it one step at a time.
+//! `oknoctl member`: lists the cluster's members and changes the membership one step at a time.
 
 use super::{
     Failure, Session,
@@ -12,35 +12,38 @@ use okno_client::v1::{
 use okno_proto::address::Address;
 use std::time::{Duration, Instant};
 
-/// Between two looks at something that is about to change.
+/// The polling interval while waiting for a new member to catch up.
 const POLL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Subcommand)]
 pub enum MemberCommand {
     /// List the members as the called node sees them
     List,
-    /// Add a node made by `okno init --join`: it receives the log, and becomes a voter once it has caught up
+    /// Add a node created with `okno init --join`; it receives the log and becomes a voter once it has caught
+    /// up
     Add(AddArgs),
-    /// Make a learner a voter now
+    /// Promote a learner to voter now
     Promote(NodeArgs),
-    /// Take a member out, for ever: its id is not used again
+    /// Remove a member permanently; its id is never reused
     Remove(NodeArgs),
-    /// Say at which address the others reach a member from now on. Without a leader: `okno move` on every node
+    /// Change the address at which the other members reach a member. If there is no leader, run `okno move`
+    /// on every node instead
     Move(AddArgs),
-    /// Put a new node in the place of a member: add it, wait until it votes, take the old one out; under the old one's
-    /// own address, whose machine lost its data, take the old one out first. Goes on where an interrupted one ended
+    /// Replace a member: add the new node, wait until it votes, then remove the old one. If the new node
+    /// reuses the old address (its host lost its data), the old member is removed first. Repeat the command
+    /// to resume after an interruption
     Replace(ReplaceArgs),
 }
 
 #[derive(Debug, Args)]
 pub struct AddArgs {
-    /// Its node id; that of a new member was never used before
+    /// Node id; a new member needs an id that has never been used
     #[arg(value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
     node_id: u64,
-    /// host:port the other members reach it at
+    /// Address at which the other members reach the node
     #[arg(long, value_name = "HOST:PORT", value_parser = Address::for_others)]
     address: Address,
-    /// Only say what it would lead to
+    /// Only show what would change
     #[arg(long)]
     dry_run: bool,
 }
@@ -49,26 +52,26 @@ pub struct AddArgs {
 pub struct NodeArgs {
     #[arg(value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
     node_id: u64,
-    /// Only say what it would lead to
+    /// Only show what would change
     #[arg(long)]
     dry_run: bool,
 }
 
 #[derive(Debug, Args)]
 pub struct ReplaceArgs {
-    /// Member to be taken out
+    /// Id of the member to remove
     #[arg(value_name = "OLD", value_parser = clap::value_parser!(u64).range(1..))]
     old: u64,
-    /// Node id of the new one, never used before
+    /// Id of the new node, which must never have been used
     #[arg(long = "with", value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
     new: u64,
-    /// host:port the other members reach the new one at
+    /// Address at which the other members reach the new node
     #[arg(long, value_name = "HOST:PORT", value_parser = Address::for_others)]
     address: Address,
-    /// How long the new one may take to catch up, seconds
+    /// Time allowed for the new node to catch up, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 3_600)]
     within: u64,
-    /// Only say what the first step would lead to
+    /// Only show what the first step would change
     #[arg(long)]
     dry_run: bool,
 }
@@ -131,14 +134,15 @@ async fn remove(session: &Session, node_id: u64, dry_run: bool) -> Result<Member
     Ok(session.call(request).await?.change.unwrap_or_default())
 }
 
-/// Every step is one that succeeds when it is so already: the same command again goes on.
+/// Replaces a member. Every step is idempotent, so running the command again resumes it.
 async fn replace(session: &Session, args: ReplaceArgs) -> Result<(), Failure> {
     let ReplaceArgs { old, new, address, within, dry_run } = args;
     if old == new {
         return Err(Failure::Usage("a node id dies with its data: the new node needs another one".into()));
     }
     session.client.find_leader().await;
-    // A wiped machine under a new id: its address is free only once the old id is out.
+    // A wiped host rejoins under a new id at the same address, which is free only after the old id is
+    // removed.
     let in_place = list(session)
         .await?
         .members
@@ -169,7 +173,7 @@ async fn replace(session: &Session, args: ReplaceArgs) -> Result<(), Failure> {
                     member.match_index
                 )));
             }
-            // The node that was asked has not applied the change yet.
+            // The queried node has not applied the membership change yet.
             None if Instant::now() < give_up => {}
             None => return Err(Failure::Broken(format!("node {new} is not among the members"))),
         }

@@ -1,4 +1,5 @@
-//! `oknoctl notify`: word to applicants by e-mail and text message, and the region's rules for it.
+//! `oknoctl notify`: manages notices to applicants by e-mail, text message and telephone, and the region's
+//! notice rules.
 
 use super::{
     Failure, Session, cases,
@@ -11,45 +12,45 @@ use okno_client::v1::{
 };
 use std::path::PathBuf;
 
-/// What the cluster takes.
+/// The maximum size of a rules file that the cluster accepts.
 const FILE_MAX: u64 = 64 * 1024;
 const SHIPPED: &str = include_str!("../../../notices/rules.toml");
 
 #[derive(Debug, Subcommand)]
 pub enum NotifyCommand {
-    /// Keep where the applicant wants word of a case, in place of what was chosen before
+    /// Set how the applicant is notified about a case, replacing the previous choice
     #[command(group(ArgGroup::new("where").required(true).multiple(true)))]
     Choose {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
-        /// Mail to this address
+        /// Send e-mail to this address
         #[arg(long, group = "where")]
         email: Option<String>,
-        /// Text messages to this mobile number
+        /// Send text messages to this mobile number
         #[arg(long, group = "where")]
         phone: Option<String>,
-        /// Calls to this Russian number
+        /// Make voice calls to this Russian number
         #[arg(long, group = "where")]
         call: Option<String>,
-        /// Nowhere
+        /// Send no notices
         #[arg(long, group = "where", conflicts_with_all = ["email", "phone", "call"])]
         none: bool,
     },
-    /// The notices of a case, with their fates and what was sent; the reading is recorded
+    /// List a case's notices with their delivery status and text; the read is logged
     List {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// Put a file of rules in place of the one before: occasions, texts, channels, quiet hours
+    /// Replace the rules file, which defines the triggering events, texts, channels and quiet hours
     Load {
         file: PathBuf,
-        /// Only check it, and show every text filled for a made-up case
+        /// Validate the file without loading it, and show every text rendered for a sample case
         #[arg(long)]
         dry_run: bool,
     },
-    /// The file of rules that counts now
+    /// Show the rules file currently in effect
     Rules {
-        /// The one that comes with this program instead
+        /// Show the built-in rules file instead
         #[arg(long)]
         shipped: bool,
     },

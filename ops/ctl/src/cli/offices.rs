@@ -1,4 +1,5 @@
-//! `oknoctl office …`: offices' own machines, and the tasks that their work alone has left.
+//! `oknoctl office …`: manages office servers, and the tasks created when their offline work conflicts with
+//! the cluster.
 
 use super::{
     Failure, Format, Session,
@@ -8,40 +9,40 @@ use clap::Subcommand;
 use okno_client::v1;
 use std::fmt::Write;
 
-/// Characters of an invitation's code, and of each group in which it is shown.
+/// The length of an invitation code, and the size of the groups in which it is displayed.
 const CODE: (usize, usize) = (24, 4);
-/// Tasks that are asked for at a time.
+/// The number of tasks requested per page.
 const PAGE: u32 = 200;
 
 #[derive(Debug, Subcommand)]
 pub enum OfficeCommand {
-    /// Make the one-time code with which an office's machine joins; the machine that it had is given up
+    /// Generate the one-time code with which an office server joins; the office's previous server is retired
     Invite {
         office: String,
-        /// Case numbers that the machine is to have at hand, at most 50000 [default: 5000]
+        /// How many case numbers to reserve for the server's offline use, at most 50000 [default: 5000]
         #[arg(long)]
         reserve: Option<u32>,
-        /// The code of an invitation whose outcome was unknown, to repeat it with --request-id
+        /// Code of an earlier invitation whose outcome is unknown, to retry it with --request-id
         #[arg(long)]
         code: Option<String>,
     },
-    /// Fence an office's machine, which is stolen or broken; the cluster keeps the hall again
+    /// Fence a stolen or broken office server; the cluster takes over the office's queue again
     GiveUp { office: String },
-    /// Let a machine that was given up open its disk and tell its cases and bookings, for a week
+    /// Allow a retired office server to unlock its disk and sync its cases and bookings, for one week
     Admit {
         office: String,
-        /// As `office list` shows it
+        /// Generation of the server, as shown by `office list`
         generation: u64,
     },
-    /// Offices that have or had a machine
+    /// List the offices that have or had a server
     List { office: Option<String> },
-    /// What the cluster and an office that was alone decided differently
+    /// List the open conflicts between an office's offline work and the cluster
     Tasks { office: String },
-    /// Say that a task was dealt with
+    /// Mark a task as resolved
     CloseTask {
         office: String,
         number: u64,
-        /// What was done about it
+        /// Description of how the conflict was resolved
         #[arg(long)]
         note: String,
     },
@@ -127,7 +128,7 @@ fn machines(response: &v1::ListOfficeMachinesResponse) -> String {
     }
     let rows = response.offices.iter().flat_map(|office| {
         office.machines.iter().enumerate().map(move |(place, machine)| {
-            // What is the office's stands beside its newest machine.
+            // Show office-wide values only in the row of the newest server.
             let own = |text: String| if place == 0 { text } else { String::new() };
             [
                 own(office.office.clone()),
