@@ -1,4 +1,4 @@
-//! What a command prints: a table for people or the canonical JSON of the protobuf message for machines.
+//! Output formatting: human-readable tables, or the JSON form of the protobuf response for programs.
 
 use comfy_table::{Table, presets};
 use okno_client::{CallError, Class, retry::REQUEST_ID_EXPIRED};
@@ -9,7 +9,7 @@ use prost_types::Timestamp;
 use serde_json::{Value, json};
 use std::{io::Write as _, sync::OnceLock};
 
-/// The form of what is printed.
+/// The output format, selected with `--output`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Format {
     #[default]
@@ -24,7 +24,8 @@ fn pool() -> &'static DescriptorPool {
     })
 }
 
-/// A message as JSON: field names as in the contracts, defaults written out, 64-bit integers as numbers.
+/// Converts a message to JSON, with the field names of the contracts, default values included, and 64-bit
+/// integers as numbers.
 pub fn to_json<M: Message + Name>(message: &M) -> Value {
     let descriptor =
         pool().get_message_by_name(&M::full_name()).expect("every message of okno.v1 is in the descriptors");
@@ -39,7 +40,7 @@ pub fn to_json<M: Message + Name>(message: &M) -> Value {
         .expect("a message without google.protobuf.Any has a JSON form")
 }
 
-/// A message from its JSON form; the error says what and where.
+/// Parses a message from JSON. The error describes the problem and its position.
 pub fn from_json<M: Message + Name + Default>(text: &str) -> Result<M, String> {
     let descriptor =
         pool().get_message_by_name(&M::full_name()).expect("every message of okno.v1 is in the descriptors");
@@ -51,14 +52,15 @@ pub fn from_json<M: Message + Name + Default>(text: &str) -> Result<M, String> {
     M::decode(dynamic.encode_to_vec().as_slice()).map_err(|error| error.to_string())
 }
 
-/// Prints to standard output. A reader that has seen enough (`| head`) ends the command: what it asked for is done.
+/// Prints a line to standard output. If the write fails because the reader closed the pipe (`| head`), exits
+/// successfully.
 pub fn line(text: &str) {
     if writeln!(std::io::stdout(), "{text}").is_err() {
         std::process::exit(exit::DONE.into());
     }
 }
 
-/// Prints a response in the form asked for.
+/// Prints a response as JSON, or as the text that `table` produces.
 pub fn print<M: Message + Name>(format: Format, message: &M, table: impl FnOnce(&M) -> String) {
     match format {
         Format::Json => line(&format!("{:#}", to_json(message))),
@@ -71,7 +73,8 @@ pub fn print<M: Message + Name>(format: Format, message: &M, table: impl FnOnce(
     }
 }
 
-/// Prints one of a stream of messages on one line.
+/// Prints one message of a stream as a single line. In table format, a message for which `text` returns
+/// `None` is skipped.
 pub fn print_line<M: Message + Name>(format: Format, message: &M, text: impl FnOnce(&M) -> Option<String>) {
     match format {
         Format::Json => line(&to_json(message).to_string()),
@@ -83,7 +86,7 @@ pub fn print_line<M: Message + Name>(format: Format, message: &M, text: impl FnO
     }
 }
 
-/// Columns with headings.
+/// Formats rows as a table with column headings.
 pub fn table<const N: usize>(headings: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING).set_header(headings);
@@ -93,7 +96,7 @@ pub fn table<const N: usize>(headings: [&str; N], rows: impl IntoIterator<Item =
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
 
-/// Name and value, one a line; empty values are left out.
+/// Formats name-value pairs, one per line, omitting empty values.
 pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
@@ -105,7 +108,8 @@ pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
 
-/// What a change leaves of visits that were booked; empty: nothing hinders them. `office`: its code, or what stands for it.
+/// Returns a warning about booked visits that conflict with a change, or an empty string if there are none.
+/// `office` is the office's code, or a placeholder, for the suggested command.
 pub fn hindered(bookings: Option<u32>, office: &str) -> String {
     match bookings.unwrap_or_default() {
         0 => String::new(),
@@ -116,12 +120,12 @@ pub fn hindered(bookings: Option<u32>, office: &str) -> String {
     }
 }
 
-/// A moment in UTC, to the second; empty when unset.
+/// Formats a timestamp in UTC, to the second. Returns an empty string for `None`.
 pub fn moment(time: Option<&Timestamp>) -> String {
     time.and_then(|t| jiff::Timestamp::new(t.seconds, 0).ok()).map(|t| t.to_string()).unwrap_or_default()
 }
 
-/// An enum value as people write it: `CASE_STATE_AT_AUTHORITY` → `at-authority`.
+/// Converts a protobuf enum name to its command-line form: `CASE_STATE_AT_AUTHORITY` → `at-authority`.
 pub fn plain(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase().replace('_', "-")
 }
@@ -143,7 +147,7 @@ pub fn exit_code(class: Class) -> u8 {
     }
 }
 
-/// A failed call as JSON.
+/// Converts a call error to JSON.
 pub fn error_json(error: &CallError) -> Value {
     let problem = error.problem();
     let violations: Vec<_> = problem
@@ -162,7 +166,7 @@ pub fn error_json(error: &CallError) -> Value {
     }})
 }
 
-/// A failed call for people: what happened, why, and what may be done now.
+/// Formats a call error for the terminal: its class, its reason, and whether and how to retry.
 pub fn error_text(error: &CallError) -> String {
     let problem = error.problem();
     let mut text = format!("{}: {}", error.class().name(), problem.reason);
@@ -178,7 +182,8 @@ pub fn error_text(error: &CallError) -> String {
         }
     }
     match error.class() {
-        // Whether it once took effect only the data tell, as the message says.
+        // Offer no retry advice: only the data can show whether an expired request took effect, as the error
+        // message explains.
         Class::Unknown if problem.reason == REQUEST_ID_EXPIRED => {}
         Class::Refused => {}
         Class::NotApplied => text.push_str("\n  nothing happened; it is safe to try again"),

@@ -1,11 +1,12 @@
-//! Progress of long work on a terminal; silent where standard error is none, or output is for machines.
+//! A progress bar for long operations. It is hidden if standard error is not a terminal or the output format
+//! is JSON.
 
 use super::output::Format;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use okno_ops::backup::{Phase, Watch};
 use std::{io::IsTerminal, sync::Mutex, sync::PoisonError};
 
-/// The phase that counts files.
+/// The name of the phase whose progress is counted in files.
 pub const FILES: &str = "files";
 
 pub struct Bar {

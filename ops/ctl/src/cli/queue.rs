@@ -1,4 +1,5 @@
-//! `oknoctl queue …`: tickets, lists and figures. What moves a ticket, windows, bookings and settings have files of their own.
+//! `oknoctl queue …`: issues and lists tickets, and shows the board and statistics. The submodules cover
+//! ticket transitions, windows, bookings and settings.
 
 mod bookings;
 mod hours;
@@ -46,14 +47,14 @@ pub enum QueueCommand {
     Window(WindowCommand),
     #[command(flatten)]
     Booking(BookingCommand),
-    /// Opening hours, booking, ticket groups: what governs the queue
+    /// Show or change the queue's settings: opening hours, booking, ticket groups
     #[command(subcommand)]
     Settings(SettingsCommand),
-    /// What the hall board shows: who is called where, as it happens
+    /// Follow the hall's display board, which shows who is called to which window
     Board {
         #[arg(long)]
         office: String,
-        /// End after so many frames; the first has the whole picture
+        /// Exit after this many frames; the first frame is a full snapshot
         #[arg(long)]
         count: Option<u64>,
     },
@@ -61,54 +62,55 @@ pub enum QueueCommand {
     Consult {
         #[arg(long)]
         office: String,
-        /// Code of the service it was about
+        /// Code of the service discussed
         #[arg(long, default_value = "")]
         service: String,
-        /// What it was about: at most 200 characters, without names
+        /// Topic of the consultation: at most 200 characters, without names
         #[arg(long, default_value = "")]
         note: String,
-        /// Where it was given
+        /// Window at which the consultation was given
         #[arg(long, default_value = "")]
         window: String,
         /// The visitor's ticket, e.g. А015
         #[arg(long)]
         ticket: Option<String>,
-        /// Day of the ticket; the latest one of that number unless given
+        /// Day on which the ticket was issued; defaults to the latest ticket with that number
         #[arg(long, requires = "ticket", value_name = "YYYY-MM-DD")]
         ticket_day: Option<String>,
     },
-    /// The consultations of an office on a day
+    /// List an office's consultations on one day
     Consultations {
         #[arg(long)]
         office: String,
         #[arg(long, value_name = "YYYY-MM-DD")]
         day: String,
     },
-    /// The tickets of an office's queue
+    /// List the tickets in an office's queue
     List {
         #[arg(long)]
         office: String,
-        /// waiting, called, in-service, finished, put-off, closed; may be repeated
+        /// State to list: waiting, called, in-service, finished, put-off or closed; may be repeated
         #[arg(long = "state", value_parser = state)]
         states: Vec<TicketState>,
     },
-    /// Statistics of a period: counts, waiting and service, by hour, service, window and officer
+    /// Show a period's visit counts, waiting times and service times by hour, service, window and officer
     Statistics {
         #[arg(long)]
         office: String,
-        /// The first day
+        /// First day of the period
         #[arg(long, value_name = "YYYY-MM-DD")]
         from: String,
-        /// The last day
+        /// Last day of the period
         #[arg(long, value_name = "YYYY-MM-DD")]
         to: String,
     },
-    /// Everything that happened to an office's tickets, from the journal: one line an event
+    /// Export all events of an office's tickets from the journal, one per line
     Export(ExportArgs),
 }
 
 impl QueueCommand {
-    /// Is it for who keeps the directory? They change the settings, and are told of the visits that a change hinders.
+    /// Returns true if the command is meant for directory administrators, who change the settings and review
+    /// the bookings that conflict with a change.
     pub fn is_keepers(&self) -> bool {
         matches!(self, Self::Settings(_) | Self::Booking(BookingCommand::Bookings { hindered: true, .. }))
     }
@@ -118,19 +120,19 @@ impl QueueCommand {
 pub struct ExportArgs {
     #[arg(long)]
     office: String,
-    /// Go on with what happens from now on, and with bookings that are hindered, until this command is ended
+    /// Keep streaming new events, and bookings that have a conflict, until interrupted
     #[arg(long)]
     follow: bool,
-    /// Go on behind this event: the `resume_token` that `-o json` shows with it
+    /// Resume after the event with this `resume_token`, as shown by `-o json`
     #[arg(long, default_value = "", value_name = "TOKEN")]
     resume: String,
-    /// End after so many events
+    /// Exit after this many events
     #[arg(long)]
     count: Option<u64>,
 }
 
-/// Names a ticket. Without a day it is the latest of that number in the queue: which day an office has depends on its
-/// time zone, so this machine's date is no answer.
+/// Resolves a ticket number to a reference. Without `day`, picks the latest ticket with that number in the
+/// queue. This host's date cannot be used, because the office may be in another time zone.
 pub async fn ticket_ref(
     session: &Session,
     office: &str,
@@ -147,7 +149,8 @@ pub async fn ticket_ref(
     })
 }
 
-/// The latest ticket of a number; otherwise all that may be meant.
+/// Returns the latest ticket that matches `number`. If there is no unique match, returns the candidates'
+/// numbers.
 fn latest<'a>(all: &'a [Ticket], number: &str) -> Result<TicketRef, Vec<&'a str>> {
     let mut found = tickets::find(all, number);
     let day = found.iter().map(|ticket| &ticket.day).max().cloned();
@@ -158,7 +161,7 @@ fn latest<'a>(all: &'a [Ticket], number: &str) -> Result<TicketRef, Vec<&'a str>
     }
 }
 
-/// Every page of an office's tickets.
+/// Fetches all pages of an office's tickets.
 async fn list(
     session: &Session,
     office: String,
@@ -317,7 +320,8 @@ pub async fn run(session: &Session, command: QueueCommand) -> Result<(), Failure
     Ok(())
 }
 
-/// What happened, or what happens: then it goes on at another node when one is lost.
+/// Prints an office's ticket events. With `--follow`, streams new events and fails over to another node if
+/// the connection is lost.
 async fn export(session: &Session, args: ExportArgs) -> Result<(), Failure> {
     let request =
         WatchQueueRequest { office: args.office, resume_token: args.resume, ..WatchQueueRequest::default() };
@@ -342,7 +346,7 @@ async fn export(session: &Session, args: ExportArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// One line for an event; signs of life are for machines.
+/// Formats a ticket or booking event as one line. Keep-alives appear only in JSON output.
 fn happened(told: &WatchQueueResponse) -> Option<String> {
     if let Some(booking) = &told.booking {
         let name = booking.booking.clone().unwrap_or_default();
@@ -357,7 +361,7 @@ fn happened(told: &WatchQueueResponse) -> Option<String> {
     Some(format!("{} {} {kind} {}", moment(event.at.as_ref()), event.ticket, event.window))
 }
 
-/// Follows the hall board, one line a change.
+/// Follows the hall's display board, printing one line per change.
 async fn board(session: &Session, office: String, count: Option<u64>) -> Result<(), Failure> {
     let request = WatchBoardRequest { read: session.read(), office, after: None };
     let mut watch = BoardWatch::new(session.client.clone(), request);
@@ -379,7 +383,7 @@ async fn board(session: &Session, office: String, count: Option<u64>) -> Result<
 }
 
 fn tally_row(what: &str, key: &str, tally: &QueueTally) -> [String; 13] {
-    // Whole seconds: what is counted is people's time.
+    // Whole seconds are precise enough for visitors' waiting and service times.
     let seconds = |ms: Option<u64>| ms.map_or_else(String::new, |ms| format!("{} s", ms / 1_000));
     let in_norm = if tally.called == 0 {
         String::new()

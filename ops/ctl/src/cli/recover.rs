@@ -1,4 +1,5 @@
-//! `oknoctl recover`: a cluster of one from the data directory of the only member that is left. Offline.
+//! `oknoctl recover`: forces a new single-node cluster from the data directory of the only surviving member.
+//! It runs offline.
 
 use super::{Failure, Format, restore::raise_first};
 use clap::Args;
@@ -16,18 +17,19 @@ use uuid::Uuid;
 
 #[derive(Debug, Args)]
 pub struct RecoverArgs {
-    /// Data directory of the survivor; its node must be stopped
+    /// Data directory of the surviving node, which must be stopped
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Id of the cluster that is given up. Without it nothing is changed: the command says what it would do
+    /// Id of the cluster being abandoned. Without it, the command only shows what it would do
     #[arg(long, value_name = "UUID")]
     confirm: Option<Uuid>,
-    /// The address other nodes will reach it at, if it is to change
+    /// New address at which other nodes will reach this node, if it changes
     #[arg(long, value_name = "HOST:PORT", value_parser = Address::for_others)]
     peer_address: Option<Address>,
 }
 
-/// Damaged data refuse; a directory that cannot be used is usage; a disk that fails leaves all as it was.
+/// Maps a storage error to a failure. An unusable directory is a usage error. Corrupted data and disk errors
+/// are reported as faults; a disk error leaves the data unchanged.
 fn failure(error: &StorageError) -> Failure {
     let mut text = error.to_string();
     let mut source = error.source();
@@ -42,8 +44,9 @@ fn failure(error: &StorageError) -> Failure {
     }
 }
 
-/// The files that the survivor's data name and its disk does not have. `None`: that cannot be told, which must not hide the id of
-/// a cluster that was just made.
+/// Returns the ids of the files that the survivor's state references but its disk lacks. Returns `None`
+/// instead of failing if they cannot be determined, so that the id of a newly created cluster is still
+/// printed.
 fn missing(args: &RecoverArgs, survivor: &Survivor) -> Option<Vec<String>> {
     let mut missing = Vec::new();
     let look =
@@ -69,7 +72,7 @@ fn say_missing(missing: Option<&[String]>) {
     }
 }
 
-/// Looks, and with `--confirm` recovers.
+/// Inspects the data directory and prints the recovery plan. With `--confirm`, performs the recovery.
 pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
     let mut survivor = Survivor::open(&args.data_dir, &RocksOptions::default()).map_err(|e| failure(&e))?;
     let report = survivor.look().map_err(|e| failure(&e))?;

@@ -1,4 +1,5 @@
-//! `oknoctl register` and `oknoctl guide`.
+//! `oknoctl register`, for a region's registers and their entries, and `oknoctl guide`, for guides to
+//! services.
 
 use super::{Failure, Session, output};
 use clap::Subcommand;
@@ -10,40 +11,41 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Far more than a definition or a guide may be, in any encoding.
+/// The maximum size of an input file. It is well above the limit for a register definition or a guide, in any
+/// encoding.
 const FILE_MAX: u64 = 256 * 1024;
 
 #[derive(Debug, Subcommand)]
 pub enum RegisterCommand {
-    /// Define a register, or change it, from a file in TOML; docs/administrator/registers.md has an example
+    /// Create or update a register from a TOML file; see docs/administrator/registers.md for an example
     Put { file: PathBuf },
-    /// All registers, with the codes of their columns
+    /// List all registers with their column codes
     List,
-    /// Entries of a register, the newest first
+    /// List a register's entries, newest first
     Entries {
         register: String,
-        /// Beginnings of words, all of which an entry must have
+        /// Word prefixes that must all occur in an entry
         #[arg(long, default_value = "")]
         search: String,
-        /// Only what anybody may see
+        /// Show only the publicly visible entries and values
         #[arg(long)]
         public: bool,
-        /// At most so many
+        /// Maximum number of entries to show
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// One entry, with every form that it had
+    /// Show an entry with its change history
     Show { register: String, number: u64 },
-    /// Write an entry by hand
+    /// Add an entry manually
     Add {
         register: String,
         #[arg(required = true, value_name = "COLUMN=TEXT", value_parser = value)]
         values: Vec<(String, String)>,
-        /// Whose officers look after it; an officer must name one
+        /// Office whose officers maintain the entry; required for officers
         #[arg(long, default_value = "")]
         office: String,
     },
-    /// Put an entry right; columns that are not named stay
+    /// Correct an entry; omitted columns are unchanged
     Correct {
         register: String,
         number: u64,
@@ -52,7 +54,7 @@ pub enum RegisterCommand {
         #[arg(long)]
         reason: String,
     },
-    /// Strike an entry out, for good
+    /// Strike an entry out permanently
     Strike {
         register: String,
         number: u64,
@@ -63,26 +65,27 @@ pub enum RegisterCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum GuideCommand {
-    /// Replace a guide by a text file, in which "# Схема: …", "# Проверить: …" or "# Вопрос: …" begins each article
+    /// Replace a guide with a text file, in which each article starts with "# Схема: …", "# Проверить: …" or
+    /// "# Вопрос: …"
     Put {
         file: PathBuf,
-        /// Without it: what holds for all services
+        /// Code of the service; omit it for the guide that applies to all services
         #[arg(long, default_value = "")]
         service: String,
     },
-    /// Take a guide away
+    /// Delete a guide
     Remove {
-        /// Without it: what holds for all services
+        /// Code of the service; omit it for the guide that applies to all services
         #[arg(long, default_value = "")]
         service: String,
     },
-    /// The text of a guide, as `put` takes it
+    /// Show the text of a guide in the format that `put` accepts
     Show {
-        /// Without it: what holds for all services
+        /// Code of the service; omit it for the guide that applies to all services
         #[arg(long, default_value = "")]
         service: String,
     },
-    /// Articles with all these words; without any, all articles
+    /// Find the articles that contain all the given words; without words, list all articles
     Find { words: Vec<String> },
 }
 
@@ -116,7 +119,8 @@ struct Column {
     publish_personal: bool,
 }
 
-/// The number of an enum's value as people write it; 0 for an empty text. `name`: of the value with a number.
+/// Parses the command-line form of a protobuf enum value into its number. An empty text gives 0. `name` maps
+/// a number to its protobuf name.
 pub(super) fn named(text: &str, prefix: &str, name: fn(i32) -> Option<&'static str>) -> Result<i32, String> {
     let known: Vec<_> =
         (1..).map_while(|number| Some((number, output::plain(name(number)?, prefix)))).collect();
@@ -154,7 +158,7 @@ fn faulty(path: &Path, cause: impl std::fmt::Display) -> Failure {
     Failure::Usage(format!("{}: {cause}", path.display()))
 }
 
-/// Values in the order of the columns.
+/// Formats an entry's values in column order, one per line.
 fn values(register: Option<&v1::Register>, values: &BTreeMap<String, String>) -> String {
     let columns = register.iter().flat_map(|register| &register.columns);
     let told = columns.filter_map(|column| Some(format!("{}: {}", column.name, values.get(&column.code)?)));

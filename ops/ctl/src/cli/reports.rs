@@ -1,4 +1,5 @@
-//! `oknoctl report`: reports, what their figures count, and the region's files about them.
+//! `oknoctl report`: shows, exports and drills down into reports, and manages the region's report
+//! definitions, plans, schedules and partner grants.
 
 use super::{
     Failure, Session,
@@ -8,56 +9,58 @@ use clap::{Args, Subcommand, ValueEnum};
 use okno_client::{CallOptions, v1};
 use std::{io::Write, path::PathBuf};
 
-/// The largest that the cluster takes, in any encoding.
+/// The maximum size of an input file. It fits the largest file that the cluster accepts, in any encoding.
 const FILE_MAX: u64 = 256 * 1024;
 
 #[derive(Debug, Subcommand)]
 pub enum ReportCommand {
-    /// The reports that there are
+    /// List the available reports
     List,
-    /// A report as a table
+    /// Show a report as a table
     Show(Query),
-    /// A report as a file for spreadsheets
+    /// Save a report as a spreadsheet file
     Save {
         #[command(flatten)]
         query: Query,
-        /// A new file; by default named after report and period
+        /// New file to write; by default it is named after the report and period
         #[arg(long)]
         file: Option<PathBuf>,
-        /// By default what the file's name ends in, or xlsx
+        /// File format; defaults to the file name's extension, or xlsx
         #[arg(long, value_enum)]
         format: Option<FileFormat>,
     },
-    /// The cases, tickets or complaints that one figure counts
+    /// List the cases, tickets or complaints that one column of a report counts
     Open {
         #[command(flatten)]
         query: Query,
-        /// Code of the column, as `report show` heads it
+        /// Code of the column, as in the header of `report show`
         column: String,
-        /// How many at most
+        /// Maximum number of items to list
         #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
         limit: u32,
     },
-    /// Compute a period anew from the journal of every node, and compare with what it keeps; exit code 1 when they differ
+    /// Recompute a period from each node's journal and compare it with the node's stored facts; exit code 1
+    /// if they differ
     Verify(Days),
-    /// The journal's events that figures rest on, one JSON object a line, without personal data
+    /// Export the journal events on which reports are based, one JSON object per line, without personal data
     Export,
-    /// Check a file of the region, and keep it in the cluster
+    /// Validate a report definition, plan, schedule or partner grant, and store it in the cluster
     Put {
         #[arg(value_enum)]
         kind: Sort,
         file: PathBuf,
-        /// Only check it
+        /// Validate the file without storing it
         #[arg(long)]
         dry_run: bool,
     },
-    /// Take a file of the region away
+    /// Delete a stored report definition, plan, schedule or partner grant
     Remove {
         #[arg(value_enum)]
         kind: Sort,
         code: String,
     },
-    /// The files of a kind, and what became of schedules' letters; with a code, that file as it was loaded
+    /// List the stored files of a kind, with the delivery status of scheduled e-mails; with a code, print
+    /// that file as it was loaded
     Files {
         #[arg(value_enum)]
         kind: Sort,
@@ -67,24 +70,24 @@ pub enum ReportCommand {
 
 #[derive(Debug, Args)]
 pub struct Days {
-    /// First day; by default the first of the last day's month
+    /// First day; defaults to the start of the month of the last day
     #[arg(long)]
     from: Option<String>,
-    /// Last day; by default today
+    /// Last day; defaults to today
     #[arg(long)]
     to: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct Query {
-    /// Its code
+    /// Code of the report
     report: String,
     #[command(flatten)]
     days: Days,
-    /// Group by these instead of the usual ones, such as office,month; or none
+    /// Dimensions to group by instead of the report's default, e.g. office,month; or none for the total only
     #[arg(long, value_delimiter = ',')]
     by: Vec<String>,
-    /// Only these, such as office=c1,c2; may be repeated
+    /// Filter by a dimension, e.g. office=c1,c2; may be repeated
     #[arg(long, value_name = "DIMENSION=KEYS", value_parser = filter)]
     only: Vec<v1::ReportFilter>,
 }
@@ -92,9 +95,9 @@ pub struct Query {
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub enum FileFormat {
     Xlsx,
-    /// As Russian Excel opens it
+    /// CSV for Russian Excel
     Csv,
-    /// Commas, points and codes, for programs
+    /// CSV for programs: commas, decimal points and codes
     PlainCsv,
 }
 
@@ -308,7 +311,7 @@ async fn save(
     Ok(())
 }
 
-/// Every node keeps figures of its own, so each is asked, unless one is named.
+/// Verifies the stored facts on every endpoint, or only on `--node`, because each node derives its own.
 async fn verify(session: &Session, days: Days) -> Result<(), Failure> {
     let (from, to) = (days.from.unwrap_or_default(), days.to.unwrap_or_default());
     let endpoints = session.endpoint().map_or(0..session.client.endpoints().count(), |one| one..one + 1);

@@ -1,4 +1,5 @@
-//! `oknoctl restore`: offline, from a target to data directories of a new cluster (R-R7).
+//! `oknoctl restore`: creates the data directories of a new cluster from a backup target, without contacting
+//! any node (R-R7).
 
 use super::{
     Failure,
@@ -20,23 +21,24 @@ use serde_json::json;
 use std::path::PathBuf;
 use uuid::Uuid;
 
-/// Makes data directories of a new cluster from a backup and the log archived behind it.
+/// Creates the data directories of a new cluster from a backup and the log archived after it.
 ///
-/// Everything is verified before a directory becomes a node; a directory that holds anything is refused. On machines
-/// apart, run it on each with the same --members, --until, --backup and --new-cluster, and that machine's --to.
+/// Everything is verified before a directory becomes usable as a node. A directory that is not empty is
+/// refused. For nodes on separate hosts, run the command on each host with the same --members, --until,
+/// --backup and --new-cluster, and with that host's --to.
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// Directory of the target
+    /// Directory of the backup target
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
-    /// Id of the cluster to restore, where the target holds several
+    /// Id of the cluster to restore; needed if the target holds backups of several clusters
     #[arg(long, value_name = "CLUSTER")]
     of: Option<Uuid>,
-    /// Id of the backup to begin with; the newest that is not behind --until if none is named
+    /// Id of the backup to start from; defaults to the newest one that is not later than --until
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
-    /// How far the archived log is followed: end, backup (not at all), a log index, or a moment with its offset, such as
-    /// 2026-11-22T08:30:00+07:00
+    /// How far to replay the archived log: end, backup (no replay), a log index, or a time with its offset,
+    /// such as 2026-11-22T08:30:00+07:00
     #[arg(long, default_value = "end")]
     until: Until,
     /// File with the secret key of an encrypted backup (as age-keygen writes it)
@@ -45,10 +47,11 @@ pub struct RestoreArgs {
     /// All members of the new cluster: 1=host:port,2=host:port,…
     #[arg(long, required = true, value_name = "ID=HOST:PORT")]
     members: Vec<String>,
-    /// A node to make here and its data directory, absent or empty; once for each
+    /// Id and data directory of a node to create on this host; the directory must be absent or empty. Repeat
+    /// for each node
     #[arg(long, required = true, value_name = "ID=DIR", value_parser = directory)]
     to: Vec<(u64, PathBuf)>,
-    /// Id of the new cluster; made if none is given
+    /// Id of the new cluster; generated if omitted
     #[arg(long, value_name = "UUID")]
     new_cluster: Option<Uuid>,
 }
@@ -147,7 +150,9 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What to do before offices open, if the level of a cluster that goes on from an earlier moment does not know of gaps.
+/// Returns advice to raise the feature level before the offices open, if the restored cluster is below this
+/// binary's level. A lower level may not account for the numbers issued after the restore point, and would
+/// issue them again.
 pub fn raise_first(level: u32) -> Option<String> {
     (level < FEATURE_LEVEL).then(|| {
         format!(

@@ -1,5 +1,7 @@
-//! `oknoctl restore-files`: the second half of a restore, while the cluster serves (R-R7). One node is asked what it lacks and is
-//! given that, the newest first; the other members fetch it from there.
+//! `oknoctl restore-files`: the second phase of a restore, which runs while the cluster is serving (R-R7).
+//!
+//! It asks one node which files it is missing and uploads them from the backup target, newest first. The
+//! other members then fetch them from that node.
 
 use super::{
     Failure, Session,
@@ -28,18 +30,21 @@ use std::{
 };
 use tokio::{runtime::Handle, task::JoinSet};
 
-/// Files under way at a time: decrypting, sending and the node's syncs overlap, and the offices keep most of the node.
+/// The number of concurrent uploads. It is enough to overlap decryption, sending and the node's fsyncs, while
+/// leaving most of the node's capacity to the offices.
 const AT_ONCE: usize = 4;
-/// Bytes of one call at most; a node may ask for fewer.
+/// The maximum number of bytes per upload call. A node may set a lower limit.
 const PIECE_MAX: u64 = 512 * 1024;
 
-/// Brings the scans, signatures and printed forms that a running cluster lacks from a backup's target, the newest first.
+/// Uploads the scans, signatures and printed forms that a running cluster is missing from a backup target,
+/// newest first.
 ///
-/// For after `oknoctl restore` and `oknoctl recover`. The offices may work meanwhile. Interrupted, the same command goes on where
-/// it ended. Exit code 1 if a file is not on the target or is damaged there; all others are brought all the same.
+/// Run it after `oknoctl restore` or `oknoctl recover`. The offices can work in the meantime. If it is
+/// interrupted, run it again to resume. The exit code is 1 if a file is missing or damaged on the target; all
+/// other files are still restored.
 #[derive(Debug, Args)]
 pub struct RestoreFilesArgs {
-    /// Directory of the target; files of all clusters on it are looked at
+    /// Directory of the backup target; the files of all clusters on it are searched
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
     /// File with the secret key of an encrypted backup (as age-keygen writes it)
@@ -47,13 +52,13 @@ pub struct RestoreFilesArgs {
     secret: Option<PathBuf>,
 }
 
-/// What one node lacks.
+/// The files that one node is missing.
 struct Missing {
     node: u64,
     endpoint: Option<usize>,
     named: u64,
     piece: u64,
-    /// The newest first.
+    /// The missing files, newest first.
     files: Vec<MissingFile>,
 }
 
@@ -75,7 +80,7 @@ async fn missing(session: &Session) -> Result<Missing, Failure> {
     }
 }
 
-/// `oknoctl backup missing-files`.
+/// Implements `oknoctl backup missing-files`: prints the ids of the files that a node is missing.
 pub async fn list(session: &Session) -> Result<(), Failure> {
     let Missing { node, named, files, .. } = missing(session).await?;
     let ids: Vec<&str> = files.iter().map(|file| file.id.as_str()).collect();
@@ -89,7 +94,7 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
     Ok(())
 }
 
-/// From the target to one node.
+/// Uploads files from a backup target to one node.
 struct Way {
     folders: Vec<Folder>,
     identities: Identities,
@@ -99,11 +104,14 @@ struct Way {
     runtime: Handle,
 }
 
-/// A file's bytes, or why the target cannot give it.
+/// The number of bytes uploaded for a file, or the reason why the target cannot supply it.
 type Brought = Result<u64, String>;
 
 impl Way {
-    /// Blocks. An error is one that the next file would meet, too: of the node, or a key that is not named.
+    /// Finds the file with the id `name` on the target and uploads it. Blocks the thread.
+    ///
+    /// The outer error is one that every other file would hit too: a failure of the node, or a missing
+    /// decryption key.
     fn bring(&self, name: &str) -> Result<Brought, Failure> {
         let mut id: Id = [0; 32];
         hex::decode_to_slice(name, &mut id)
@@ -161,7 +169,8 @@ pub async fn run(session: &Session, args: RestoreFilesArgs) -> Result<(), Failur
     let (mut files, mut running) = (files.into_iter(), JoinSet::new());
     let (mut brought, mut bytes, mut left, mut ended) = (0_u64, 0, Vec::new(), None);
     loop {
-        // After a failure nothing new is begun; what runs needs this runtime to come to its end.
+        // After a failure, start no new uploads but wait for the running ones, which need this runtime to
+        // finish.
         while ended.is_none()
             && running.len() < AT_ONCE
             && let Some(MissingFile { id, .. }) = files.next()

@@ -1,4 +1,4 @@
-//! The files of a case's documents (`oknoctl scan`).
+//! `oknoctl scan`: manages the files, pages and signatures of a case's documents.
 
 use super::{
     Failure, Session, cases,
@@ -11,44 +11,46 @@ use okno_client::v1::{
     ListScansRequest, ListScansResponse, NamedFile, ScanPage,
 };
 
-/// Files are named by the ids that `oknoctl file put` prints.
+/// Files are identified by the ids that `oknoctl file put` prints.
 #[derive(Debug, Subcommand)]
 pub enum ScanCommand {
-    /// The scans of a case
+    /// List the scans of a case
     List {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// Add all pages of files to a document
+    /// Append all pages of the given files to a document
     Add {
         #[command(flatten)]
         place: Place,
-        /// Ids as `file put` prints them, each with a name for people if you like
+        /// File ids as printed by `file put`, each with an optional display name
         #[arg(required = true, value_name = "ID[=NAME]", value_parser = named)]
         files: Vec<NamedFile>,
     },
-    /// Turn, move and leave out pages
+    /// Rotate, reorder and remove pages
     Arrange {
         #[command(flatten)]
         place: Place,
-        /// The pages that stay, by their present numbers and in their new order, each with degrees clockwise to turn it: 2 1:90
+        /// The pages to keep, by their current numbers and in their new order, each with an optional
+        /// clockwise rotation, e.g. 2 1:90
         #[arg(required = true, value_name = "PAGE[:DEGREES]", value_parser = turned)]
         pages: Vec<(usize, u32)>,
     },
-    /// Make one file of a document, which can be sent and signed
+    /// Combine a document's pages into one file that can be sent and signed
     Compose {
         #[command(flatten)]
         place: Place,
     },
-    /// Put a detached signature beside a file of a document
+    /// Attach a detached signature to a file of a document
     Sign(Signed),
-    /// Record that the scan matches the paper, with your signature of the file that `compose` names
+    /// Certify that the scan matches the paper original, with your signature over the file that `compose`
+    /// prints
     Certify(Signed),
 }
 
 #[derive(Debug, Args)]
 pub struct Place {
-    /// The case's id, or the number on the receipt
+    /// Case id, or the case number on the receipt
     case: String,
     /// Number of the document in the case
     document: u32,
@@ -58,10 +60,10 @@ pub struct Place {
 pub struct Signed {
     #[command(flatten)]
     place: Place,
-    /// Id of the file that is signed
+    /// Id of the signed file
     #[arg(long, value_name = "ID")]
     signs: String,
-    /// Id of the signature's file
+    /// Id of the signature file
     #[arg(long, value_name = "ID[=NAME]", value_parser = named)]
     signature: NamedFile,
 }

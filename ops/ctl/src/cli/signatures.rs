@@ -1,4 +1,4 @@
-//! Who signed what (`oknoctl signature`).
+//! `oknoctl signature`: lists, makes, exports and verifies the signatures in a case.
 
 use super::{
     Failure, Session, cases, files,
@@ -17,44 +17,46 @@ use std::{
     time::Duration,
 };
 
-/// The largest file goes through the slowest means in this time.
+/// The deadline for verifying one signature. It allows for the largest file with the slowest signing
+/// provider.
 const CHECKED_WITHIN: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Subcommand)]
 pub enum SignatureCommand {
-    /// Who decided and who signed what in a case
+    /// List a case's decisions and signatures, and who made them
     List {
-        /// Its id, or the number on the receipt
+        /// Case id, or the case number on the receipt
         case: String,
     },
-    /// Check every signature of a case again, for the moment it was brought; exit code 1 when one is bad
+    /// Verify every signature of a case again, as of the time it was submitted; exit code 1 if one is not
+    /// valid
     Check { case: String },
-    /// Save every signed file beside its signature in a new folder, for a check elsewhere
+    /// Save every signed file with its signature in a new directory, for independent verification
     Export {
         case: String,
         #[arg(long, value_name = "FOLDER")]
         out: PathBuf,
     },
-    /// Save the text to sign for a decision or a request in a new file
+    /// Save the text to sign for a decision or request to a new file
     Text {
         #[command(flatten)]
         about: About,
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Bring your detached signature of that text
+    /// Submit your detached signature of the text saved by `signature text`
     Sign {
         #[command(flatten)]
         about: About,
-        /// CMS as DER, PEM or bare base64
+        /// Signature file: CMS as DER, PEM or bare base64
         #[arg(long, value_name = "FILE")]
         signature: PathBuf,
     },
-    /// Show or say which certificates are a person's own: those with this СНИЛС
+    /// Show or set the СНИЛС that identifies a person's own certificates
     Owner {
         /// The person's id in the directory
         person: String,
-        /// An empty one takes it away
+        /// СНИЛС to set; an empty value removes it
         #[arg(long)]
         snils: Option<String>,
     },
@@ -62,11 +64,11 @@ pub enum SignatureCommand {
 
 #[derive(Debug, Args)]
 pub struct About {
-    /// The case's id, or the number on the receipt
+    /// Case id, or the case number on the receipt
     case: String,
     #[arg(value_parser = ["decision", "request"])]
     kind: String,
-    /// As `signature list` shows it
+    /// Number of the decision or request, as shown by `signature list`
     number: u32,
 }
 
@@ -81,7 +83,8 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
             for (place, one) in (1..).zip(&response.signatures) {
                 let (content, signature) =
                     (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
-                // A file's name on disk has at most 255 bytes; its end says what it is.
+                // A file name is limited to 255 bytes. Keep the end of the name, because the extension shows
+                // the file's type.
                 let letters: Vec<char> =
                     content.name.chars().map(|sign| if sign == '/' { '_' } else { sign }).collect();
                 let name =
@@ -126,7 +129,7 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
     Ok(())
 }
 
-/// For its owner only: there are people in it.
+/// Creates a new file that only its owner can read, because it will contain personal data.
 fn create(path: &Path) -> Result<std::fs::File, Failure> {
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).map_err(files::of_path(path))
 }

@@ -1,4 +1,4 @@
-//! `oknoctl signs`: signs of coming trouble, each with what it rests on.
+//! `oknoctl signs`: lists early warnings with their evidence.
 
 use super::{Failure, Session, output};
 use okno_client::v1;
@@ -6,10 +6,10 @@ use std::fmt::Write;
 
 #[derive(Debug, clap::Args)]
 pub struct SignsArgs {
-    /// Of this office only; otherwise of all that you see
+    /// Show warnings for this office only; defaults to all offices that you may see
     #[arg(long)]
     office: Option<String>,
-    /// List the cases on which each rests
+    /// Also list the cases that contribute to each warning
     #[arg(long)]
     cases: bool,
 }

@@ -1,4 +1,4 @@
-//! `oknoctl support-bundle`: what engineers need to look for a fault, from every node that answers, in one file.
+//! `oknoctl support-bundle`: collects diagnostic data from every responding node into one archive.
 
 use super::{Failure, Session, alarms, every, output};
 use clap::Args;
@@ -13,9 +13,10 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// A node's parts together; its log lines are at most 2 MiB, the rest is figures.
+/// The maximum total size of one node's parts. Its log takes at most 2 MiB, and the rest is mostly metrics.
 const NODE_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// A node that says nothing for this long is left out, with a note.
+/// How long to wait for a node's next message. After that, its remaining data is omitted and noted in
+/// `errors.txt`.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 
 const README: &str = "\
@@ -51,7 +52,7 @@ pub struct SupportArgs {
     file: PathBuf,
 }
 
-/// Files of the bundle by their paths.
+/// The contents of a support bundle: its files by path, and the errors met while collecting them.
 #[derive(Debug, Default)]
 struct Bundle {
     files: BTreeMap<String, Vec<u8>>,
@@ -96,7 +97,7 @@ pub async fn run(session: &Session, args: SupportArgs) -> Result<(), Failure> {
     let count = bundle.files.len();
     let errors = bundle.errors.clone();
     let bytes = bundle.pack().map_err(|error| Failure::Broken(format!("packing: {error}")))?;
-    // For its owner only: what is in it is for engineers.
+    // Make the file readable by its owner only, because its contents are meant only for engineers.
     let written = OpenOptions::new()
         .write(true)
         .create_new(true)
@@ -120,7 +121,7 @@ impl Bundle {
         self.errors.push_str(&format!("{what}: {}\n", why.replace('\n', " ")));
     }
 
-    /// The node's own parts.
+    /// Streams one node's support data into `folder` of the bundle.
     async fn node(&mut self, session: &Session, endpoint: usize, folder: &str) {
         let mut stream = match session.client.support_data(endpoint).await {
             Ok(stream) => stream,
@@ -146,7 +147,8 @@ impl Bundle {
         }
     }
 
-    /// As a compressed archive. Logs pass the same sieve as on the node, which may be of another version.
+    /// Packs the bundle as a gzipped tar archive. Logs are redacted again here, because the node may run a
+    /// different version.
     fn pack(mut self) -> std::io::Result<Vec<u8>> {
         if !self.errors.is_empty() {
             self.files.insert("errors.txt".into(), okno_ops::redact::text(&self.errors).into_bytes());
@@ -166,7 +168,8 @@ impl Bundle {
     }
 }
 
-/// A plain file name: what a node says must not become a path of its choosing.
+/// Returns `part` if it is a plain file name. This prevents a node from choosing an arbitrary path in the
+/// archive.
 fn file_name(part: &str) -> Option<&str> {
     let plain = part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     (plain && !part.is_empty() && !part.starts_with('.') && part.len() <= 64).then_some(part)

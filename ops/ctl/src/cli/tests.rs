@@ -1,4 +1,4 @@
-//! Arguments, precedence of settings, and exit codes.
+//! Tests of argument parsing, the precedence of settings, and exit codes.
 
 mod contract;
 

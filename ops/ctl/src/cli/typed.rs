@@ -1,15 +1,17 @@
-//! Windows as people type them: the cluster finds what looks the same, and so does what is looked for here.
+//! Matches window numbers as people type them. Like the cluster, it treats look-alike spellings as equal.
 
 use okno_client::v1::Window;
 
-/// The window of this number; else the only one whose number differs by nothing but case, alphabet and spaces.
+/// Finds the window with exactly this number. Failing that, finds the only window whose number differs just
+/// in letter case, whitespace or Latin look-alike letters.
 pub fn window<'a>(windows: &'a [Window], typed: &str) -> Option<&'a Window> {
     let mut alike = windows.iter().filter(|window| letters(&window.number) == letters(typed));
     let only = || alike.next().filter(|_| alike.next().is_none());
     windows.iter().find(|window| window.number == typed).or_else(only)
 }
 
-/// Without spaces, in Russian capitals where they look the same.
+/// Normalizes text for comparison: removes whitespace and invisible characters, converts to uppercase, and
+/// maps Latin look-alikes to Cyrillic.
 pub fn letters(text: &str) -> String {
     const LATIN: &str = "ABCEHKMOPTXY";
     const RUSSIAN: &str = "АВСЕНКМОРТХУ";
