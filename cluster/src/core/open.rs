@@ -1,5 +1,5 @@
-//! From a directory to a node that can run: opens log and state, joins what identity and database say, and judges whether
-//! they belong together. Production and the simulator start by it.
+//! Prepares a node to run: opens the log and the state, reconciles the identity file with the database, and
+//! checks that they belong together. Both production and the simulator start through it.
 
 use super::{
     driver::{Driver, RecoverError, Start, Timing, recover},
@@ -22,7 +22,7 @@ use prost_raft::Message as _;
 use raft::eraftpb::ConfState;
 use std::sync::Arc;
 
-/// Why nothing could be opened.
+/// An error that prevented the stores from being opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error(transparent)]
@@ -33,26 +33,26 @@ pub enum OpenError {
     Raft(String),
 }
 
-/// Stores that do not belong together, or that this program cannot read: the node must not run.
+/// The reason why the node must not run: its stores do not belong together, or this release cannot read them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wrong {
     pub reason: String,
     pub remedy: &'static str,
 }
 
-/// Stores opened and checked, nothing running yet.
+/// The opened and checked stores, before any thread has started.
 pub struct Opened {
     pub log: LogStore,
     pub state: StateStore,
     pub founded: bool,
-    /// The members, as applied; before the founding commit, as given to `okno init`.
+    /// The applied member table or, before the founding commit, the list given to `okno init`.
     pub table: Arc<MemberTable>,
     /// Set when raft panics because it could not read the log.
     pub unreadable: Unreadable,
     pub driver: Result<Driver, Wrong>,
 }
 
-/// `boot` is never the same twice for one node.
+/// Opens and checks the stores, and builds the raft driver. `boot` must be unique for each start of the node.
 pub fn open(
     engine: &Arc<dyn Engine>,
     record: &IdentityRecord,
@@ -79,7 +79,7 @@ pub fn open(
     let synced = (record.synced_term, record.synced_index);
     let recovered = recover((record.term, record.vote), log.hard_state()?, state.mark().commit, &log, synced);
     let mut wrong = None;
-    // A restored or recovered cluster goes on with the data, and the first commit, of another.
+    // A restored or recovered cluster continues with another cluster's data, including its founding commit.
     if let Some((cluster, members)) = founding.filter(|_| record.later.genesis.is_none()) {
         let said = members.iter().map(|m| (m.node_id, m.incarnation));
         let pinned = !(joined && record.pins.is_empty());
@@ -141,7 +141,7 @@ pub fn open(
 }
 
 impl Opened {
-    /// This node has applied its own removal.
+    /// Builds the result for a node that has applied its own removal.
     fn removed(log: LogStore, state: StateStore, founded: bool) -> Self {
         let wrong = Wrong { reason: REASON_REMOVED.into(), remedy: REMEDY_NEW_ID };
         let (table, unreadable) = (Arc::default(), Unreadable::default());

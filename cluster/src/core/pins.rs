@@ -1,11 +1,14 @@
-//! Who the members are, whom to connect to, and what a hello must say (a cluster is founded once).
+//! Peer admission: tracks the members and their addresses, and validates handshakes (rule "a cluster is
+//! founded once"). An *incarnation* is the random id of a node's data directory. To *pin* it is to record it
+//! on disk and reject that node id with any other incarnation.
 //!
-//! Invariants
-//! - Before `pinned`, a founder's newest incarnation counts; from then on only the pinned one.
-//! - A founder pins once every other founder has accepted its hello. So a founder that was wiped and set up again never
-//!   votes while another one has its old incarnation pinned: two such founders could found a second cluster.
-//! - An id that is not a founder's is admitted by its certificate once this node has pinned the founders, and is pinned
-//!   itself at first contact. A removed id is never admitted again.
+//! Invariants:
+//! - Before `pinned` is set, a founder's newest incarnation is accepted; afterwards only the pinned one.
+//! - A founder pins once every other founder has accepted its hello. A founder that was wiped and
+//!   reinitialised therefore never votes while another has its old incarnation pinned. Otherwise two such
+//!   founders could found a second cluster.
+//! - A non-founder is admitted by its certificate once this node has pinned the founders, and is pinned at
+//!   first contact. A removed id is never admitted again.
 
 use super::moved::Moved;
 use crate::{
@@ -34,23 +37,23 @@ pub struct Members {
     founders: Vec<Member>,
     table: Arc<MemberTable>,
     known: BTreeMap<NodeId, Uuid>,
-    /// Those of `known` that are no founders, as `identity` has them or is about to.
+    /// The non-founders in `known`, as stored or about to be stored in `identity`.
     later: BTreeMap<NodeId, Uuid>,
-    /// Addresses that nodes gave in their hello and the member table does not have.
+    /// Addresses that nodes advertised in their hello and that the member table lacks.
     said: BTreeMap<NodeId, String>,
-    /// Addresses that this node was told while it was stopped.
+    /// Addresses given to this node while it was stopped.
     moved: Moved,
     levels: BTreeMap<NodeId, u32>,
     pinned: bool,
-    /// Nodes that accepted our hello and have the same incarnation since.
+    /// Nodes that accepted this node's hello and have kept the same incarnation since.
     taken_by: BTreeSet<NodeId>,
     /// Nodes whose hello was accepted before the member table named another incarnation of them.
     barred: BTreeSet<NodeId>,
-    /// Members that refuse us because they have pinned another incarnation of this node.
+    /// Members that reject this node because they have pinned another incarnation of it.
     disowned_by: BTreeSet<NodeId>,
 }
 
-/// The member table before the founding commit: the list given to `okno init`.
+/// Builds the member table that applies before the founding commit, from the list given to `okno init`.
 pub fn initial(record: &IdentityRecord) -> MemberTable {
     let mut current: Vec<MemberEntry> = record
         .members
@@ -68,11 +71,12 @@ pub fn initial(record: &IdentityRecord) -> MemberTable {
 }
 
 impl Members {
-    /// `table` as applied; before the founding commit [`initial`].
+    /// Creates the admission state. `table` is the applied member table, or [`initial`] before the founding
+    /// commit.
     pub fn new(record: &IdentityRecord, table: Arc<MemberTable>) -> Self {
         let mut known: BTreeMap<NodeId, Uuid> = record.pins.iter().copied().collect();
         known.extend(record.later.pins.iter().copied());
-        // What all members apply outranks what this node learned from hellos.
+        // The replicated table takes precedence over what this node learned from hellos.
         known.extend(table.current.iter().filter_map(|m| m.incarnation.map(|i| (m.node_id, i))));
         known.insert(record.node_id, record.incarnation);
         Self {
@@ -87,8 +91,8 @@ impl Members {
             said: BTreeMap::new(),
             moved: Moved::default(),
             levels: BTreeMap::from([(record.node_id, level::known())]),
-            // A joining node does not wait for founders, which may be gone: it neither votes nor campaigns before the log
-            // makes it a voter.
+            // A joining node does not wait for the founders, which may be gone. It neither votes nor
+            // campaigns until the log makes it a voter.
             pinned: !record.pins.is_empty() || record.later.joined,
             taken_by: BTreeSet::new(),
             barred: BTreeSet::new(),
@@ -96,18 +100,18 @@ impl Members {
         }
     }
 
-    /// With what this node was told while it was stopped.
+    /// Adds the addresses given to this node while it was stopped.
     #[must_use]
     pub fn told(self, moved: Moved) -> Self {
         Self { moved, ..self }
     }
 
-    /// New addresses that the table is to be told.
+    /// Returns the new addresses that are still to be committed to the member table.
     pub fn to_move(&self) -> BTreeMap<NodeId, String> {
         self.moved.open(&self.table)
     }
 
-    /// The members, as applied here.
+    /// Returns the member table as applied on this node.
     pub fn table(&self) -> &Arc<MemberTable> {
         &self.table
     }
@@ -118,7 +122,8 @@ impl Members {
             if id == self.own {
                 continue;
             }
-            // A joining node knows nobody, and may have accepted one whose id died with its data: the table is right.
+            // A joining node knows no peers and may have accepted one that has lost its data. The table is
+            // authoritative.
             let met = self.known.insert(id, incarnation);
             if met.is_some_and(|met| met != incarnation) {
                 self.barred.insert(id);
@@ -133,8 +138,8 @@ impl Members {
         self.table = table;
     }
 
-    /// Every other node to connect to, and where it may be: what an operator said last, the table, the node itself. A node
-    /// whose table is old finds the others by what they say.
+    /// Returns each peer's candidate addresses, in order: the operator's override, the member table's, and
+    /// the one that the peer advertised. The last lets a node with an outdated table find the others.
     pub fn dial(&self) -> BTreeMap<NodeId, Vec<String>> {
         let table = self.table.current.iter().map(|m| (m.node_id, m.peer_address.clone()));
         let mut all: BTreeMap<NodeId, Vec<String>> = BTreeMap::new();
@@ -148,7 +153,7 @@ impl Members {
         all
     }
 
-    /// Nodes whose incarnation is known: their messages are accepted, unless they are barred.
+    /// Returns the peers whose incarnation is known. Their messages are accepted unless they are barred.
     pub fn admitted(&self) -> BTreeSet<NodeId> {
         let mut all: BTreeSet<NodeId> = self.known.keys().copied().collect();
         all.remove(&self.own);
@@ -160,7 +165,7 @@ impl Members {
         &self.known
     }
 
-    /// Nodes that have a link and are not accepted any more: the link is to end.
+    /// Returns the connected nodes that are no longer accepted, and whose links must be closed.
     pub fn barred(&self) -> &BTreeSet<NodeId> {
         &self.barred
     }
@@ -173,7 +178,7 @@ impl Members {
         self.pinned
     }
 
-    /// The pins are on disk.
+    /// Records that the pins are on disk.
     pub fn set_pinned(&mut self) {
         self.pinned = true;
     }
@@ -182,16 +187,17 @@ impl Members {
         self.levels.get(&node).copied()
     }
 
-    /// Members that are not known to understand `level`, with the level they said last: nothing may be written that they
-    /// could not read (frozen formats).
+    /// Returns the members not known to support `level`, each with the level that it last reported. Nothing
+    /// may be written that they could not read (rule "frozen formats").
     pub fn below(&self, level: u32) -> Vec<(NodeId, Option<u32>)> {
         let said = self.table.current.iter().map(|m| (m.node_id, self.level(m.node_id)));
         said.filter(|(_, said)| said.is_none_or(|said| said < level)).collect()
     }
 
-    /// A member refuses us because it has pinned another incarnation. True once a majority does: this node's id died with
-    /// its old data, and the cluster will never accept it again. A single member may be wrong itself. A joining node does
-    /// not know the members yet, and counts the nodes that it connects to.
+    /// Records that `node` rejects this node because it has pinned another incarnation. Returns true once a
+    /// majority does, since a single member may be wrong. This node's id was then lost with its old data and
+    /// will never be accepted again. A joining node does not know the members yet, so it counts the nodes
+    /// that it dials.
     pub fn disowned_by(&mut self, node: NodeId) -> bool {
         let member = self.table.get(self.own).is_some();
         let others: BTreeSet<NodeId> = if member {
@@ -206,18 +212,19 @@ impl Members {
         enough > 0 && self.disowned_by.intersection(&others).count() >= enough
     }
 
-    /// Members that refuse this node's hello for good.
+    /// Returns the members that permanently reject this node's hello.
     pub fn refused_by(&self) -> Vec<NodeId> {
         self.disowned_by.iter().copied().collect()
     }
 
-    /// Founders that have not accepted our hello.
+    /// Returns the founders that have not accepted this node's hello.
     pub fn missing(&self) -> Vec<NodeId> {
         let others = self.founders.iter().map(|m| m.node_id).filter(|id| *id != self.own);
         others.filter(|id| !self.taken_by.contains(id)).collect()
     }
 
-    /// The founders' pins, or what is to be pinned once all have accepted our hello.
+    /// Returns the founders' incarnations, or `None` until they are pinned or all founders have accepted this
+    /// node's hello.
     pub fn pins(&self) -> Option<Vec<(NodeId, Uuid)>> {
         if !self.pinned && !self.missing().is_empty() {
             return None;
@@ -225,7 +232,7 @@ impl Members {
         self.founders.iter().map(|m| self.known.get(&m.node_id).map(|i| (m.node_id, *i))).collect()
     }
 
-    /// Pins of those that came after the founders.
+    /// Returns the pinned incarnations of non-founders.
     pub fn later_pins(&self) -> Vec<(NodeId, Uuid)> {
         self.later.iter().map(|(node, incarnation)| (*node, *incarnation)).collect()
     }
@@ -244,14 +251,16 @@ impl Members {
         }
     }
 
-    /// As [`Self::greet`], for a hello that answers ours: its sender has accepted it.
+    /// Handles a hello sent in reply to ours: validates it like [`Self::greet`], and records that its sender
+    /// accepted ours.
     pub fn answered(&mut self, hello: &Hello, level: u32) -> Result<bool, Refusal> {
         let news = self.greet(hello, level)?;
         self.taken(hello.node, hello.incarnation);
         Ok(news)
     }
 
-    /// This node has accepted our hello: it answered it, or goes on sending after our answer to its own.
+    /// Records that `node` has accepted our hello, either by replying to it or by continuing to send after
+    /// our reply to its own.
     pub fn taken(&mut self, node: NodeId, incarnation: Uuid) {
         if self.known.get(&node) == Some(&incarnation) {
             self.taken_by.insert(node);
@@ -259,8 +268,8 @@ impl Members {
         }
     }
 
-    /// Checks a hello and learns from it. `level` is the replicated feature level: a program that knows less could not read
-    /// the log. True: there is a new pin of a node that is no founder, or a new address.
+    /// Validates a hello and records its contents. `level` is the replicated feature level, which the sender
+    /// must support to read the log. Returns true if this added a pin of a non-founder or a new address.
     pub fn greet(&mut self, hello: &Hello, level: u32) -> Result<bool, Refusal> {
         if hello.cluster != self.cluster {
             return Err(Refusal::Cluster(format!("{} meets {}", hello.cluster, self.cluster)));
@@ -340,7 +349,7 @@ mod tests {
         let two = new(&record(2));
         assert_eq!(one.missing(), vec![2, 3]);
         one.answered(&two.hello(1), 1).expect("a member");
-        // Made anew before anything was pinned: the newest counts.
+        // Node 3 is reinitialised before anything is pinned, so its newest incarnation is accepted.
         let mut again = record(3);
         one.answered(&new(&again).hello(1), 1).expect("a member");
         again.incarnation = Uuid::from_u128(333);
@@ -366,7 +375,7 @@ mod tests {
         let (mut one, mut three) = (again(1), again(3));
         one.answered(&three.hello(1), 1).expect("made again as well");
         three.answered(&one.hello(3), 1).expect("made again as well");
-        // Node 2 still connects to them with its own hello, and refuses theirs.
+        // Node 2 still dials them with its own hello, but rejects theirs.
         one.greet(&two.hello(1), 1).expect("a founder");
         three.greet(&two.hello(3), 1).expect("a founder");
         assert_eq!(two.greet(&one.hello(2), 1), Err(Refusal::Incarnation(1)));
@@ -530,7 +539,7 @@ mod tests {
         assert!(!seven.disowned_by(5), "one of four that it connects to");
         assert!(!seven.disowned_by(9), "it connects to no such node");
         assert!(!seven.disowned_by(2) && seven.disowned_by(1));
-        // With one founder, that one is all it can ask.
+        // With a single founder, that founder's rejection is enough.
         again.members.truncate(1);
         assert!(new(&again).disowned_by(1));
     }
@@ -549,7 +558,8 @@ mod tests {
         assert_eq!(two.dial()[&1], ["node1.test:7401", "new1.test:7401"]);
         assert_eq!(one.greet(&two.hello(1), 1), Ok(false), "it says what the table says");
 
-        // A leader moves them: nothing is left to do. What comes later counts more than what was told before.
+        // A leader commits the new addresses, so none are pending. A later change overrides the addresses
+        // given earlier.
         let change = MemberChange::Move { addresses: one.to_move(), term: 4 };
         let table = one.table().with(&change, 91).expect("members");
         one.set_table(Arc::new(table.clone()));

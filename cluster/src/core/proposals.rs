@@ -1,11 +1,11 @@
-//! Proposals on their way into the log: lanes, batches, and parking while leadership is handed over.
+//! Admits proposals to the log: lane ordering, batching, and parking during a leadership transfer.
 //!
-//! Invariants
-//! - A lane's proposals enter the log in order and without gaps: after one that was refused, all later ones of
-//!   the lane are refused too, because they build on it.
-//! - Lanes are remembered from their first proposal in this term until they are closed. Forgetting them when the term
-//!   ends is safe: a later activation waits until an entry of its own, later term has applied, and then every
-//!   entry of an earlier term that will ever apply has.
+//! Invariants:
+//! - A lane's proposals enter the log in order and without gaps. Once one is refused, all later ones of the
+//!   lane are too, because they build on it.
+//! - A lane is tracked from its first proposal in this term until it is closed. Dropping lanes when the term
+//!   ends is safe: a later activation waits until an entry of its own term is applied, and by then every
+//!   earlier entry that will ever apply has done so.
 //! - Every proposal ends in exactly one of `Effects::proposed` and `Effects::answers`.
 
 use super::{
@@ -20,21 +20,22 @@ use okno_storage::planted::{self, Mutant};
 use raft::eraftpb::Entry;
 use std::collections::BTreeMap;
 
-/// What is known of a lane in this term.
+/// The state of a lane in the current term.
 #[derive(Debug, Default)]
 struct LaneState {
-    /// Number of its last proposal that was admitted.
+    /// The sequence number of the last admitted proposal.
     seq: u64,
-    /// Index of its last proposal that was appended.
+    /// The log index of the last appended proposal.
     last_index: u64,
-    /// One of its proposals was refused: nothing of it is admitted any more.
+    /// True once a proposal was refused. The lane then admits no more.
     broken: bool,
 }
 
 #[derive(Debug, Default)]
 pub struct Proposals {
     lanes: BTreeMap<Lane, LaneState>,
-    /// Admitted, to be appended at the end of the turn or, while leadership is handed over, later.
+    /// Admitted proposals. They are appended at the end of the turn, or after a leadership transfer has
+    /// ended.
     queued: Vec<Proposal>,
     /// Lanes to be closed once the turn's proposals are appended.
     pub(super) closing: Vec<Lane>,
@@ -44,7 +45,7 @@ impl Proposals {
     pub(super) fn begin_term(&mut self) {
         self.lanes.clear();
     }
-    /// Lanes open in this term.
+    /// Returns the number of lanes open in this term.
     pub fn lanes(&self) -> usize {
         self.lanes.len()
     }
@@ -71,7 +72,7 @@ impl Driver {
         } else if self.backlogged() {
             Some(NotApplied::Overloaded)
         } else if p.data.is_empty() {
-            // Only a new leader's first entry has no data; a commit always has.
+            // Only a new leader's first entry is empty. A commit never is.
             Some(NotApplied::Closed)
         } else {
             None
@@ -92,7 +93,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Appends what was admitted: one proposal to raft, one append, for all of it up to a message's size.
+    /// Appends the admitted proposals, in as few raft proposals as the message size limit allows.
     pub(super) fn flush(&mut self, fx: &mut Effects) {
         if self.proposals.queued.is_empty() || self.transferring() {
             return;
@@ -147,7 +148,8 @@ impl Driver {
         }
     }
 
-    /// Answers the lanes closed in this turn. What of them is still parked never enters the log.
+    /// Acknowledges the lanes closed in this turn. Their parked proposals are refused and never enter the
+    /// log.
     pub(super) fn close_lanes(&mut self, fx: &mut Effects) {
         for lane in std::mem::take(&mut self.proposals.closing) {
             if !self.proposals.queued.is_empty() {
@@ -163,7 +165,7 @@ impl Driver {
         }
     }
 
-    /// Refuses what was parked for too long.
+    /// Refuses the proposals that were parked for too long.
     pub(super) fn refuse_parked(&mut self, fx: &mut Effects) {
         for p in std::mem::take(&mut self.proposals.queued) {
             self.break_lane(p.lane);
@@ -171,8 +173,8 @@ impl Driver {
         }
     }
 
-    /// Leadership ended. What is queued never entered the log. This turn's entries that are not known to be committed end
-    /// as unknown, like earlier ones.
+    /// Handles the end of leadership. Queued proposals fail as not applied. This turn's entries that are not
+    /// known to be committed get an unknown outcome, like earlier ones.
     pub(super) fn drop_queued(&mut self, fx: &mut Effects) {
         let why = NotApplied::NotLeader { leader: self.leader().filter(|l| *l != self.id) };
         for p in std::mem::take(&mut self.proposals.queued) {

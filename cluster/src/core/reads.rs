@@ -1,11 +1,11 @@
-//! ReadIndex in batches: all requests that come while a round is under way share the next one.
+//! Batched ReadIndex. All requests that arrive while a round is in flight share the next round.
 //!
-//! Invariants
-//! - A request joins only a round whose context is made after it came in; contexts {node, boot, counter} are never
-//!   reused.
-//! - A shard's question is answered with success only by the leader of one uninterrupted term.
-//! - raft silently drops a ReadIndex when there is no leader, or when the leader has committed nothing in its term yet.
-//!   Such requests wait, and a round not answered in time is asked again under a new context.
+//! Invariants:
+//! - A request joins only a round whose context was created after it arrived. Contexts {node, boot, counter}
+//!   are never reused.
+//! - A shard's leadership check succeeds only on a node that has led throughout, in one term.
+//! - Raft silently drops a ReadIndex if there is no leader or the leader has committed nothing in its term.
+//!   Such requests wait, and a round that times out is retried with a new context.
 
 use super::{
     driver::Driver,
@@ -47,14 +47,14 @@ impl Reads {
         context
     }
 
-    /// Raft forgot the rounds under way: their requests wait for a new one.
+    /// Requeues the requests of rounds in flight, after raft has dropped those rounds.
     pub(super) fn restart(&mut self) {
         for round in self.rounds.drain(..) {
             self.waiting.extend(round.requests);
         }
     }
 
-    /// Takes out the open requests for which `gone` is true.
+    /// Removes and returns the pending requests for which `gone` returns true.
     fn take_if(&mut self, gone: impl Fn(&ReadRequest) -> bool) -> Vec<ReadRequest> {
         let mut out = Vec::new();
         let rounds = self.rounds.iter_mut().map(|r| &mut r.requests);
@@ -80,7 +80,7 @@ impl Driver {
         }
     }
 
-    /// Begins a round for what waits, if raft would answer one.
+    /// Starts a ReadIndex round for the waiting requests, if raft can serve one now.
     pub(super) fn ask_reads(&mut self, fx: &mut Effects) {
         if self.reads.waiting.is_empty() || self.reads.rounds.len() >= READ_ROUNDS_MAX {
             return;

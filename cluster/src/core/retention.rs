@@ -1,37 +1,37 @@
-//! How much of the log is kept: what any member heard lately still needs, up to a number of bytes.
+//! The log retention policy: retain what any recently seen member still needs, up to a size limit.
 //!
-//! Invariants: nothing is cut that is not applied here, nor what the receiver of a copy needs after it; a tail always
-//! stays, so that a member that was away for a moment need not be sent a copy.
+//! Invariants: entries that are not applied on this node, or that the receiver of a snapshot will need, are
+//! never truncated. A minimum tail is always retained, so that a briefly absent member needs no snapshot.
 
 use okno_storage::planted::{self, Mutant};
 
-/// What a node's settings say about it.
+/// The log retention limits from the node's settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retention {
-    /// Entries always kept.
+    /// The number of applied entries that are always retained.
     pub tail: u64,
-    /// Bytes of log kept for members that lag.
+    /// The maximum bytes of log retained for lagging members.
     pub bytes_max: u64,
 }
 
-/// What the node knows at a moment.
+/// The log positions from which the truncation point is computed.
 #[derive(Debug, Clone, Copy)]
 pub struct Facts<'a> {
     pub first_index: u64,
     pub last_index: u64,
     pub applied: u64,
-    /// What members heard lately say they have applied, and how far the log is archived.
+    /// The applied indexes of recently seen members, and the archived index.
     pub others: &'a [u64],
-    /// A copy that is kept or being taken needs the log from here on.
+    /// The index of a snapshot that is retained or being taken. Later entries must stay.
     pub pinned: Option<u64>,
-    /// Bytes of an entry, on average.
+    /// The average size of an entry, in bytes.
     pub entry_bytes: u64,
 }
 
-/// Entries cut at once, at least; fewer if the tail is shorter.
+/// The minimum number of entries per truncation, unless the configured tail is shorter.
 pub const STEP_MIN: u64 = 1_024;
 
-/// The index through which the log may be cut; 0: not at all.
+/// Returns the index through which the log may be truncated, or 0 if nothing may be.
 pub fn cut_through(kept: Retention, facts: Facts<'_>) -> u64 {
     if planted::is(Mutant::CutLogTooFar) {
         return facts.last_index;
@@ -45,7 +45,7 @@ pub fn cut_through(kept: Retention, facts: Facts<'_>) -> u64 {
     if through >= facts.first_index { through } else { 0 }
 }
 
-/// Bytes of an entry on average, of those appended lately: the older, the less they count.
+/// A decaying average of the size of appended entries.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct EntryBytes {
     entries: u64,
@@ -53,9 +53,9 @@ pub struct EntryBytes {
 }
 
 impl EntryBytes {
-    /// Entries among which older ones count half.
+    /// The number of entries after which the weight of older ones halves.
     const MEMORY: u64 = 65_536;
-    /// What an entry takes beside its data.
+    /// The storage overhead of an entry, in bytes.
     const OVERHEAD: u64 = 48;
 
     pub fn note(&mut self, entries: u64, bytes: u64) {

@@ -1,13 +1,16 @@
-//! Copies of the database for members that lack entries cut from the log: when one is taken, who gets it, and what becomes
-//! of a received one. Files are the shell's business; a copy is known here by its index, a received one by a number.
+//! Snapshot policy for members that lack truncated log entries: when to take a snapshot, whom to send it to,
+//! and what to do with a received one. The shell handles the files. Here a local snapshot is identified by
+//! its index and a received one by a number.
 //!
-//! Invariants
-//! - Raft is given a copy only if the receiver is in the copy's configuration, so that the copy is not older than the entry
-//!   that added the receiver, and only if the log after it is still there.
-//! - One copy at a time is sent. While it is kept, the log is not cut beyond it ([`Driver::pinned_from`]).
-//! - Raft is always told that a transfer has ended, because it sends the receiver no entries until then; it is told of
-//!   success only after the receiver has installed the copy.
-//! - A received copy ends as installed, by the `Persist` of the Ready that carries it, or in `Effects::discard`.
+//! Invariants:
+//! - Raft gets a snapshot only if the log after it still exists and its configuration includes the receiver,
+//!   so that it is not older than the entry that added the receiver.
+//! - One snapshot is sent at a time. While it is retained, the log is not truncated past it
+//!   ([`Driver::pinned_from`]).
+//! - Raft is always notified when a transfer ends, because it sends the receiver no entries until then.
+//!   Success is reported only after the receiver has installed the snapshot.
+//! - A received snapshot is either installed, by the `Persist` of the Ready that carries it, or listed in
+//!   `Effects::discard`.
 
 use super::{driver::Driver, event::Effects};
 use crate::{
@@ -21,7 +24,7 @@ use raft::{
 };
 use std::{collections::BTreeSet, sync::Arc};
 
-/// What raft must know of a copy.
+/// The raft metadata of a snapshot.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CopyFacts {
     pub index: u64,
@@ -32,13 +35,12 @@ pub struct CopyFacts {
 #[derive(Debug, Default)]
 struct Inner {
     ready: Option<CopyFacts>,
-    /// Members for which raft found no copy since the last look.
+    /// The members for which raft has found no usable snapshot since the last poll.
     wanted: BTreeSet<NodeId>,
     sending: Option<NodeId>,
 }
 
-/// What raft's view of the log answers when a follower needs a snapshot. Shared by the view and the driver, which run on
-/// one thread.
+/// Serves raft's requests for a snapshot. The log adapter and the driver share it on one thread.
 #[derive(Debug, Clone, Default)]
 pub struct Copies(Arc<Mutex<Inner>>);
 
@@ -63,24 +65,24 @@ impl Copies {
         } else {
             inner.wanted.insert(to);
         }
-        // Raft asks again with the next answer to a heartbeat.
+        // Raft retries on the next heartbeat response.
         Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
     }
 }
 
-/// The driver's part.
+/// The driver's snapshot state.
 #[derive(Debug, Default)]
 pub struct Copying {
     pub(super) copies: Copies,
-    /// A copy is being taken.
+    /// True while a snapshot is being taken.
     taking: bool,
-    /// No copy is taken before then, and an unused one is dropped [`COPY_KEPT_MS`] after it.
+    /// No snapshot is taken before this time, and an unused one is dropped [`COPY_KEPT_MS`] after it.
     since_ms: u64,
-    /// Transfers of this copy in a row that failed.
+    /// The number of consecutive failed transfers of the current snapshot.
     failures: u32,
-    /// The received copy that raft took and the next Ready carries.
+    /// The number of the received snapshot that raft accepted and the next Ready carries.
     pub(super) incoming: Option<u64>,
-    /// Everything up to here came by a copy.
+    /// The index of the last installed snapshot.
     installed: u64,
 }
 
@@ -91,7 +93,8 @@ impl Copying {
 }
 
 impl Driver {
-    /// At the end of a turn: hands out copies that raft wants sent, has a missing one taken, and drops an unused one.
+    /// Runs at the end of a turn: extracts raft's snapshot messages, requests a snapshot if one is needed,
+    /// and drops an unused one.
     pub(super) fn look_at_copies(&mut self, fx: &mut Effects) {
         if fx.messages.iter().any(|m| m.get_msg_type() == MessageType::MsgSnapshot) {
             let (copies, others) = std::mem::take(&mut fx.messages)
@@ -101,7 +104,7 @@ impl Driver {
         }
         let mut inner = self.copying.copies.0.lock();
         let wanted = !std::mem::take(&mut inner.wanted).is_empty();
-        // A copy that is of no use to the member that asks is replaced, once it is not being sent to anybody.
+        // Replace a snapshot that does not suit the requesting member, once it is no longer being sent.
         let free = !self.copying.taking && inner.sending.is_none();
         if wanted && free && self.leading.is_some() && self.now_ms >= self.copying.since_ms {
             inner.ready = None;
@@ -113,16 +116,16 @@ impl Driver {
         }
     }
 
-    /// A copy could be taken, or not.
+    /// Records the result of taking a snapshot. `None` means failure.
     pub(super) fn copied(&mut self, copy: Option<CopyFacts>) {
         self.copying.taking = false;
         self.copying.failures = 0;
-        // After a failure the next attempt waits.
+        // Back off after a failure.
         self.copying.since_ms = self.now_ms + if copy.is_none() { COPY_KEPT_MS } else { 0 };
         self.copying.copies.0.lock().ready = copy;
     }
 
-    /// A transfer has ended.
+    /// Reports the end of a snapshot transfer to raft.
     pub(super) fn sent(&mut self, to: NodeId, installed: bool, fx: &mut Effects) {
         {
             let mut inner = self.copying.copies.0.lock();
@@ -133,7 +136,8 @@ impl Driver {
         self.copying.since_ms = self.now_ms;
         self.copying.failures = if installed { 0 } else { self.copying.failures + 1 };
         if self.copying.failures >= COPY_FAILURES_MAX {
-            // The copy itself may be bad, and then no transfer would ever succeed: the next member that asks gets another.
+            // The snapshot itself may be bad, in which case no transfer would ever succeed. Take a new one on
+            // the next request.
             self.copying.failures = 0;
             fx.drop_copy |= self.copying.copies.0.lock().ready.take().is_some();
         }
@@ -142,14 +146,14 @@ impl Driver {
         self.after_raft(fx);
     }
 
-    /// A whole copy is here. Raft says whether it needs it.
+    /// Offers a fully received snapshot to raft, and discards it if raft does not need it.
     pub(super) fn received(&mut self, from: NodeId, message: Message, copy: u64, fx: &mut Effects) {
         if !self.is_honest(from, &message) || self.copying.incoming.is_some() {
             fx.refused += 1;
             fx.discard.push(copy);
             return;
         }
-        // An error is a dropped message: nothing to do about it.
+        // An error only means that the message was dropped.
         let _ = self.node.step(message);
         if self.node.raft.raft_log.unstable_snapshot().is_some() {
             self.copying.incoming = Some(copy);
@@ -159,9 +163,9 @@ impl Driver {
         self.after_raft(fx);
     }
 
-    /// A copy was offered that is not beyond what is applied here: raft answers how far this node is, and the sender goes on
-    /// from there. Without the answer the sender would offer the same copy for ever if the report of its install was lost,
-    /// as in a crash right after it.
+    /// Handles an offered snapshot that is not ahead of the applied state. Raft responds with this node's
+    /// position, and the sender continues from there. Otherwise the sender would offer the same snapshot
+    /// forever if the report of its installation was lost, for example in a crash.
     pub(super) fn not_needed(&mut self, from: NodeId, message: Message, fx: &mut Effects) {
         let index = message.get_snapshot().get_metadata().index;
         if !self.is_honest(from, &message) || index > self.applied() {
@@ -186,20 +190,21 @@ impl Driver {
             && message.get_snapshot().get_metadata().index <= u64::MAX / 2
     }
 
-    /// The copy at `index` is this node's database now.
+    /// Records that the snapshot at `index` is now this node's database.
     pub(super) fn installed(&mut self, index: u64) {
         self.copying.installed = index;
     }
 
-    /// The entry at this index was not applied here by itself: it came with a copy.
+    /// Returns true if the entry at `index` arrived in a snapshot rather than being applied here.
     pub(super) fn applied_by_snapshot(&self, index: u64) -> bool {
         index <= self.copying.installed
     }
 
-    /// The log from here on is needed by a copy that is kept or being taken; `None`: by none.
+    /// Returns the index after which the log is needed by a snapshot that is retained or being taken, if
+    /// there is one.
     pub fn pinned_from(&self) -> Option<u64> {
         let ready = self.copying.copies.0.lock().ready.as_ref().map(|copy| copy.index);
-        // One being taken is at an index not before this one.
+        // A snapshot being taken will be at or after the current applied index.
         ready.or(self.copying.taking.then_some(self.applied()))
     }
 

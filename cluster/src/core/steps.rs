@@ -1,5 +1,5 @@
-//! What the raft and the apply thread do with their stores, one step at a time, in production and in the simulator. The
-//! order of the raft thread's steps is in [`super::turn`].
+//! The individual storage operations of the raft and apply threads, shared by production and the simulator.
+//! [`super::turn`] defines the order of the raft thread's steps.
 
 use super::{
     change::{self, Reaching},
@@ -29,17 +29,18 @@ use raft::eraftpb::{ConfChangeV2, ConfState, Message};
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// The entity whose one commit says who the cluster is (a cluster is founded once).
+/// The system entity whose single commit records the cluster's id and founders (rule "a cluster is founded
+/// once").
 pub const FOUNDING: &str = "sys/founding";
 
-/// Carries out an append: identity first — the synced mark lowered, term and vote — then the log, synced. On return
-/// all of it is on stable storage; an error is final.
+/// Performs an append. It first updates the identity file (lowered synced watermark, term and vote) and then
+/// appends to the log with a sync. On return everything is durable. An error is fatal.
 pub fn persist(identity: &mut Identity, log: &LogStore, persist: Persist) -> Result<(), StorageError> {
     vote(identity, &persist)?;
     log.persist(persist.entries, persist.hard_state, true)
 }
 
-/// The first half of [`persist`]: what goes to `identity`.
+/// Performs the first half of [`persist`]: the update of the identity file.
 pub fn vote(identity: &mut Identity, persist: &Persist) -> Result<(), StorageError> {
     if persist.lower.is_none() && persist.vote().is_none() {
         return Ok(());
@@ -48,20 +49,20 @@ pub fn vote(identity: &mut Identity, persist: &Persist) -> Result<(), StorageErr
         if let Some((term, index)) = persist.lower {
             (r.synced_term, r.synced_index) = (term, index);
         }
-        // A vote is also stored beside the log; the planted fault writes it in neither place.
+        // The vote is also stored with the log. This mutant writes it to neither place.
         if let Some(vote) = persist.vote().filter(|_| !planted::is(Mutant::ForgetVote)) {
             (r.term, r.vote) = (vote.term, vote.vote);
         }
     })
 }
 
-/// Notes how far the log is synced.
+/// Records the last synced log entry in the identity file.
 pub fn note_synced(identity: &mut Identity, (term, index): (u64, u64)) -> Result<(), StorageError> {
     identity.update(|r| (r.synced_term, r.synced_index) = (term, index))
 }
 
-/// Updates the table of waiters after a turn: proposals now in the log are registered before anything can apply, those
-/// left open by the end of leadership end as unknown, confirmed reads wait for their index.
+/// Updates the waiter table after a turn. New proposals are registered before anything can be applied, those
+/// left open by a loss of leadership become unknown, and confirmed reads wait for their index.
 pub fn register(table: &mut Table, fx: &mut Effects) -> Answers {
     let mut answers = Answers { settled: std::mem::take(&mut fx.answers), reads: Vec::new() };
     if !fx.proposed.is_empty() {
@@ -77,13 +78,13 @@ pub fn register(table: &mut Table, fx: &mut Effects) -> Answers {
     answers
 }
 
-/// The entries of the next slice, none if apply has reached the watermark.
+/// Reads the entries of the next apply slice. The result is empty if apply has reached the watermark.
 pub fn next_slice(state: &StateStore, log: &LogStore, watermark: u64) -> Result<Vec<LogEntry>, StorageError> {
     let next = state.mark().index + 1;
     if watermark < next {
         return Ok(Vec::new());
     }
-    // A slice ends where members compare their chains.
+    // End the slice at the next index where members compare their hash chains.
     let compare = next.next_multiple_of(CHAIN_EVERY);
     let to = watermark.min(compare).min(next + SLICE_ENTRIES_MAX - 1);
     let mut entries = log.entries(next, to + 1, SLICE_BYTES_MAX)?;
@@ -91,21 +92,22 @@ pub fn next_slice(state: &StateStore, log: &LogStore, watermark: u64) -> Result<
         let detail = format!("entry {next} is to be applied and was cut away");
         return Err(StorageError::Corrupt { what: "log", detail });
     }
-    // A configuration entry comes alone: the raft thread changes the configuration between two slices.
+    // A configuration entry forms its own slice, because the raft thread changes the configuration between
+    // slices.
     if let Some(at) = entries.iter().position(|e| e.kind == EntryKind::Configuration) {
         entries.truncate(at.max(1));
     }
     Ok(entries)
 }
 
-/// A change of members that apply has reached: what raft and this node have to take over before it is applied.
+/// A membership change that apply has reached. Raft must adopt it before the entry is applied.
 #[derive(Debug, Clone)]
 pub struct Reached {
     pub index: u64,
     pub term: u64,
     pub raft: ConfChangeV2,
     pub change: MemberChange,
-    /// The table after it.
+    /// The member table after the change.
     pub table: Arc<MemberTable>,
 }
 
@@ -116,7 +118,8 @@ impl Reached {
     }
 }
 
-/// What a configuration entry changes; `None`: nothing, because the member table refuses it, on this node as on all others.
+/// Decodes a configuration entry and computes its effect. Returns `None` if the member table refuses the
+/// change, which then happens on every node.
 pub fn reached(state: &StateStore, entry: &LogEntry) -> Result<Option<Reached>, StorageError> {
     let corrupt = |detail| StorageError::Corrupt { what: "configuration entry", detail };
     let (raft, change) = change::decode(&entry.data).map_err(corrupt)?;
@@ -130,7 +133,8 @@ pub fn reached(state: &StateStore, entry: &LogEntry) -> Result<Option<Reached>, 
     Ok(Some(Reached { index: entry.index, term: entry.term, raft, change, table }))
 }
 
-/// Applies a configuration entry, in one batch with the change that it led to; `None`: it changed nothing.
+/// Applies a configuration entry atomically with the resulting change. `led_to` is `None` if the entry
+/// changed nothing.
 pub fn apply_configuration(
     state: &mut StateStore,
     entry: &LogEntry,
@@ -146,7 +150,8 @@ pub fn apply_configuration(
     Ok(slice)
 }
 
-/// Installs a received copy and appends what follows it: on the raft thread, with apply standing still.
+/// Installs a received snapshot and appends the entries after it. It runs on the raft thread while apply is
+/// paused.
 pub fn install(
     candidate: Candidate,
     identity: &mut Identity,
@@ -160,7 +165,8 @@ pub fn install(
     Ok(Arc::new(state.members()?))
 }
 
-/// The manifest of a copy that `from` begins to send. Raft's message, which goes along, must be about that copy.
+/// Decodes the manifest of a snapshot that `from` offers, and checks that the accompanying raft message
+/// matches it.
 pub fn offered(from: NodeId, manifest: &[u8], message: &Message) -> Result<Manifest, String> {
     let manifest = Manifest::decode(manifest).map_err(|e| e.to_string())?;
     let said = message.get_snapshot().get_metadata();
@@ -174,35 +180,35 @@ pub fn offered(from: NodeId, manifest: &[u8], message: &Message) -> Result<Manif
     Ok(manifest)
 }
 
-/// What must be known of a copy taken here.
+/// Extracts the raft metadata from a snapshot's manifest.
 pub fn copy_facts(manifest: &Manifest) -> Result<CopyFacts, StorageError> {
     let conf_state = ConfState::decode(&manifest.conf_state[..])
         .map_err(|e| StorageError::Corrupt { what: "copy", detail: format!("configuration state: {e}") })?;
     Ok(CopyFacts { index: manifest.index, term: manifest.term, conf_state })
 }
 
-/// Members compare their chains as of the end of this slice.
+/// Returns true if members compare their hash chains at the end of this slice.
 pub fn compares(state: &StateStore, slice: &AppliedSlice) -> bool {
     state.mark().index.is_multiple_of(CHAIN_EVERY) || slice.marker.is_some()
 }
 
-/// The cluster's first commit, as this node met it.
+/// The cluster's founding commit, as applied on this node.
 pub struct Founding {
-    /// It names this node's cluster and the incarnations pinned here.
+    /// True if the commit names this node's cluster and the incarnations pinned here.
     pub agrees: bool,
-    /// The members, with the incarnations that it names.
+    /// The founders, with the incarnations that the commit names.
     pub table: Arc<MemberTable>,
 }
 
 impl Founding {
-    /// The founders, for a node that was set up to join: it pins them as they are named here.
+    /// Returns the founders' incarnations, which a joining node pins.
     pub fn pins(&self) -> Pins {
         self.table.current.iter().filter_map(|m| m.incarnation.map(|i| (m.node_id, i))).collect()
     }
 }
 
-/// Looks for the founding commit in a slice just applied; `None`: it is not there. `pins`: the incarnations pinned here, none
-/// on a node that joins.
+/// Returns the founding commit if the slice just applied contains it. `pins` holds the incarnations pinned
+/// here, and is `None` on a joining node.
 pub fn founded(
     state: &StateStore,
     slice: &AppliedSlice,
@@ -222,7 +228,8 @@ pub fn founded(
     Ok(Some(Founding { agrees, table: Arc::new(state.members()?) }))
 }
 
-/// The first commit: who the cluster is. `None` while an incarnation is not pinned.
+/// Builds the founding commit, which records the cluster's id and founders. Returns `None` while any founder
+/// is unpinned.
 pub fn founding_commit(record: &IdentityRecord, term: u64, time_ms: i64) -> Option<Commit> {
     let incarnation = |id| record.pins.iter().find(|(node, _)| *node == id).map(|(_, i)| *i);
     let members = record
@@ -242,9 +249,9 @@ pub fn founding_commit(record: &IdentityRecord, term: u64, time_ms: i64) -> Opti
     })
 }
 
-/// Why this program must not go on with the state: the cluster's feature level is above what it knows, so it could not
-/// read what is written from now on. The node stays up, closed, and says so: a process that ended would be started again
-/// for ever.
+/// Returns a quarantine reason if the cluster's feature level is higher than this release supports, so that
+/// it could not read new entries. The node stays up but closed, because a process that exited would be
+/// restarted forever.
 pub fn level_above(reader: &StateReader) -> Option<String> {
     let (level, known) = (reader.level(), level::known());
     (level > known).then(|| {
@@ -255,15 +262,16 @@ pub fn level_above(reader: &StateReader) -> Option<String> {
     })
 }
 
-/// Counters for a leader's own commits, except the founding one. The runtime's counters begin after them.
+/// The commit counters reserved for the leader's internal commits other than the founding one. The runtime's
+/// counters start after them.
 const OWN_COUNTERS: std::ops::Range<u64> = 1..1_024;
 
-/// The level to which a leader raises its cluster by itself now; `None`: it stays as it is. `founded_here`: this process
-/// saw the cluster's first commit.
+/// Returns the feature level to which the leader should raise the cluster automatically, if any.
+/// `founded_here` means that this process saw the founding commit.
 ///
-/// Below [`level::BASE`] nothing is decided yet, and every member knows that level. A new cluster then gets all that its
-/// release can do, once every member is known to understand it. Later levels are an operator's decision: until then the
-/// programs can go back to the release before.
+/// A cluster below [`level::BASE`] has decided nothing yet, and is raised to that level, which every member
+/// supports. A new cluster is then raised to its release's level once every member is known to support it.
+/// Later raises are up to an operator, because they prevent a rollback to the previous release.
 pub fn own_level(reader: &StateReader, members: &Members, founded_here: bool) -> Option<u32> {
     let (level, known) = (reader.level(), level::known());
     if level < level::BASE {
@@ -272,7 +280,7 @@ pub fn own_level(reader: &StateReader, members: &Members, founded_here: bool) ->
     (founded_here && level < known && members.below(known).is_empty()).then_some(known)
 }
 
-/// The commit by which a leader raises the level by itself. `asked` counts the attempts of this process.
+/// Builds the commit with which the leader raises the feature level. `asked` counts this process's attempts.
 pub fn level_commit(node: u64, term: u64, time_ms: i64, level: u32, asked: u64) -> Commit {
     let counters = OWN_COUNTERS.end - OWN_COUNTERS.start;
     Commit {
@@ -283,10 +291,10 @@ pub fn level_commit(node: u64, term: u64, time_ms: i64, level: u32, asked: u64) 
     }
 }
 
-/// A commit of the cluster's own, with nothing in it yet.
+/// Builds an empty internal commit.
 fn bare(node: u64, term: u64, time_ms: i64) -> Commit {
     let entity = EntityKey::parse(FOUNDING).expect("a constant in the right form");
-    // The counter's first value; the runtime begins at 1,024.
+    // Counter 0 is reserved for founding. The runtime starts at 1,024.
     let id = CommitId { term, counter: 0 };
     let origin = Origin { principal: format!("node/{node}"), workstation: String::new(), request: None };
     Commit { origin: Some(origin), ..Commit::bare(entity, id, CommitId::NONE, time_ms) }

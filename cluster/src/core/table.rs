@@ -1,16 +1,17 @@
-//! Who waits for which index: proposals and reads. Shared by the raft and apply threads under one lock.
+//! The table of proposals and reads that wait for a log index to be applied. The raft and apply threads share
+//! it under one lock.
 //!
-//! Invariants
-//! - Waiters are in ascending order of index; each is answered exactly once.
-//! - A read at an index is answered once `applied` has reached it.
-//! - After `close`, nothing is added: what comes is answered at once.
+//! Invariants:
+//! - Waiters are in ascending index order, and each gets exactly one outcome.
+//! - A read at an index completes once `applied` has reached that index.
+//! - After `close`, nothing is added; new arrivals fail immediately.
 
 use super::event::{Answer, ReadId, ReadRequest, Waiter};
 use crate::api::{NotApplied, ProposalOutcome, ReadError, Settled, Unknown};
 use okno_storage::{commit::Outcome, state::AppliedSlice};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Answers to be delivered after the lock is released.
+/// Outcomes to deliver after the lock is released.
 #[derive(Debug, Default)]
 pub struct Answers {
     pub settled: Vec<Answer>,
@@ -38,12 +39,12 @@ impl Table {
         self.waiters.len()
     }
 
-    /// Does a proposal or a read wait for apply?
+    /// Returns true if a proposal or a read is waiting for apply.
     pub fn is_awaited(&self) -> bool {
         !self.waiters.is_empty() || !self.reads.is_empty()
     }
 
-    /// Registers proposals that now stand in the log.
+    /// Registers proposals that are now in the log.
     pub fn propose(&mut self, waiters: Vec<Waiter>, out: &mut Answers) {
         if let Some(why) = self.closed {
             out.settled.extend(waiters.into_iter().map(|w| unknown(w, why)));
@@ -56,17 +57,18 @@ impl Table {
         self.waiters.extend(waiters);
     }
 
-    /// Leadership ended: proposals beyond `committed` may or may not be applied, and end as unknown.
+    /// Handles the end of leadership. Proposals after `committed` may or may not be applied, so their outcome
+    /// is unknown.
     pub fn lose(&mut self, committed: u64, out: &mut Answers) {
         let keep = self.waiters.partition_point(|w| w.index <= committed);
         out.settled.extend(self.waiters.drain(keep..).map(|w| unknown(w, Unknown::LeadershipLost)));
     }
 
-    /// Answers what a slice settles.
+    /// Settles the proposals and reads that an applied slice completes.
     pub fn settle(&mut self, slice: &AppliedSlice, out: &mut Answers) {
         self.applied = slice.last;
         for entry in &slice.entries {
-            // No waiter's entry can be skipped: slices are contiguous.
+            // Slices are contiguous, so no waiter's entry can be skipped.
             debug_assert!(self.waiters.front().is_none_or(|w| w.index >= entry.index));
             let Some(w) = self.waiters.pop_front_if(|w| w.index == entry.index) else { continue };
             let outcome = if w.term == entry.term {
@@ -79,7 +81,8 @@ impl Table {
         self.answer_reads(out);
     }
 
-    /// A copy at `index` replaced the slices up to it. It does not tell the outcome of single proposals: they are unknown.
+    /// Advances to a snapshot installed at `index`. A snapshot does not reveal individual outcomes, so the
+    /// proposals that it covers become unknown.
     pub fn jump(&mut self, index: u64, out: &mut Answers) {
         self.applied = self.applied.max(index);
         let passed = self.waiters.partition_point(|w| w.index <= index);
@@ -97,7 +100,7 @@ impl Table {
         }
     }
 
-    /// Reads confirmed at `index`.
+    /// Registers reads that were confirmed at `index`. They complete once it is applied.
     pub fn confirm(&mut self, index: u64, requests: Vec<ReadRequest>, out: &mut Answers) {
         if self.closed.is_some() {
             out.reads.extend(requests.into_iter().map(|r| (r, Err(ReadError::Closed))));
@@ -108,7 +111,7 @@ impl Table {
         }
     }
 
-    /// Takes back a read waiting at `index`; false if it is not there (any more).
+    /// Removes a read that waits at `index`. Returns false if it is not in the table.
     pub fn cancel(&mut self, index: u64, id: ReadId) -> bool {
         let Some(requests) = self.reads.get_mut(&index) else { return false };
         let Some(at) = requests.iter().position(|r| r.id == id) else { return false };
@@ -119,7 +122,7 @@ impl Table {
         true
     }
 
-    /// The node is closed: everything that waits is answered, and whatever comes later.
+    /// Closes the table, failing all current and future waiters.
     pub fn close(&mut self, why: Unknown, out: &mut Answers) {
         self.closed.get_or_insert(why);
         out.settled.extend(self.waiters.drain(..).map(|w| unknown(w, why)));
@@ -129,7 +132,7 @@ impl Table {
     }
 }
 
-/// Outcomes by the shard that is told: one notice each, to save messages.
+/// Groups outcomes by shard, so that each shard gets a single notice.
 pub fn by_shard(settled: Vec<Answer>) -> BTreeMap<u16, Vec<Settled>> {
     let mut all: BTreeMap<u16, Vec<Settled>> = BTreeMap::new();
     for answer in settled {
@@ -147,7 +150,7 @@ fn outcome_of(index: u64, outcome: &Outcome) -> ProposalOutcome {
         Outcome::Applied => ProposalOutcome::Applied { index },
         Outcome::Duplicate(reply) => ProposalOutcome::Duplicate { index, reply: reply.clone() },
         Outcome::Fenced(reason) => ProposalOutcome::Fenced { index, reason: *reason },
-        // Only an entry without data comes to this, and the driver admits none.
+        // Only an empty entry has this outcome, and the driver admits none.
         Outcome::NoCommit => ProposalOutcome::NotApplied(NotApplied::Replaced),
     }
 }

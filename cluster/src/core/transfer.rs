@@ -1,12 +1,12 @@
-//! Handing leadership over, with a verified result: success means that the target was seen to lead.
+//! Leadership transfer. It reports success only when the target has been observed to lead.
 //!
-//! While a transfer is under way proposals are parked, at most for the time the settings say; then they are
-//! refused as `Transferring`.
+//! Proposals are parked during a transfer. If it exceeds the configured time, they are refused as
+//! `Transferring`.
 
 use super::{driver::Driver, event::Effects};
 use crate::{api::NodeId, status::TransferError};
 
-/// A transfer under way.
+/// A leadership transfer in progress.
 #[derive(Debug)]
 pub struct Transfer {
     pub(super) ticket: u64,
@@ -15,7 +15,7 @@ pub struct Transfer {
 }
 
 impl Driver {
-    /// Raft takes no proposals now.
+    /// Returns true during a leadership transfer, when raft accepts no proposals.
     pub(super) fn transferring(&self) -> bool {
         self.leading.is_some() && self.node.raft.lead_transferee.is_some()
     }
@@ -25,7 +25,7 @@ impl Driver {
             Ok(to) => {
                 let deadline_ms = self.now_ms + self.transfer_park_ms();
                 self.transfer = Some(Transfer { ticket, to, deadline_ms });
-                // Append what is queued first: it would be parked for no reason.
+                // Append queued proposals first, so that they are not parked needlessly.
                 self.flush(fx);
                 self.node.transfer_leader(to);
             }
@@ -44,8 +44,8 @@ impl Driver {
             let voter = to != self.id && self.table.voters().any(|id| id == to);
             return if voter { Ok(to) } else { Err(TransferError::BadTarget) };
         }
-        // Of the voters heard lately, the one that lacks the fewest entries; of equals, the lowest id. With every election
-        // timeout raft forgets who answered it: until they answer again, voters heard by gossip count if nobody else does.
+        // Choose the most up-to-date of the recently active voters, and the lowest id on a tie. Raft resets
+        // its activity flags on every election timeout, so fall back to voters heard from by gossip.
         let progress = self.node.raft.prs();
         self.table
             .voters()
@@ -60,7 +60,8 @@ impl Driver {
     pub(super) fn observe_transfer(&mut self, fx: &mut Effects) {
         let Some(transfer) = &self.transfer else { return };
         let result = match (self.leading, self.leader()) {
-            // Raft gave up after an election timeout: leadership stays, parked proposals go on.
+            // Raft aborted the transfer after an election timeout. This node still leads, and parked
+            // proposals continue.
             (Some(_), _) if self.node.raft.lead_transferee.is_none() => Err(TransferError::TimedOut),
             (None, Some(leader)) if leader == transfer.to => Ok(leader),
             (None, Some(leader)) if leader != self.id => Err(TransferError::Elsewhere { leader }),

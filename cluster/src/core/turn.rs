@@ -1,14 +1,15 @@
-//! A turn of the raft thread: what it takes in, and the order of all that follows. Production's raft thread and the
-//! simulator's both play it, each on a [`Shell`] of its own, so that what the simulator proves is the product's order.
+//! One turn of the raft thread: its inputs and the order of its effects. Production and the simulator run
+//! this code, each with its own [`Shell`], so the simulator tests the real ordering.
 //!
-//! 1. What waits, pins first: they are on disk before the node votes. What is known of other nodes comes before a change of
-//!    members; a tick comes behind the messages.
-//! 2. The driver, once.
-//! 3. Its effects: who waits for an index is registered before that index can apply; then messages, the watermark, the role,
-//!    answers, members, copies; the synced mark is noted last.
-//! 4. The append, then the driver again with what came of it, and 3. The turn ends when nothing is to be appended.
+//! 1. Collect the inputs. Pins come first, so that they are on disk before the node votes. Peer information
+//!    precedes a membership change, and a tick follows the messages.
+//! 2. Run the driver once.
+//! 3. Execute its effects. Waiters are registered before their index can be applied. Then come messages, the
+//!    apply watermark, the role, responses, members and snapshots. The synced watermark is recorded last.
+//! 4. Perform the append, pass its result to the driver and repeat step 3. The turn ends when there is
+//!    nothing to append.
 //!
-//! An append may take long. So a turn stops in front of each, and the shell says when it goes on ([`Turns::go_on`]).
+//! An append may be slow, so a turn pauses before each one, and the shell resumes it with [`Turns::go_on`].
 
 use super::{
     change::{Configured, Known},
@@ -31,86 +32,88 @@ use okno_storage::{
 use raft::eraftpb::Message;
 use std::sync::Arc;
 
-/// A slow disk or a wrong clock hands leadership over at most this often: the next leader may be no better.
+/// The minimum interval between leadership transfers caused by a slow disk or a wrong clock, since the next
+/// leader may be no better.
 const HAND_OVER_EVERY_MS: u64 = 30_000;
-/// Ticks between two attempts to raise the level: one is applied within a few, unless it was dropped.
+/// The number of ticks between attempts to raise the feature level. An attempt is applied within a few ticks
+/// unless it is dropped.
 const LEVEL_EVERY_TICKS: u64 = 10;
 
-/// What turns need of the threads, clocks and files around them. An error of the stores is final.
+/// The threads, clocks and files that a turn needs from its environment. Any storage error is fatal.
 pub trait Shell {
-    /// Monotonic, milliseconds.
+    /// Returns monotonic time in milliseconds.
     fn now_ms(&self) -> u64;
-    /// Replicated time, as applied here; 0 before the first commit.
+    /// Returns the applied replicated time, which is 0 before the first commit.
     fn replicated_ms(&self) -> i64;
-    /// The time that may be stamped now; see [`super::clock::stamp`].
+    /// Returns the timestamp for a commit made now; see [`super::clock::stamp`].
     fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError>;
-    /// What the clocks say; asked with every tick.
+    /// Compares this node's clock with the members'. Called on every tick.
     fn look_at_clocks(&mut self) -> Verdict;
-    /// What is known of other nodes.
+    /// Returns the current information about other nodes.
     fn known(&self) -> Known;
     /// See [`steps::own_level`].
     fn own_level(&self) -> Option<u32>;
-    /// How much of the log is kept, and the positions that it is kept for.
+    /// Returns the log retention limits and the positions for which the log is retained.
     fn kept(&self) -> (Retention, Vec<u64>);
-    /// Works with the stores. The disk may not return, and somebody may watch for that.
+    /// Runs a storage operation. The implementation may put it under a watchdog, since the disk can hang.
     fn stores<T>(&mut self, work: impl FnOnce(&mut Identity, &LogStore) -> T) -> T;
-    /// Carries out an append by [`steps::persist`]. True: the disk was slow.
+    /// Performs an append with [`steps::persist`]. Returns true if the disk was slow.
     fn append(&mut self, persist: Persist) -> Result<bool, StorageError>;
-    /// Makes a received copy this node's database by [`steps::install`], and tells who builds on applied state. `None`: it
-    /// is gone, because the node was closed.
+    /// Installs a received snapshot with [`steps::install`] and notifies the apply listeners. Returns `None`
+    /// if the snapshot is gone because the node was closed.
     fn install(
         &mut self,
         install: Install,
         persist: Persist,
     ) -> Result<Option<Arc<MemberTable>>, SnapshotError>;
-    /// Who waits for which index.
+    /// Runs a closure on the table of waiting proposals and reads.
     fn waiters<T>(&mut self, change: impl FnOnce(&mut Table) -> T) -> T;
     fn act(&mut self, action: Action);
-    /// The driver has moved: with every tick and every change of role.
+    /// Publishes the driver's state. Called on every tick and role change.
     fn publish(&mut self, _driver: &Driver) {}
 }
 
-/// What a turn asks for, to be done at once. None of it blocks.
+/// An action that a turn asks its shell to perform immediately. None of them blocks.
 #[derive(Debug)]
 pub enum Action {
-    /// The founders' incarnations are pinned on disk: the node may serve.
+    /// The founders' incarnations are pinned on disk, so the node may serve.
     Pinned,
     Send(Vec<Message>),
-    /// Everything up to here may be applied.
+    /// Entries up to this index may be applied.
     Apply(u64),
     Role(RoleState),
     Reply(Reply),
-    /// These are the members now: whom to connect to, and whose clocks and hashes count.
+    /// The new member table. It determines which peers to dial and whose clocks and hashes count.
     Members(Arc<MemberTable>),
-    /// Apply waits for this.
+    /// The new configuration, for which apply is waiting.
     Configured(Configured),
     /// See [`Effects::take_copy`], [`Effects::send_copies`] and [`Effects::drop_copy`].
     TakeCopy,
     SendCopy(Message),
     DropCopy,
     Quarantine(Quarantine),
-    /// To be put behind what waits.
+    /// Append this event to the mailbox.
     Push(Event),
     Count(Count),
 }
 
-/// For those who wait.
+/// A response for someone who waits on the raft thread.
 #[derive(Debug)]
 pub enum Reply {
     Outcomes(Answers),
     /// See [`crate::api::ShardNotice::LaneClosed`].
     LaneClosed(Lane, u64),
-    /// By ticket; 0: the node itself has asked.
+    /// The result of a transfer with its ticket. Ticket 0 means that the node started the transfer itself.
     Transfer(u64, Result<NodeId, TransferError>),
     Change(u64, Result<Changed, ChangeError>),
-    /// Raft has no need of this received copy.
+    /// Raft does not need this received snapshot.
     Discard(u64),
 }
 
-/// What came in with a turn, for the figures.
+/// The counts of one turn, for metrics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Count {
-    /// Proposals that now stand in the log.
+    /// Proposals appended to the log.
     pub proposals: u64,
     /// Reads confirmed.
     pub reads: u64,
@@ -118,23 +121,23 @@ pub struct Count {
     pub refused: u64,
 }
 
-/// A turn that stands in front of its append.
+/// The pending append at which a turn has paused.
 #[derive(Debug)]
 pub struct Append {
     pub persist: Persist,
-    /// The term in which the founding commit is wanted once this is on disk.
+    /// The term for which to propose the founding commit once this append is durable.
     found: Option<u64>,
 }
 
-/// The driver, and what is remembered from one turn to the next.
+/// Runs the raft thread's turns. It holds the driver and the state carried between turns.
 pub struct Turns {
     pub driver: Driver,
-    /// What the driver was last told of other nodes.
+    /// The peer information last passed to the driver.
     known: Known,
     entry_bytes: EntryBytes,
     ticks: u64,
     handed_over_ms: Option<u64>,
-    /// An append of the present turn was slow.
+    /// True if an append in the current turn was slow.
     slow: bool,
 }
 
@@ -150,8 +153,9 @@ impl Turns {
         }
     }
 
-    /// Begins a turn with what was taken, and empties it. `tick`: one of raft's ticks is due. `None`: the turn is over.
-    /// After an error or a panic the driver must not be touched any more; see [`ended`].
+    /// Starts a turn and drains `taken`. `tick` is true if a raft tick is due. Returns the pending append, or
+    /// `None` if the turn is complete. After an error or a panic the driver must not be used again; see
+    /// [`ended`].
     pub fn begin<S: Shell>(
         &mut self,
         shell: &mut S,
@@ -176,7 +180,8 @@ impl Turns {
         if taken.stop {
             events.push(Event::Close);
         }
-        // A change of members is judged by what is known now, not a tick ago: the level may just have been raised.
+        // Validate a membership change against current information, not the last tick's: the level may just
+        // have been raised.
         if events.iter().any(|event| matches!(event, Event::Change { .. }))
             && let Some(news) = self.news(shell)
         {
@@ -189,7 +194,8 @@ impl Turns {
         self.carry_out(shell, fx)
     }
 
-    /// Goes on with a turn: carries out its append, and all that follows up to the next one. `None`: the turn is over.
+    /// Resumes a turn: performs its append and the following effects. Returns the next append, or `None` if
+    /// the turn is complete.
     pub fn go_on<S: Shell>(&mut self, shell: &mut S, append: Append) -> Result<Option<Append>, StorageError> {
         let Append { persist, found } = append;
         let sequence = persist.sequence;
@@ -218,7 +224,7 @@ impl Turns {
         events: &mut Vec<Event>,
         now_ms: u64,
     ) -> Result<(), StorageError> {
-        // Behind the messages, so that what came in meanwhile counts first.
+        // The tick goes after the messages, so that they are processed before any timeout.
         events.extend(self.news(shell));
         events.push(Event::Tick);
         if shell.look_at_clocks().outlier() {
@@ -232,7 +238,7 @@ impl Turns {
         self.cut(shell)
     }
 
-    /// What the driver must know of other nodes, if that has changed.
+    /// Returns an event with the peer information if it has changed.
     fn news<S: Shell>(&mut self, shell: &S) -> Option<Event> {
         let known = shell.known();
         (known != self.known).then(|| {
@@ -241,7 +247,7 @@ impl Turns {
         })
     }
 
-    /// Another node should lead, if this one does.
+    /// Returns an event that transfers leadership, if this node leads and has not tried that recently.
     fn hand_over(&mut self, now_ms: u64, why: &str) -> Option<Event> {
         let lately = |at| now_ms.saturating_sub(at) < HAND_OVER_EVERY_MS;
         if !self.driver.role().leads() || self.handed_over_ms.is_some_and(lately) {
@@ -252,7 +258,7 @@ impl Turns {
         Some(Event::Transfer { ticket: 0, to: None })
     }
 
-    /// See [`steps::own_level`].
+    /// Returns the commit that raises the feature level, if [`steps::own_level`] calls for one.
     fn raise_level<S: Shell>(&self, shell: &S) -> Option<Event> {
         let term = self.driver.role().leading_term()?;
         let level = shell.own_level()?;
@@ -263,7 +269,7 @@ impl Turns {
         commit.encode().ok().map(|data| Event::Own { term, data })
     }
 
-    /// Cuts the log as far as nobody needs it, one bounded step at a time.
+    /// Truncates the log prefix that nobody needs, one bounded step at a time.
     fn cut<S: Shell>(&self, shell: &mut S) -> Result<(), StorageError> {
         if self.driver.is_waiting() {
             return Ok(());
@@ -280,7 +286,7 @@ impl Turns {
                 entry_bytes: self.entry_bytes.mean(),
             };
             let through = retention::cut_through(kept, facts);
-            // Each cut leaves a tombstone over its range: cut rarely, but do not put it off for long.
+            // Each truncation leaves a range tombstone, so do it rarely, but not too late.
             if through.saturating_sub(truncated) >= retention::STEP_MIN.min(kept.tail) {
                 log.cut(through)?;
             }
@@ -288,7 +294,7 @@ impl Turns {
         })
     }
 
-    /// Does effects, and those of what follows from them without an append.
+    /// Executes effects, and those that follow from them, until an append is needed or none remain.
     fn carry_out<S: Shell>(
         &mut self,
         shell: &mut S,
@@ -311,7 +317,7 @@ impl Turns {
         Ok(None)
     }
 
-    /// Everything but the append.
+    /// Executes all effects except the append.
     fn announce<S: Shell>(&self, shell: &mut S, mut fx: Effects) -> Result<(), StorageError> {
         let count = Count {
             proposals: fx.proposed.len() as u64,
@@ -369,7 +375,8 @@ impl Turns {
         Ok(())
     }
 
-    /// `None`: that failed, the node is closed, and the disk is as it was.
+    /// Installs a snapshot. Returns `None` if that failed, in which case the node is closed and the disk is
+    /// unchanged.
     fn install<S: Shell>(
         &self,
         shell: &mut S,
@@ -387,7 +394,7 @@ impl Turns {
             Ok(None) => Ok(None),
             Err(SnapshotError::Storage(error)) => Err(error),
             Err(error) => {
-                // Raft has accepted the copy and cannot go back.
+                // Raft has already accepted the snapshot and cannot undo that.
                 let newer = matches!(error, SnapshotError::Newer { .. });
                 let remedy = if newer { REMEDY_NEWER_PROGRAM } else { REMEDY_REBUILD };
                 let why = Quarantine { reason: error.to_string(), remedy: remedy.into() };
@@ -398,22 +405,23 @@ impl Turns {
     }
 }
 
-/// The first commit. It is exempt from the check for clock steps: there is no replicated time before it.
+/// Builds the founding commit. It is exempt from the clock jump check, because no replicated time precedes
+/// it.
 fn founding<S: Shell>(shell: &mut S, term: u64) -> Option<Event> {
     let time_ms = shell.stamp(0).ok()?;
     let commit = shell.stores(|identity, _| steps::founding_commit(identity.record(), term, time_ms))?;
     match commit.encode() {
         Ok(data) => Some(Event::Found { term, data }),
         Err(error) => {
-            // Only a member list beyond a commit's size comes here; `okno init` bounds it.
+            // This needs a member list larger than a commit, which `okno init` prevents.
             tracing::error!(%error, "the founding commit cannot be encoded");
             None
         }
     }
 }
 
-/// What an error that ended the raft thread comes to: wrong data quarantine the node. `None`: the disk fails, and the process
-/// ends (stop on wrong data).
+/// Classifies an error that ended the raft thread. Corrupt or too-new data gives a quarantine. `None` means a
+/// disk failure, on which the process exits (rule "stop on wrong data").
 pub fn ended(error: &StorageError) -> Option<Quarantine> {
     let remedy = match error {
         StorageError::Corrupt { .. } => REMEDY_REBUILD,
@@ -423,7 +431,8 @@ pub fn ended(error: &StorageError) -> Option<Quarantine> {
     Some(Quarantine { reason: format!("the log cannot be read: {error}"), remedy: remedy.into() })
 }
 
-/// The answer to what the raft thread will never see, because it has ended. `None`: nobody waits for one.
+/// Builds the response to an event that the raft thread will never process because it has ended. Returns
+/// `None` if nobody waits for one.
 pub fn unseen(event: Event) -> Option<Reply> {
     let mut answers = Answers::default();
     match event {
@@ -456,7 +465,7 @@ mod tests {
     };
     use uuid::Uuid;
 
-    /// Writes down what is asked of it.
+    /// A test shell that records the actions requested of it.
     struct Recorder {
         identity: Identity,
         log: LogStore,
@@ -527,7 +536,7 @@ mod tests {
     }
 
     impl One {
-        /// The only founder, which has yet to pin itself.
+        /// Creates a single-founder cluster and runs it until it leads.
         fn new() -> Self {
             let record = IdentityRecord::new(
                 Uuid::from_u128(1),
@@ -560,7 +569,7 @@ mod tests {
             one
         }
 
-        /// A turn with a tick, and then apply.
+        /// Runs a turn with a tick, and then apply.
         fn turn(&mut self) {
             let Self { turns, shell } = self;
             shell.now_ms += 50;
@@ -580,7 +589,7 @@ mod tests {
             }
         }
 
-        /// What is said while a proposal comes through.
+        /// Submits a proposal and returns the actions recorded during that turn.
         fn propose(&mut self, seq: u64) -> Vec<String> {
             self.shell.said.clear();
             let data = steps::level_commit(1, 1, 1, 1, seq).encode().expect("small");
