@@ -1,14 +1,15 @@
-//! What judges find broken, the first of it: a broken run breaks the same thing thousands of times.
+//! Collects the invariant violations (breaches) that checkers find. Only the first few are retained, because
+//! a broken run repeats the same violation thousands of times.
 
 use crate::invariants::Invariant;
 
-/// What broke, and how.
+/// A violated invariant and a description of the violation.
 pub type Breach = (Invariant, String);
 
-/// Breaches kept until somebody takes them: the first ones tell.
+/// The maximum number of breaches retained until they are taken. The first ones are the informative ones.
 const KEPT_MAX: usize = 32;
 
-/// Breaches in the order they were found.
+/// A bounded list of breaches, in the order in which they were found.
 #[derive(Debug, Clone, Default)]
 pub struct Breaches(Vec<Breach>);
 
@@ -19,7 +20,7 @@ impl Breaches {
         }
     }
 
-    /// All so far; from here on it is empty.
+    /// Removes and returns all breaches collected so far.
     pub fn take(&mut self) -> Vec<Breach> {
         std::mem::take(&mut self.0)
     }

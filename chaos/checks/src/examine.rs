@@ -1,4 +1,4 @@
-//! All checks on one history, and what they come to.
+//! Runs all checks on one history and summarises the results.
 
 use crate::{
     breaches::Breach,
@@ -22,21 +22,22 @@ pub const CHECKED: [Invariant; 7] = [
     Invariant::SameState,
 ];
 
-/// Breaches of one invariant that are told; more of the same help nobody.
+/// The maximum number of breaches reported per invariant. More of the same add no information.
 const TOLD_MAX: usize = 4;
 
-/// What a history came to.
+/// The results of checking a history.
 #[derive(Debug, Clone)]
 pub struct Examined {
-    /// One of each of [`CHECKED`].
+    /// The result for each invariant in [`CHECKED`].
     pub verdicts: Vec<Held>,
-    /// Operations by outcome.
+    /// The number of operations by outcome.
     pub outcomes: BTreeMap<&'static str, u64>,
-    /// Acknowledged facts that were compared with stores, over all nodes.
+    /// The number of acknowledged facts that were compared with final stores, summed over all nodes.
     pub compared: usize,
-    /// Entities for which the search gave up; counted as broken.
+    /// The number of entities for which the linearizability search gave up. They count as violations.
     pub undecided: usize,
-    /// Unknown outcomes that were told later, and those that never were.
+    /// The number of unknown outcomes that a later response resolved. `unresolved` counts those that stayed
+    /// unknown.
     pub resolved: usize,
     pub unresolved: usize,
 }
@@ -47,7 +48,7 @@ impl Examined {
     }
 }
 
-/// Checks a history.
+/// Checks a history against all invariants in [`CHECKED`].
 pub fn examine(history: &History) -> Examined {
     let requests = requests::sort_out(history);
     let mut breaches: Vec<Breach> =
@@ -90,13 +91,14 @@ pub fn examine(history: &History) -> Examined {
     }
 }
 
-/// Every entity by itself. How many there are, and of how many nothing could be said.
+/// Checks each entity's operations for linearizability. Returns the number of entities and the number left
+/// undecided.
 fn linearizable(history: &History, requests: &Requests<'_>, breaches: &mut Vec<Breach>) -> (usize, usize) {
     let mut entities: BTreeMap<&Entity, Vec<&Effect<'_>>> = BTreeMap::new();
     for effect in &requests.effects {
         entities.entry(effect.entity()).or_default().push(effect);
     }
-    // What the stores hold in the end is one more read of each, after everything that ended.
+    // Treat each node's final state as one more read of the entity, after all finished operations.
     let last = history.operations.iter().filter_map(|operation| operation.ended).max().unwrap_or(0);
     let mut undecided = 0;
     for (entity, effects) in &mut entities {
@@ -126,7 +128,7 @@ fn linearizable(history: &History, requests: &Requests<'_>, breaches: &mut Vec<B
             })
             .collect();
         for (place, outcome) in finals.iter().enumerate() {
-            // The same seen by another node says nothing new.
+            // An identical state on another node adds no information.
             if finals[..place].contains(outcome) {
                 continue;
             }
@@ -188,8 +190,9 @@ const fn index(seen: &Seen) -> u64 {
     }
 }
 
-/// Log indexes must order like time: a write stands behind everything that had ended before it began, a read before
-/// nothing of it. Needs no model. `effects` are ordered by begin.
+/// Checks that log indexes agree with real time, which needs no model. A write's index must exceed that of
+/// every operation which ended before it began, and a read's must be at least as high. `effects` must be
+/// sorted by start time. Returns the first violation.
 fn out_of_order(effects: &[&Effect<'_>]) -> Option<String> {
     let mut ends: Vec<&Effect<'_>> = effects.iter().copied().filter(|effect| effect.is_done()).collect();
     ends.sort_by_key(|effect| effect.ended);
@@ -198,14 +201,15 @@ fn out_of_order(effects: &[&Effect<'_>]) -> Option<String> {
     let mut indexes: BTreeMap<u64, &Effect<'_>> = BTreeMap::new();
     for effect in effects.iter().copied().filter(|effect| effect.is_done()) {
         while let Some(end) = ends.next_if(|end| end.ended.is_some_and(|at| at < effect.begun)) {
-            // What may have changed nothing has an index of its own, and leaves the entity's as it was.
+            // A possible no-op gets its own log index without advancing the entity's, so it sets no lower
+            // bound.
             if !end.call().may_change_nothing() && highest.is_none_or(|highest| end.index() > highest.index())
             {
                 highest = Some(end);
             }
         }
         let absent = matches!(effect.outcome, Some(Outcome::Done { reply: Reply::Read(Seen::Absent), .. }));
-        // Whoever wrote the history may not know indexes.
+        // Index 0 means that the history's recorder did not know the index.
         if effect.index() == 0 && !absent {
             continue;
         }

@@ -1,8 +1,9 @@
-//! Checks channels and their requesters, commit by commit: a request is answered once, its message is in exactly one state
-//! until then, a delivery counts only with the newest token, bytes are kept as they came, a repeated letter is recognised
-//! (`docs/client-developer/channels.md`). `within` checks requests within requests, `clocks` the clocks of deliveries.
+//! Checks channels and their requesters, commit by commit (`docs/client-developer/channels.md`). A request is
+//! answered once, and its message is in exactly one state until then. Only a delivery with the newest token
+//! counts, bodies are stored unchanged, and a repeated inbound message is recognised. `within` checks nested
+//! requests, and `clocks` checks delivery timeouts.
 //!
-//! As in [`crate::hall`] the judge has types of its own and keeps its own copy of every message.
+//! Like [`crate::hall`], the checker has its own types and tracks its own copy of every message.
 
 mod clocks;
 mod within;
@@ -15,11 +16,11 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Generation, term, sequence: the greater one is newer.
+/// A delivery's fencing token: generation, term and sequence. A greater token is newer.
 pub type Token = (u64, u64, u64);
 pub type Digest = [u8; 32];
 
-/// State of a message.
+/// The state of a message in a channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stand {
     Ready,
@@ -28,7 +29,7 @@ pub enum Stand {
         token: Token,
         connector: String,
     },
-    /// Waits for other channels.
+    /// The message is waiting for its nested requests to other channels.
     Asking,
     Dead,
 }
@@ -38,31 +39,31 @@ pub struct Message {
     pub id: String,
     pub sequence: u64,
     pub body: Digest,
-    /// How many requests it is nested in.
+    /// The number of requests in which this message is nested.
     pub depth: u32,
-    /// From then on nobody needs an answer.
+    /// The time after which nobody needs an answer.
     pub expires_ms: Option<i64>,
-    /// Requests to other channels that were made for it.
+    /// The nested requests to other channels made for this message.
     pub subs: Vec<Sub>,
     pub stand: Stand,
 }
 
-/// A request within a request.
+/// A nested request, made to another channel on behalf of a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sub {
     pub id: String,
     pub channel: String,
     pub body: Digest,
-    /// Outcome and body.
+    /// The outcome and the digest of the answer's body, once answered.
     pub answer: Option<(String, Option<Digest>)>,
 }
 
-/// A request within a request, as a connector asks for it.
+/// A nested request as a connector submits it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
     pub channel: String,
     pub body: Digest,
-    /// When it expires; `None`: the connector did not say.
+    /// The expiry time, or `None` if the connector gave none.
     pub expires_ms: Option<i64>,
 }
 
@@ -79,12 +80,12 @@ pub enum Move {
     Withdrawn,
 }
 
-/// State of a case's request.
+/// The state of a case's outbound request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Asked {
     Planned,
     Sent,
-    /// With this outcome.
+    /// The request has ended with this outcome.
     Closed(String),
 }
 
@@ -95,19 +96,19 @@ pub enum Happened {
         message: Message,
         what: Move,
     },
-    /// A dead letter is tried again.
+    /// A dead letter is queued for delivery again.
     Redriven {
         channel: String,
         message: Message,
     },
-    /// The requester is answered.
+    /// A message leaves the channel and its requester is answered.
     Ended {
         channel: String,
         id: String,
         outcome: String,
         body: Option<Digest>,
     },
-    /// A letter from outside, as it is now.
+    /// The current state of an inbound message.
     Letter {
         channel: String,
         number: u64,
@@ -118,15 +119,15 @@ pub enum Happened {
         channel: String,
         numbers: Vec<u64>,
     },
-    /// A request of a case, as it is now.
+    /// The current state of a case's outbound request.
     Request {
         id: String,
         state: Asked,
         answer: Option<Digest>,
-        /// Bodies that came with failed attempts, and those of requests to other channels that were made for it.
+        /// The bodies received in failed attempts, and those of nested requests.
         others: Vec<Digest>,
     },
-    /// A case has taken a letter.
+    /// A case has accepted an inbound message.
     CaseLetter {
         case: String,
         channel: String,
@@ -135,7 +136,7 @@ pub enum Happened {
     },
 }
 
-/// What a connector said of a message.
+/// A connector's report on one delivery of a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verdict {
     pub id: String,
@@ -147,38 +148,38 @@ pub struct Verdict {
 pub enum Said {
     Complete(Option<Digest>),
     Reject(Option<Digest>),
-    /// With the body that was received all the same.
+    /// The attempt failed, possibly with a body that was received anyway.
     Fail(Option<Digest>),
     Progress,
     Ask(Vec<Wanted>),
 }
 
-/// The command behind a commit.
+/// The command that caused a commit.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Cause {
     #[default]
     Other,
-    /// A connector's call.
+    /// A connector's call, with its verdicts.
     Exchange { connector: String, verdicts: Vec<Verdict> },
-    /// The clocks of these deliveries ran out, by the leader of this term.
+    /// The leader of this term timed out these deliveries.
     Lapse { term: u64, deliveries: Vec<(String, Token)> },
-    /// A connector brought letters: outside id and body.
+    /// A connector submitted inbound messages, as pairs of external id and body.
     Receive(Vec<(String, Digest)>),
 }
 
-/// What one node's store held in the end.
+/// The channel state in one node's store at the end of a run.
 #[derive(Debug, Clone, Default)]
 pub struct Held {
     pub node: u64,
-    /// By channel.
+    /// The messages, each with its channel's code.
     pub messages: Vec<(String, Message)>,
-    /// Requests of cases by message id.
+    /// The states of cases' requests, by message id.
     pub requests: Vec<(String, Asked)>,
-    /// Bodies: description, expected digest, and digest of what was read back (`None`: nothing).
+    /// The stored bodies: a description, the expected digest, and the digest read back (`None` if missing).
     pub bodies: Vec<(String, Digest, Option<Digest>)>,
 }
 
-/// Facts that were judged, for reports.
+/// Counts of the events that were checked, for reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Facts {
     pub asked: u64,
@@ -190,17 +191,17 @@ pub struct Facts {
     pub letters: u64,
     pub letters_again: u64,
     pub bodies: u64,
-    /// Requests within requests: made, answered, expired, and the greatest depth.
+    /// The nested requests made. The next fields count those answered and expired, and the greatest depth.
     pub within: u64,
     pub within_answered: u64,
     pub within_expired: u64,
     pub deepest: u64,
-    /// Requests within requests that were refused because they went beyond a bound.
+    /// The nested requests that were refused for exceeding a limit.
     pub impossible: u64,
-    /// Deliveries that were acknowledged to the leader, and those that were given back.
+    /// The deliveries acknowledged to the leader, followed by those given back.
     pub acknowledged: u64,
     pub given_back: u64,
-    /// Clocks that ran out, by reason; the last counts overdue deliveries of an earlier leader.
+    /// The delivery timeouts, by reason. The last field counts overdue deliveries of an earlier leader.
     pub unheard: u64,
     pub overdue: u64,
     pub gone: u64,
@@ -234,25 +235,25 @@ impl Facts {
 
 #[derive(Debug, Default)]
 struct Channel {
-    /// By id.
+    /// The channel's current messages, by id.
     messages: BTreeMap<String, Message>,
-    /// Messages that were answered.
+    /// The answers of finished messages, by id.
     ended: BTreeMap<String, Left>,
     newest: Token,
-    /// By outside id.
+    /// The number and body of each remembered inbound message, by external id.
     letters: BTreeMap<String, (u64, Digest)>,
-    /// Every letter by number.
+    /// The body of every inbound message, by number.
     bodies: BTreeMap<u64, Digest>,
-    /// Every pair of outside id and number, also of forgotten letters.
+    /// Every pair of external id and number, including those of forgotten inbound messages.
     named: BTreeSet<(String, u64)>,
 }
 
-/// The answer that the requester got.
+/// The answer that a message's requester received.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Left {
     outcome: String,
     body: Option<Digest>,
-    /// Bodies that came with failed attempts, and those of requests that were made for it.
+    /// The bodies received in failed attempts, and those of nested requests.
     others: Vec<Digest>,
 }
 
@@ -261,19 +262,19 @@ struct Request {
     state: Asked,
 }
 
-/// The judge of all channels of a run.
+/// The checker for all channels of a run.
 #[derive(Debug, Default)]
 pub struct Exchange {
     channels: BTreeMap<String, Channel>,
     requests: BTreeMap<String, Request>,
-    /// Bodies that came with failed attempts, by message id.
+    /// The bodies received in failed attempts, by message id.
     received: BTreeMap<String, Vec<Digest>>,
-    /// Requests within requests, with the time by which each must have ended.
+    /// The deadline of each nested request, by id.
     within: BTreeMap<String, i64>,
     case_letters: BTreeSet<(String, u64)>,
-    /// Verdicts that counted: (id, token), of those that end a delivery.
+    /// The message id and token of each delivery that has ended.
     settled: BTreeSet<(String, Token)>,
-    /// What was handed out: (id, token).
+    /// The message id and token of each delivery that was dispatched.
     handed: BTreeSet<(String, Token)>,
     clocks: clocks::Clocks,
     facts: Facts,
@@ -285,12 +286,12 @@ impl Exchange {
         self.facts
     }
 
-    /// Breaches found since the last call.
+    /// Removes and returns the breaches found since the last call.
     pub fn take_breaches(&mut self) -> Vec<Breach> {
         self.breaches.take()
     }
 
-    /// One commit, decided at this time.
+    /// Checks the events of one commit, which was decided at `time_ms`.
     pub fn committed(&mut self, time_ms: i64, cause: &Cause, all: Vec<Happened>) {
         for what in all {
             match what {
@@ -320,8 +321,8 @@ impl Exchange {
         }
     }
 
-    /// The verdicts by which the message's holder may give it back in this commit; an error if somebody else takes it away.
-    /// If a call has several verdicts on it, any of them may be the one that counted.
+    /// Returns this commit's verdicts from the message's holder, or an error if someone else takes the
+    /// message away. If a call has several verdicts on the message, any of them may have counted.
     fn allowed(&self, stand: Option<&Stand>, id: &str, cause: &Cause) -> Result<Vec<Said>, String> {
         let Some(Stand::Out { token, connector }) = stand else { return Ok(Vec::new()) };
         match cause {
@@ -349,7 +350,7 @@ impl Exchange {
         }
     }
 
-    /// A delivery may lapse only by the clock of the leader that decides, not by an earlier leader's.
+    /// Checks that a delivery times out only on the deciding leader's clock, not on an earlier leader's.
     fn ended_by_own_clock(&mut self, stand: Option<&Stand>, id: &str, cause: &Cause) {
         if let (Some(Stand::Out { token, .. }), Cause::Lapse { term, deliveries }) = (stand, cause)
             && deliveries.iter().any(|(own, of)| own == id && of == token)
@@ -426,7 +427,7 @@ impl Exchange {
         own.messages.insert(id, message);
     }
 
-    /// The delivery is over.
+    /// Records the end of a delivery, which must happen only once.
     fn settle(&mut self, before: Option<&Message>, id: &str) {
         let Some(Stand::Out { token, .. }) = before.map(|message| &message.stand) else { return };
         if !self.settled.insert((id.to_owned(), *token)) {
@@ -468,7 +469,7 @@ impl Exchange {
         }
         self.ended_by_own_clock(before.as_ref().map(|own| &own.stand), &id, cause);
         let said = self.allowed(before.as_ref().map(|message| &message.stand), &id, cause);
-        // The last attempt of a message that nobody needs any more may have failed, and brought a body.
+        // The last attempt of a withdrawn or expired message may have failed and still received a body.
         if let ("withdrawn" | "expired", Ok(said)) = (outcome.as_str(), &said) {
             self.receives(&id, said);
         }
@@ -485,7 +486,7 @@ impl Exchange {
             Ok(said) => said,
             Err(text) => return self.breaches.add(Invariant::TokenNewest, text),
         };
-        // Only its holder may answer it, and the answer must be that of the verdict.
+        // Only the holder may answer a message, and the answer must match its verdict.
         let answers = |one: &Said| match (outcome.as_str(), one) {
             ("answered", Said::Complete(sent)) | ("rejected", Said::Reject(sent)) => Some(*sent),
             _ => None,
@@ -539,7 +540,7 @@ impl Exchange {
             (None, Asked::Planned | Asked::Sent)
             | (Some(Asked::Planned), Asked::Sent | Asked::Planned)
             | (Some(Asked::Sent), Asked::Sent | Asked::Closed(_)) => true,
-            // Its turn never came.
+            // A planned request can only be closed by being withdrawn before its turn.
             (Some(Asked::Planned), Asked::Closed(outcome)) => outcome == "withdrawn",
             _ => false,
         };
@@ -552,12 +553,12 @@ impl Exchange {
         }
         if let (Some(Asked::Sent), Asked::Closed(outcome)) = (&before, &state) {
             let ended = self.channels.values().find_map(|channel| channel.ended.get(&id));
-            // A request that the channel did not accept has no end there.
+            // A request that the channel refused has no record there.
             let same = match ended {
                 Some(ended) => ended.outcome == *outcome,
                 None => outcome == "refused",
             };
-            // What passed between channels is kept as long as the answer (R-I2): the case must know of it.
+            // Nested bodies are retained as long as the answer (R-I2), so the case must reference them.
             let known = ended.is_none_or(|ended| ended.others == others && ended.body == answer);
             if !same {
                 let text = format!("case was told {outcome} of {id}, which ended as {ended:?}");
@@ -572,7 +573,7 @@ impl Exchange {
         self.requests.insert(id, Request { state });
     }
 
-    /// A connector got the result of its verdict.
+    /// Checks the response to a connector's verdict. An empty `reason` means that the verdict counted.
     pub fn told(&mut self, verdict: &Verdict, reason: &str) {
         let (id, token) = (&verdict.id, verdict.token);
         if !reason.is_empty() {
@@ -592,7 +593,7 @@ impl Exchange {
         }
     }
 
-    /// A connector was handed a message.
+    /// Checks that a delivery which a connector received was committed.
     pub fn told_handed(&mut self, id: &str, token: Token) {
         if !self.handed.contains(&(id.to_owned(), token)) {
             let text = format!("{id} was handed out with {token:?}, which no commit says");
@@ -600,11 +601,11 @@ impl Exchange {
         }
     }
 
-    /// A connector was told the number of its letter.
+    /// Checks the number that a connector was given for an inbound message.
     pub fn told_letter(&mut self, channel: &str, outside_id: &str, number: u64, again: bool) {
         self.facts.letters_again += u64::from(again);
         let own = self.channels.get(channel);
-        // The letter may have been forgotten since the answer was sent.
+        // The inbound message may have been forgotten since the response was sent.
         let fine = own.is_some_and(|own| own.named.contains(&(outside_id.to_owned(), number)));
         if !fine {
             let text = format!("letter {outside_id} of {channel} was told to be {number}, and is not");
@@ -612,7 +613,7 @@ impl Exchange {
         }
     }
 
-    /// Compares a node's store with the judge's picture, when everything has come to rest.
+    /// Compares a node's store with the checker's state, once the run has quiesced.
     pub fn held(&mut self, held: &Held) {
         let node = held.node;
         let mut broken = Vec::new();
@@ -657,7 +658,7 @@ impl Exchange {
     }
 }
 
-/// May this event lead from one state to the other?
+/// Returns true if the event `what` may take a message from `before` to `after`.
 fn follows(before: &Stand, what: Move, after: &Stand) -> bool {
     use Stand::{Asking, Dead, Delayed, Out, Ready};
     match (what, before, after) {

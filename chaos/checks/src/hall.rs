@@ -1,9 +1,10 @@
-//! Checks an office's queue, commit by commit: no visitor is lost or served twice, numbers and slots are given once, nobody
-//! waits beyond the fairness bound, visitors who were put off come back, and visitors of an unattended window go back to
-//! the queue (`docs/administrator/queue.md`). [`outside`] checks what outside queue systems do.
+//! Checks an office's queue, commit by commit (`docs/administrator/queue.md`). No visitor is lost or served
+//! twice, ticket numbers and slots are unique, nobody is overtaken beyond the fairness bound, postponed
+//! visitors come back, and visitors of an unattended window return to the queue. [`outside`] checks external
+//! queue systems.
 //!
-//! The checks have types of their own, as in [`crate::history`]; the simulator translates. The judge builds its own picture
-//! of every ticket from the events and compares it with the product's state only at the end.
+//! Like [`crate::history`], the checker has its own types, into which the simulator translates. It builds its
+//! own state of every ticket from the events, and compares it with the product's state only at the end.
 
 pub mod outside;
 
@@ -14,21 +15,22 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How late a timer may fire: it pauses a second between two pieces of work, and replicated time only moves with commits.
+/// How late a timer may fire. Timers pause for a second between batches, and replicated time advances only
+/// with commits.
 const SLACK_MS: i64 = 5_000;
 
-/// Rules of the office.
+/// The queue rules of the office being checked.
 #[derive(Debug, Clone, Default)]
 pub struct Rules {
-    /// Nobody is called before somebody who came earlier by more than this.
+    /// The fairness bound: nobody is called ahead of a visitor who arrived more than this much earlier.
     pub fairness_ms: i64,
-    /// Letters of groups each window serves; empty: all.
+    /// The ticket prefixes that each window serves. An empty list means all.
     pub windows: BTreeMap<String, Vec<char>>,
-    /// Outside queue systems, and who speaks for each.
+    /// The external queue systems, each with the callers authorised to act for it.
     pub outside: BTreeMap<String, BTreeSet<String>>,
 }
 
-/// State of a ticket.
+/// The state of a ticket.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stand {
     Waiting,
@@ -38,20 +40,20 @@ pub enum Stand {
     Ended,
 }
 
-/// A ticket as it is after an event.
+/// A ticket's state after an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ticket {
     pub name: TicketName,
-    /// Letter of the group whose windows serve it.
+    /// The prefix of the ticket group whose windows serve this ticket.
     pub group: char,
-    /// From when on the visitor waits.
+    /// The time from which the visitor's wait is counted.
     pub since_ms: i64,
-    /// Only this window calls it; empty: any.
+    /// The only window that may call this ticket, or empty for any.
     pub bound: String,
     pub at_head: bool,
     pub revision: u32,
     pub stand: Stand,
-    /// If an outside system registered it: that system, and the ticket's name there.
+    /// The external system that registered the ticket and its name there, if any.
     pub outside: Option<outside::Outside>,
 }
 
@@ -71,16 +73,16 @@ pub enum Move {
     DidNotCome,
     Left,
     DayOver,
-    /// The ticket keeps its place and its state: a case was linked, or a note written.
+    /// The ticket's position and state are unchanged, because only a case was linked or a note written.
     Stayed,
 }
 
-/// The state of a window whose workstation is lost.
+/// The state of a window that has lost its workstation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unattended {
-    /// Until then a called visitor stays with the window.
+    /// The end of the grace period, until which a called visitor stays with the window.
     pub until_ms: i64,
-    /// That time is over.
+    /// True once the grace period has ended.
     pub over: bool,
 }
 
@@ -88,7 +90,7 @@ pub struct Unattended {
 pub struct Window {
     pub number: String,
     pub unattended: Option<Unattended>,
-    /// Its workstation held a lease, by the last event.
+    /// True if the window's workstation held a lease as of the last event.
     pub leased: bool,
 }
 
@@ -100,7 +102,7 @@ pub enum SlotStand {
     Lapsed,
 }
 
-/// An appointment.
+/// A booked appointment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Slot {
     pub booking: String,
@@ -114,29 +116,29 @@ pub enum Happened {
     Moved {
         ticket: Ticket,
         what: Move,
-        /// It was called by its number, out of turn.
+        /// True if the ticket was called by its number, out of turn.
         by_number: bool,
     },
-    /// Tickets of past days went to the archive.
+    /// Tickets of past days were archived.
     Swept(Vec<TicketName>),
     Window(Window),
     Slot(Slot),
-    /// Bookings of past days went.
+    /// Bookings of past days were deleted.
     SlotsForgotten(Vec<String>),
 }
 
-/// What one node's store held in the end.
+/// The queue state in one node's store at the end of a run.
 #[derive(Debug, Clone, Default)]
 pub struct Held {
     pub node: u64,
     pub tickets: Vec<Ticket>,
-    /// Waiting tickets of the queue's day, in the order of calling.
+    /// The waiting tickets of the queue's current day, in call order.
     pub order: Vec<TicketName>,
     pub day: Day,
     pub windows: Vec<Window>,
 }
 
-/// Facts that were judged, for reports.
+/// Counts of the events that were checked, for reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Facts {
     pub taken: u64,
@@ -147,10 +149,10 @@ pub struct Facts {
     pub unattended: u64,
     pub slots: u64,
     pub told: u64,
-    /// Events accepted from outside systems, and events sent to them.
+    /// The events accepted from external systems, followed by those sent to them.
     pub outside: u64,
     pub told_outside: u64,
-    /// Events refused because their sender may not speak for the outside system.
+    /// The events refused because their sender may not act for the external system.
     pub foreign: u64,
 }
 
@@ -170,7 +172,7 @@ impl Facts {
     }
 }
 
-/// The judge of one office.
+/// The checker for one office's queue.
 #[derive(Debug, Default)]
 pub struct Hall {
     rules: Rules,
@@ -178,7 +180,7 @@ pub struct Hall {
     archived: BTreeMap<TicketName, u32>,
     last: BTreeMap<(Day, char), u32>,
     day: Day,
-    /// The cluster went on from what was left of it: letters may leave numbers out.
+    /// True after a forced recovery of the cluster, which may leave gaps in ticket numbers.
     recovered: bool,
     windows: BTreeMap<String, Window>,
     slots: BTreeMap<String, Slot>,
@@ -196,17 +198,17 @@ impl Hall {
         self.facts
     }
 
-    /// The cluster goes on from what is left of it.
+    /// Records a forced recovery of the cluster, after which ticket numbers may have gaps.
     pub fn recovered(&mut self) {
         self.recovered = true;
     }
 
-    /// Breaches found since the last call.
+    /// Removes and returns the breaches found since the last call.
     pub fn take_breaches(&mut self) -> Vec<Breach> {
         self.breaches.take()
     }
 
-    /// Something was committed at this replicated time.
+    /// Checks an event that was committed at replicated time `time_ms`.
     pub fn happened(&mut self, time_ms: i64, what: Happened) {
         match what {
             Happened::Moved { ticket, what, by_number } => self.moved(time_ms, ticket, what, by_number),
@@ -312,7 +314,7 @@ impl Hall {
         self.tickets.insert(name, ticket);
     }
 
-    /// A visitor goes to a window: is it free and attended, and is nobody passed over?
+    /// Checks a call to a window: the window must be free and attended, and nobody may be skipped unfairly.
     fn called(&mut self, before: &Ticket, after: &Ticket, by_number: bool) {
         self.facts.called += 1;
         let Stand::Called(window) = &after.stand else { return };
@@ -336,8 +338,8 @@ impl Hall {
                 Some(letters) => letters.is_empty() || letters.contains(&group),
                 None => false,
             };
-            // A ticket bound to another window may be called only there, or anywhere if nobody works there. The judge allows
-            // both.
+            // A ticket bound to another window may be called only there, or anywhere if that window is
+            // unstaffed. The checker allows both.
             let could_be = |other: &&Ticket| {
                 other.name != *name
                     && other.stand == Stand::Waiting
@@ -419,7 +421,7 @@ impl Hall {
         self.slots.insert(slot.booking.clone(), slot);
     }
 
-    /// A caller got a ticket with this revision.
+    /// Checks that a ticket revision which a caller received was committed.
     pub fn told(&mut self, name: &TicketName, revision: u32) {
         self.facts.told += 1;
         let known = self.tickets.get(name).map(|ticket| ticket.revision);
@@ -431,17 +433,18 @@ impl Hall {
         }
     }
 
-    /// No grace time of a window runs any more.
+    /// Returns true if no window's grace period is still running.
     pub fn graces_over(&self) -> bool {
         self.windows.values().all(|window| window.unattended.is_none_or(|left| left.over))
     }
 
-    /// A window as of its last event.
+    /// Returns a window's state as of its last event.
     pub fn window_now(&self, number: &str) -> Option<&Window> {
         self.windows.get(number)
     }
 
-    /// Compares a node's store with the judge's picture, when everything has come to rest at this replicated time.
+    /// Compares a node's store with the checker's state, once the run has quiesced at replicated time
+    /// `time_ms`.
     pub fn held(&mut self, held: &Held, time_ms: i64) {
         let node = held.node;
         let mut broken = Vec::new();
@@ -496,7 +499,7 @@ fn show(name: &TicketName) -> String {
     format!("{} of {}", name.number, name.day)
 }
 
-/// May this event lead from one state to the other?
+/// Returns true if the event `what` may take a ticket from `before` to `after`.
 fn follows(before: &Stand, what: Move, after: &Stand) -> bool {
     use Stand::{Called, Ended, InService, PutOff, Waiting};
     match (what, before, after) {

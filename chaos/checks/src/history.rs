@@ -1,10 +1,12 @@
-//! What clients asked and what they learned: the only evidence the checks accept.
+//! A history records the calls that clients made and the outcomes that they observed. It is the only evidence
+//! that the checks accept.
 //!
-//! The words are the checkers' own. Nothing here is shared with the domain, so that a mistake there cannot hide
-//! itself here; simulator and drills translate. Histories are JSON, so that bad ones can be committed as files.
+//! The types are the checkers' own and share nothing with the domain, so that a bug there cannot mask itself
+//! here. The simulator and the drills translate into them. Histories serialise to JSON, so that failing ones
+//! can be committed as files.
 //!
-//! Times are numbers of one clock of the whole history (the simulator's virtual microseconds, a drill's monotonic
-//! ones): an operation that ended before another began happened before it; equal times say nothing.
+//! All times come from one clock per history: virtual microseconds in the simulator, monotonic ones in a
+//! drill. An operation that ended before another began happened before it. Equal times imply no order.
 
 use serde::{Deserialize, Serialize};
 use std::{
@@ -15,75 +17,75 @@ use std::{
 /// An office's local date as the number yyyymmdd: 20260302.
 pub type Day = u32;
 
-/// Everything that was seen of one run.
+/// Everything that was observed in one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
     pub setting: Setting,
-    /// In the order in which they began, each client's own operations one after the other.
+    /// The operations in order of their start. Each client's operations are sequential.
     pub operations: Vec<Operation>,
-    /// What the stores of the nodes held when everything was over and had caught up.
+    /// The contents of each node's store after the run had ended and all nodes had caught up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub finals: Vec<Final>,
 }
 
-/// The unchanging world around the entities.
+/// The fixed environment of a run: its services, offices and clock bounds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
     pub services: BTreeMap<String, Service>,
     pub offices: BTreeMap<String, Office>,
-    /// From which time on the fastest clock may have shown a local date, by time. Until then none after it is
-    /// possible; slower clocks may show any between it and the first.
+    /// The history time from which the fastest clock may have shown each local date, sorted by time. A later
+    /// date is impossible before its time, while slower clocks may show any earlier date of the list.
     pub days: Vec<(u64, Day)>,
-    /// What the fastest clock may have shown at most, by time, milliseconds since 1970; in between it may run a fifth too
-    /// fast. Empty: nothing is known, and any time is possible.
+    /// Upper bounds on the fastest clock, as pairs of history time and Unix milliseconds, sorted by time.
+    /// Between entries the clock may run 20% fast. If empty, any time is possible.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clocks: Vec<(u64, i64)>,
-    /// Offices a client works in; a client that is not named works everywhere.
+    /// The offices in which each client works. A client that is not listed works in all of them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub officers: BTreeMap<u32, BTreeSet<String>>,
-    /// The history may end before every message between entities has arrived.
+    /// True if the history may end before all messages between entities have been delivered.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub links_may_wait: bool,
-    /// The cluster went on from what was left of it: numbers of tickets may have a gap.
+    /// True if the cluster underwent a forced recovery, which may leave gaps in ticket numbers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Service {
-    /// False: known, and no new case is taken.
+    /// False if the service exists but accepts no new cases.
     pub active: bool,
-    /// Letter of its tickets.
+    /// The prefix of the service's tickets.
     pub letter: char,
-    /// Codes of the reasons it may be suspended for.
+    /// The codes of the reasons for which the service's cases may be suspended.
     #[serde(default)]
     pub suspensions: BTreeSet<String>,
-    /// Its results are kept for a term of at least a day; until then none is unclaimed.
+    /// True if results have a storage period of at least a day, before which none can be marked unclaimed.
     #[serde(default)]
     pub storage: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Office {
-    /// Letters each window serves; empty: all.
+    /// The ticket prefixes that each window serves. An empty list means all.
     pub windows: BTreeMap<String, Vec<char>>,
-    /// Priority categories.
+    /// The codes of the office's priority categories.
     #[serde(default)]
     pub categories: BTreeSet<String>,
-    /// How much earlier a visitor without priority must have come than one who has it, to be called first: the office's
-    /// fairness bound, of which every category here has all as its head start. Milliseconds.
+    /// The office's fairness bound, in milliseconds. Every category here gets all of it as a head start, so
+    /// an ordinary visitor is called first only if they arrived this much earlier.
     #[serde(default = "fairness_default_ms")]
     pub fairness_ms: i64,
-    /// Calls after which a visitor who was called has not come.
+    /// The number of calls required before a visitor can be marked as a no-show.
     #[serde(default = "one_call")]
     pub calls_before_no_show: u8,
 }
 
 impl Office {
-    /// How often a visitor may be put off, and sent on.
+    /// The maximum number of times that a ticket may be postponed, followed by the limit on redirects.
     pub const PUT_OFFS_MAX: u8 = 3;
     pub const REDIRECTS_MAX: u8 = 16;
-    /// How often one is called to one window.
+    /// The maximum number of times that a ticket is called to one window.
     pub const CALLS_MAX: u8 = 20;
 }
 
@@ -91,21 +93,21 @@ const fn one_call() -> u8 {
     1
 }
 
-/// What an office has that says nothing else: half an hour.
+/// Returns the default fairness bound, half an hour.
 pub const fn fairness_default_ms() -> i64 {
     30 * 60 * 1_000
 }
 
-/// A leader stamps no more than half a second beyond the clocks it heard; the rest is rounding.
+/// How far a leader's timestamps may lead the fastest clock: half a second, plus an allowance for rounding.
 const STAMP_AHEAD_MS: i64 = 600;
 
 impl Setting {
-    /// The latest date that may have been in use by a moment.
+    /// Returns the latest local date that any node may have used by history time `by`.
     pub fn latest_day(&self, by: u64) -> Day {
         self.days.iter().take_while(|(since, _)| *since <= by).map(|(_, day)| *day).max().unwrap_or(0)
     }
 
-    /// The latest time that may have been stamped by a moment.
+    /// Returns the latest timestamp that any leader may have assigned by history time `by`.
     pub fn latest_ms(&self, by: u64) -> i64 {
         let shown = self.clocks.iter().take_while(|(since, _)| *since <= by).map(|(since, shown_ms)| {
             let passed = i64::try_from((by - since) / 1_000).unwrap_or(i64::MAX);
@@ -115,27 +117,28 @@ impl Setting {
     }
 }
 
-/// One call of one client, with all its attempts.
+/// One call by one client, including all of its attempts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     pub client: u32,
     pub entity: Entity,
-    /// Absent for reads.
+    /// The request id, or `None` for reads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<RequestId>,
     pub call: Call,
     pub begun: u64,
-    /// Absent: the client was still waiting when the history ended.
+    /// The time at which the call ended, or `None` if the client was still waiting when the history ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<u64>,
-    /// Number of the first attempt: above 1 it goes on with a request made before.
+    /// The number of the first attempt. A value above 1 means that the call continues an earlier request.
     #[serde(default = "one")]
     pub first_attempt: u32,
-    /// Attempts made.
+    /// The number of attempts made.
     #[serde(default = "one")]
     pub attempts: u32,
     pub outcome: Outcome,
-    /// Answers to attempts the client had given up, in the order they came: no outcome, but evidence.
+    /// The responses to attempts that the client had abandoned, in order of arrival. They are evidence for
+    /// the checks, but not the operation's outcome.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub late: Vec<Late>,
 }
@@ -144,14 +147,14 @@ const fn one() -> u32 {
     1
 }
 
-/// An answer that came after its attempt was given up.
+/// A response that arrived after the client had abandoned its attempt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Late {
     pub at: u64,
     pub outcome: Outcome,
 }
 
-/// With the client it names a request: the same on every retry.
+/// A request id, which together with the client identifies a request. Every retry uses the same one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u128);
 
@@ -181,12 +184,12 @@ impl<'de> Deserialize<'de> for RequestId {
     }
 }
 
-/// What an operation is about. Operations of different entities do not touch each other.
+/// The entity that an operation targets. Operations on different entities are independent.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Entity {
     Case(String),
-    /// The queue of an office.
+    /// The queue of the office with this code.
     Queue(String),
 }
 
@@ -199,11 +202,11 @@ impl fmt::Display for Entity {
     }
 }
 
-/// Names a ticket within its office.
+/// The identifier of a ticket within its office.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TicketName {
     pub day: Day,
-    /// Letter and three digits.
+    /// The ticket's number: a prefix letter and three digits.
     pub number: String,
 }
 
@@ -217,7 +220,7 @@ pub enum Call {
         ticket: Option<TicketName>,
     },
     AddDocument {
-        /// Differs in every call, so that a document shows which call added it.
+        /// A reference that is unique per call, so that a document identifies the call that added it.
         reference: String,
         sheets: u32,
     },
@@ -228,9 +231,9 @@ pub enum Call {
     ReadCase,
     TakeTicket {
         purpose: Purpose,
-        /// Empty: none named.
+        /// The service's code, or empty if none was named.
         service: String,
-        /// Empty: without priority.
+        /// The priority category, or empty for none.
         category: String,
     },
     CallNext {
@@ -243,15 +246,15 @@ pub enum Call {
     Finish {
         ticket: TicketName,
         window: String,
-        /// False: did not come.
+        /// True if the visitor was served, and false for a no-show.
         served: bool,
     },
-    /// Calls a visitor who waits or was put off out of turn.
+    /// Calls a waiting or postponed visitor out of turn.
     CallNumber {
         ticket: TicketName,
         window: String,
     },
-    /// Calls the visitor of the window once more.
+    /// Calls the window's current visitor again.
     CallAgain {
         ticket: TicketName,
         window: String,
@@ -266,7 +269,7 @@ pub enum Call {
         window: String,
         to: Destination,
     },
-    /// Only this window calls the visitor; empty: any again.
+    /// Restricts a ticket to one window. An empty window removes the restriction.
     Bind {
         ticket: TicketName,
         window: String,
@@ -275,7 +278,7 @@ pub enum Call {
         ticket: TicketName,
         window: String,
     },
-    /// The visitor leaves.
+    /// The visitor leaves the queue.
     Leave {
         ticket: TicketName,
     },
@@ -290,14 +293,14 @@ pub enum Call {
         minutes: u16,
     },
     ReadQueue,
-    /// Another content under an id that was used before: must be refused.
+    /// A different command under a request id that was already used. It must be refused.
     ReuseRequest,
-    /// An id that is none: must be refused.
+    /// A command with a malformed request id. It must be refused.
     MalformedRequest,
 }
 
 impl Call {
-    /// Done, it may have found everything as it was to be.
+    /// Returns true if the call can succeed as a no-op, because the state was already as requested.
     pub const fn may_change_nothing(&self) -> bool {
         matches!(
             self,
@@ -305,13 +308,13 @@ impl Call {
         )
     }
 
-    /// Reads have no effect.
+    /// Returns true if the call is a read, which has no effect.
     pub const fn reads(&self) -> bool {
         matches!(self, Self::ReadCase | Self::ReadQueue)
     }
 }
 
-/// Where a visitor is sent on to.
+/// The window or service to which a visitor is redirected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Destination {
@@ -319,7 +322,7 @@ pub enum Destination {
     Service(String),
 }
 
-/// A step in the life of a case.
+/// A step in the life cycle of a case.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Step {
@@ -338,7 +341,7 @@ pub enum Step {
     Archive,
 }
 
-/// Why a visitor came.
+/// The purpose of a visit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Purpose {
@@ -348,17 +351,18 @@ pub enum Purpose {
     Other,
 }
 
-/// How an operation ended for its client.
+/// The outcome of an operation, as its client observed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// It took effect; `index` is the log index the cluster named, of a read the entity's own.
+    /// The operation took effect. `index` is the log index that the cluster reported, which for a read is
+    /// that of the entity's last commit.
     Done { reply: Reply, index: u64 },
-    /// A rule said no; nothing changed. The reason code.
+    /// A business rule refused the operation with this reason code, and nothing changed.
     Refused(String),
-    /// Nothing happened and nothing will. The reason code.
+    /// The operation had no effect and never will. The value is the reason code.
     NotApplied(String),
-    /// It takes effect once, at any time since it began, or never. The reason code.
+    /// The operation takes effect at most once, at any time after it began. The value is the reason code.
     Unknown(String),
 }
 
@@ -382,24 +386,24 @@ pub enum Reply {
     },
     DocumentRemoved,
     Advanced {
-        /// Number of the step within the case.
+        /// The number of the step within the case.
         step: u32,
         stage: Stage,
-        /// The interagency request it made or answered; 0: none.
+        /// The number of the interagency request that the step made or answered, or 0 for none.
         request: u32,
     },
     TicketTaken {
         ticket: TicketSeen,
-        /// How many wait before it.
+        /// The number of visitors waiting ahead of this ticket.
         ahead: u32,
     },
-    /// A ticket after something was done with it.
+    /// A ticket's state after an operation on it.
     Ticket(TicketSeen),
     Window(WindowSeen),
     Read(Seen),
 }
 
-/// Where a case is.
+/// The stage that a case has reached in its life cycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Stage {
@@ -417,11 +421,11 @@ pub enum Stage {
     Archived,
 }
 
-/// What a read of an entity saw.
+/// The state that a read of an entity returned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Seen {
-    /// There is no such entity.
+    /// The entity does not exist.
     Absent,
     Case(CaseSeen),
     Queue(QueueSeen),
@@ -430,22 +434,23 @@ pub enum Seen {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CaseSeen {
     pub stage: Stage,
-    /// Number and reference, by number.
+    /// The number and reference of each document, sorted by number.
     pub documents: Vec<(u32, String)>,
-    /// The last number given to a document, a step, an interagency request.
+    /// The last number assigned to a document. The next two fields hold the same for steps and interagency
+    /// requests.
     pub documents_last: u32,
     pub steps_last: u32,
     pub requests_last: u32,
-    /// Interagency requests without an answer.
+    /// The number of unanswered interagency requests.
     pub requests_open: u32,
-    /// The ticket it was opened from, and what the queue said.
+    /// The ticket from which the case was opened, and the state of its link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<(TicketName, Link)>,
-    /// Log index of the entity's last commit.
+    /// The log index of the entity's last commit.
     pub index: u64,
 }
 
-/// What the queue said to a case that was opened from a ticket.
+/// The queue's response to a case that asked to be linked to the ticket from which it was opened.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Link {
@@ -456,11 +461,12 @@ pub enum Link {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QueueSeen {
-    /// The day of the latest ticket; 0 before the first.
+    /// The day of the latest ticket, or 0 if there is none yet.
     pub day: Day,
-    /// The tickets of that day by number.
+    /// The tickets of that day, sorted by number.
     pub tickets: Vec<TicketSeen>,
-    /// The windows that were ever opened or closed, by number. Absent: they were not shown.
+    /// The windows that were ever opened or closed, sorted by number. `None` if the read did not include
+    /// them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub windows: Option<Vec<WindowSeen>>,
     pub index: u64,
@@ -469,7 +475,7 @@ pub struct QueueSeen {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WindowSeen {
     pub number: String,
-    /// Of which day that is.
+    /// The day to which the window's state applies.
     pub day: Day,
     pub stand: WindowStand,
 }
@@ -479,7 +485,7 @@ pub struct WindowSeen {
 pub enum WindowStand {
     Open,
     Closed,
-    /// Over by itself; the next call ends it.
+    /// The window is on a break, which ends by itself or with the window's next call.
     Break {
         until_ms: i64,
     },
@@ -489,22 +495,24 @@ pub enum WindowStand {
 pub struct TicketSeen {
     pub name: TicketName,
     pub priority: bool,
-    /// Since when the visitor waits, in milliseconds since 1970; 0: it was not shown.
+    /// The time from which the visitor has waited, in Unix milliseconds, or 0 if it was not reported.
     #[serde(default)]
     pub since_ms: i64,
-    /// It was taken in the order of release 0.2, in which who has priority was before everybody who has none.
+    /// True if the ticket was taken under the ordering of release 0.2, in which priority visitors preceded
+    /// all others.
     #[serde(default)]
     pub before_all: bool,
     pub phase: Phase,
-    /// Only this window calls it; empty: any.
+    /// The only window that may call this ticket, or empty for any.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub bound: String,
-    /// Cases opened from it.
+    /// The ids of the cases opened from this ticket.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cases: Vec<String>,
 }
 
-/// Where a ticket is; with the window once it was called. One that the day's end closed is finished at no window.
+/// The state of a ticket, with its window once it has been called. A ticket closed by the end of the day is
+/// finished with an empty window.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Phase {
@@ -512,13 +520,13 @@ pub enum Phase {
     Called(String),
     InService(String),
     Finished(String),
-    /// Comes back by itself then.
+    /// The ticket is postponed, and returns to the queue by itself at `until_ms`.
     PutOff {
         until_ms: i64,
     },
 }
 
-/// What one node's own store held in the end.
+/// The contents of one node's own store at the end of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Final {
     pub node: u64,
@@ -527,7 +535,7 @@ pub struct Final {
 }
 
 impl Final {
-    /// An entity as this node held it.
+    /// Returns an entity's final state on this node.
     pub fn seen(&self, entity: &Entity) -> Seen {
         match entity {
             Entity::Case(id) => self.cases.get(id).cloned().map_or(Seen::Absent, Seen::Case),

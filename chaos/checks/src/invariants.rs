@@ -1,10 +1,11 @@
-//! The catalogue of invariants. Simulator, drills, mutants and reports name them by these ids and no others.
+//! The catalogue of invariants. The simulator, drills, mutants and reports refer to invariants only by these
+//! ids.
 
 use serde::{Deserialize, Serialize};
 
 macro_rules! catalogue {
     ($($(#[$doc:meta])* $name:ident $id:literal $title:literal;)+) => {
-        /// Something that must hold whatever happens.
+        /// A property that must hold under any faults.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         pub enum Invariant {
             $($(#[$doc])* #[serde(rename = $id)] $name,)+
@@ -13,14 +14,14 @@ macro_rules! catalogue {
         impl Invariant {
             pub const ALL: &'static [Self] = &[$(Self::$name,)+];
 
-            /// Stable, as reports carry it.
+            /// Returns the invariant's stable id, as used in reports.
             pub const fn id(self) -> &'static str {
                 match self {
                     $(Self::$name => $id,)+
                 }
             }
 
-            /// One line for people.
+            /// Returns a one-line, human-readable description.
             pub const fn title(self) -> &'static str {
                 match self {
                     $(Self::$name => $title,)+
@@ -73,11 +74,11 @@ catalogue! {
     OfficeFenced "office-fenced" "a machine that was given up changes nothing until it is admitted";
 }
 
-/// Whether an invariant held in one run, and what was seen.
+/// The result of checking one invariant in one run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     pub id: Invariant,
     pub held: bool,
-    /// What was checked, or how it broke.
+    /// A summary of what was checked, or a description of the violation.
     pub detail: String,
 }

@@ -1,18 +1,18 @@
-//! What must hold, said once for simulator and drills: histories of what clients saw, the checks on them, and the reports.
+//! The invariants shared by the simulator and the drills: histories of what clients observed, the checks on
+//! them, and the reports.
 //!
-//! | module | holds |
-//! |---|---|
-//! | [`invariants`] | the catalogue: every invariant with its id |
-//! | [`breaches`] | what was found broken, the first of it |
-//! | [`history`] | what clients asked and what they learned |
-//! | [`examine`] | all checks on a history |
-//! | [`requests`] | what became of each request, over all calls that named it |
-//! | [`survive`] | what the stores hold in the end against what was told |
-//! | [`linear`], [`models`] | whether an order of the operations exists in which a sequential model answers alike |
-//! | [`hall`], [`exchange`] | what must hold of an office's queue and of channels, judged commit by commit |
-//! | [`office`] | what must hold of an office that works on without its line |
-//! | [`report`] | the report of a drill, as JSON |
-//! | [`page`] | reports as a page for people |
+//! - [`invariants`]: the catalogue of all invariants and their ids.
+//! - [`breaches`]: collects the first violations found.
+//! - [`history`]: the calls that clients made and their outcomes.
+//! - [`examine`]: runs all checks on a history.
+//! - [`requests`]: determines each request's outcome across all calls that used its id.
+//! - [`survive`]: compares the nodes' final stores with what clients were told.
+//! - [`linear`], [`models`]: search for an order of the operations in which a sequential model gives the same
+//!   responses.
+//! - [`hall`], [`exchange`]: check an office's queue and the channels, commit by commit.
+//! - [`office`]: checks an office that keeps working while offline.
+//! - [`report`]: a drill's report, as JSON.
+//! - [`page`]: renders reports as an HTML page.
 
 #![deny(clippy::iter_over_hash_type, reason = "checks visit things in an order that a seed repeats")]
 

@@ -1,33 +1,36 @@
-//! Fields, buttons and notes. Every field has a label that is its own, so that a keyboard and a screen reader find it.
+//! Form fields, buttons and messages. Every field has its own label, so that keyboard and screen reader users
+//! can find it.
 
 use super::Language;
 use crate::forms;
 use maud::{Markup, html};
 
-/// A line of text. `name` is the field's name in the form and, unless there is another, its id in the page.
+/// A single-line text input. `name` is its name in the form and, unless `id` is set, also its element id.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Field<'a> {
     pub name: &'a str,
-    /// For a page whose forms have fields of the same name; empty: the name.
+    /// The element id, needed if several forms on a page share a field name. If empty, `name` is used.
     pub id: &'a str,
     pub label: &'a str,
     pub value: &'a str,
-    /// How it should look, below the field; empty: none.
+    /// A hint about the expected format, displayed below the field unless it is empty.
     pub hint: &'a str,
-    /// `text`, `password`, `tel`, `search`; empty: `text`. Never `number` or `date`: they refuse what people paste.
+    /// The input type: `text` (the default if empty), `password`, `tel` or `search`. Never use `number` or
+    /// `date`, which reject pasted text.
     pub kind: &'a str,
-    /// What the browser may fill in; empty: nothing, because the next visitor is somebody else.
+    /// The `autocomplete` attribute. If empty, it is `off`, because the next visitor is a different person.
     pub autocomplete: &'a str,
     pub required: bool,
-    /// Begins the page.
+    /// True if the field receives the initial focus.
     pub focus: bool,
-    /// Holds digits: telephones show their keys for them.
+    /// True if the field holds digits, so that phones show a numeric keypad.
     pub digits: bool,
-    /// What is wrong with the value; empty: nothing.
+    /// The validation error to display, or empty.
     pub wrong: &'a str,
-    /// Filled in by the page, not typed.
+    /// True if the value was prefilled rather than typed.
     pub filled: bool,
-    /// Asks this path while somebody types, and shows the answer in the element that the selector names.
+    /// A live lookup: the path to fetch while the user types, and the CSS selector of the element that shows
+    /// the response.
     pub find: Option<(&'a str, &'a str)>,
 }
 
@@ -50,7 +53,7 @@ pub fn field(field: Field<'_>) -> Markup {
     }
 }
 
-/// One of several: value and words.
+/// Renders a drop-down list from pairs of value and label, with `value` selected.
 pub fn choice<'a>(
     name: &str,
     label: &str,
@@ -67,7 +70,8 @@ pub fn choice<'a>(
     }
 }
 
-/// A form with one button that does one thing: sent again, it does it no second time.
+/// Renders a form with a single button. It carries a request id, so resubmitting it does not repeat the
+/// action.
 pub fn act(action: &str, words: &str, key: &str, class: &str, fields: Markup) -> Markup {
     html! {
         form.act method="post" action=(action) {
@@ -78,22 +82,23 @@ pub fn act(action: &str, words: &str, key: &str, class: &str, fields: Markup) ->
     }
 }
 
-/// The id of what a form does; see [`forms::meta`].
+/// Renders the hidden field with a form's request id. See [`forms::meta`].
 pub fn request() -> Markup {
     html! { input type="hidden" name="request" value=(forms::fresh()); }
 }
 
-/// What the secret of a session grows from, with the password: a form that is sent again opens the same session.
+/// Renders a hidden random seed. The session's secret is derived from it and the password, so a resubmitted
+/// form opens the same session.
 pub fn seed() -> Markup {
     html! { input type="hidden" name="seed" value=(hex::encode(forms::random::<32>())); }
 }
 
-/// What stands where a list is empty.
+/// Renders the message displayed in place of an empty list.
 pub fn nothing(words: &str) -> Markup {
     html! { p.nothing { (words) } }
 }
 
-/// In place of a part of a page that an office cannot show while it works alone.
+/// Renders the placeholder for a page section that an office cannot display while it is offline.
 pub fn waits_for_line(l: Language, id: &str, title: &str) -> Markup {
     html! {
         section.panel.unprinted id=(id) {
@@ -103,7 +108,7 @@ pub fn waits_for_line(l: Language, id: &str, title: &str) -> Markup {
     }
 }
 
-/// Something good or bad that was just done.
+/// Renders a status message: a success if `good` is set, and a warning otherwise.
 pub fn note(l: Language, good: bool, words: &str) -> Markup {
     let said = if good { l.t("Готово: ", "Done: ") } else { l.t("Внимание: ", "Attention: ") };
     html! { p.note.good[good] role="status" { span.unseen { (said) } (words) } }

@@ -1,4 +1,4 @@
-//! Moments and dates as an office writes them: 22.12.2026, 09:05. Offices go by a fixed offset to UTC.
+//! Formats times and dates as offices write them: 22.12.2026, 09:05. Each office has a fixed UTC offset.
 
 use super::Language;
 use jiff::{
@@ -8,7 +8,7 @@ use jiff::{
 };
 use maud::{Markup, html};
 
-/// Milliseconds since the epoch.
+/// Converts a timestamp to milliseconds since the Unix epoch.
 pub fn millis(moment: Option<&prost_types::Timestamp>) -> Option<i64> {
     moment.map(|moment| moment.seconds * 1_000 + i64::from(moment.nanos) / 1_000_000)
 }
@@ -17,53 +17,53 @@ pub fn now_ms() -> i64 {
     Timestamp::now().as_millisecond()
 }
 
-/// A moment as an office's wall clock had or will have it.
+/// Converts a timestamp to an office's local date and time.
 pub fn local(moment: Option<&prost_types::Timestamp>, offset_minutes: i32) -> Option<DateTime> {
     let moment = Timestamp::from_millisecond(millis(moment)?).ok()?;
     let offset = Offset::from_seconds(offset_minutes * 60).ok()?;
     Some(offset.to_datetime(moment))
 }
 
-/// `09:05`; empty: there is no such moment.
+/// Formats a timestamp as local time, `09:05`, or as an empty string if it is missing or invalid.
 pub fn clock(moment: Option<&prost_types::Timestamp>, offset_minutes: i32) -> String {
     local(moment, offset_minutes).map(|at| at.strftime("%H:%M").to_string()).unwrap_or_default()
 }
 
-/// `22.12.2026 09:05`.
+/// Formats a timestamp as local date and time, `22.12.2026 09:05`.
 pub fn moment(moment: Option<&prost_types::Timestamp>, offset_minutes: i32) -> String {
     local(moment, offset_minutes).map(|at| at.strftime("%d.%m.%Y %H:%M").to_string()).unwrap_or_default()
 }
 
-/// `22.12.2026`.
+/// Formats a timestamp as a local date, `22.12.2026`.
 pub fn date(moment: Option<&prost_types::Timestamp>, offset_minutes: i32) -> String {
     local(moment, offset_minutes).map(|at| at.strftime("%d.%m.%Y").to_string()).unwrap_or_default()
 }
 
-/// `2026-12-22` as the contract writes it → `22.12.2026`; anything else stays as it is.
+/// Reformats an ISO date from the API, `2026-12-22` → `22.12.2026`. Other text is returned unchanged.
 pub fn day(date: &str) -> String {
     date.parse::<Date>().map_or_else(|_| date.to_owned(), |date| date.strftime("%d.%m.%Y").to_string())
 }
 
-/// What the clock on an office's wall shows.
+/// Returns the current local date and time at an office.
 pub fn now(offset_minutes: i32) -> DateTime {
     Offset::from_seconds(offset_minutes * 60).unwrap_or(Offset::UTC).to_datetime(Timestamp::now())
 }
 
-/// A day as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.
+/// Parses a date as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.
 pub fn typed(text: &str) -> Option<Date> {
     let plain = |letter: char| if letter.is_ascii_digit() { letter } else { '.' };
     let text: String = text.trim().chars().map(plain).collect();
     let date = ["%d.%m.%Y", "%Y.%m.%d", "%d%m%Y"].iter().find_map(|form| Date::strptime(form, &text).ok())?;
-    // Nobody means the first century by "1.2.26".
+    // Reject two-digit years, because "1.2.26" would parse as the first century.
     (date.year() >= 2_000).then_some(date)
 }
 
-/// Today at an office.
+/// Returns the current local date at an office.
 pub fn today(offset_minutes: i32) -> Date {
     now(offset_minutes).date()
 }
 
-/// `вторник, 22 декабря`.
+/// Formats a date with its weekday and month name, e.g. `вторник, 22 декабря`.
 pub fn long_day(date: Date, l: Language) -> String {
     const DAYS: [&str; 7] =
         ["понедельник", "вторник", "среда", "четверг", "пятница", "суббота", "воскресенье"];
@@ -89,12 +89,12 @@ pub fn long_day(date: Date, l: Language) -> String {
     format!("{}, {} {}", DAYS[weekday], date.day(), MONTHS[month])
 }
 
-/// A running time: the script counts on from here.
+/// Renders the time elapsed since `since`, which the script keeps counting up.
 pub fn running(since: Option<&prost_types::Timestamp>) -> Markup {
     running_within(since, u32::MAX, "")
 }
 
-/// The same, which says these words when it is longer than so many minutes.
+/// Renders a running timer like [`running`], which is flagged with `words` once it exceeds `minutes`.
 pub fn running_within(since: Option<&prost_types::Timestamp>, minutes: u32, words: &str) -> Markup {
     let Some(since) = millis(since) else { return html! {} };
     let seconds = (now_ms() - since).max(0) / 1_000;

@@ -1,4 +1,4 @@
-//! The contract's values in people's words.
+//! Display labels for the API's values.
 
 use super::Language;
 use maud::{Markup, html};
@@ -35,7 +35,7 @@ pub fn ticket(l: Language, state: TicketState) -> &'static str {
     }
 }
 
-/// As officers say it; applicants get whole sentences.
+/// Returns the short label of a case state for officers. Applicants get full sentences elsewhere.
 pub fn case(l: Language, state: CaseState) -> &'static str {
     match state {
         CaseState::Draft => l.t("Черновик", "Draft"),
@@ -54,7 +54,7 @@ pub fn case(l: Language, state: CaseState) -> &'static str {
     }
 }
 
-/// A case's number in groups, as the receipt has it: `100 0000 0018`.
+/// Formats a case number in groups, as on the receipt: `100 0000 0018`.
 pub fn number(number: &str) -> String {
     if number.len() != 11 || !number.is_ascii() {
         return number.to_owned();
@@ -62,7 +62,7 @@ pub fn number(number: &str) -> String {
     format!("{} {} {}", &number[..3], &number[3..7], &number[7..])
 }
 
-/// What stands wrong with the cluster, for people who cannot do anything about it and must know.
+/// Renders the cluster's active notices, for staff who need to know about a problem but cannot fix it.
 pub fn notices(l: Language, standing: &[Notice]) -> Markup {
     html! {
         @for notice in standing {
