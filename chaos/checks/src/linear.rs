@@ -1,24 +1,28 @@
-//! Is there an order of one entity's operations, each at a moment between its begin and its end, in which a sequential
-//! model gives every outcome that was seen? Herlihy and Wing call such a history linearizable.
+//! A linearizability checker. A history is linearizable (Herlihy and Wing) if each operation can be placed at
+//! a point between its start and its end, such that a sequential model produces every observed outcome in
+//! that order.
 //!
-//! The search is Wing and Gong's ("Testing and verifying concurrent objects", 1993) with Lowe's memory ("Testing for
-//! linearizability", 2017): a configuration — which operations have been placed, and the model's state — that led
-//! nowhere is not entered twice. Entities are checked one by one, because linearizability is local.
+//! The search is that of Wing and Gong ("Testing and verifying concurrent objects", 1993) with Lowe's
+//! memoisation ("Testing for linearizability", 2017). A configuration is the set of placed operations plus
+//! the model's state, and one that led nowhere is never entered again. Entities are checked separately,
+//! because linearizability is a local property.
 //!
-//! What is particular here:
-//! - an operation without an end may be placed anywhere after its begin, or never; which of several alike is placed
-//!   makes no difference, so only the first is tried;
-//! - an operation that leaves the state as it is and fits is placed at once: if an order exists, one exists that
-//!   begins with it;
-//! - operations carry a hint of their place (the log index the cluster named). It orders the search and decides
-//!   nothing, so that a wrong hint costs time and no more.
+//! This implementation adds the following:
+//! - An unfinished operation may be placed anywhere after its start, or never. Of several equivalent ones
+//!   only the first is tried, since the choice makes no difference.
+//! - An operation that fits and leaves the state unchanged is placed immediately, because if any order
+//!   exists, one exists that starts with it.
+//! - Each operation carries a hint of its position, the log index that the cluster reported. The hint only
+//!   orders the search, so a wrong one costs nothing but time.
 //!
-//! The search is bounded; what it could not decide within the bound it says to be undecided, which counts as broken.
+//! The search is bounded. A history that it cannot decide within the bound is reported as undecided, which
+//! counts as a violation.
 
 use ahash::RandomState;
 use std::{collections::HashSet, hash::Hash};
 
-/// Configurations looked at before giving up: far above what histories of a run need, some seconds at the worst.
+/// The number of configurations explored before giving up. It is far more than real histories need, and takes
+/// a few seconds at worst.
 pub const CONFIGURATIONS_MAX: usize = 400_000;
 
 /// A sequential specification of one entity.
@@ -28,36 +32,38 @@ pub trait Model {
 
     fn initial(&self) -> Self::State;
 
-    /// Every state the operation may lead to with the outcome that was seen, or with any if none was; none: it cannot
-    /// happen here.
+    /// Appends to `next` every state that the operation can lead to with its observed outcome, or with any
+    /// outcome if none was observed. It appends nothing if the operation is impossible in `state`.
     fn step(&self, state: &Self::State, op: &Self::Op, next: &mut Vec<Self::State>);
 
-    /// Which of the two is placed, of those that may be placed now and never ended, decides nothing of what can follow.
+    /// Returns true if two unfinished operations are interchangeable, so that placing either one allows the
+    /// same continuations.
     fn alike(&self, one: &Self::Op, other: &Self::Op) -> bool {
         one == other
     }
 
-    /// The outcome that was seen leaves every state as it is, wherever it is possible.
+    /// Returns true if the operation, with its observed outcome, leaves unchanged every state in which it is
+    /// possible.
     fn reads(&self, op: &Self::Op) -> bool;
 
     fn show_op(&self, op: &Self::Op) -> String;
     fn show_state(&self, state: &Self::State) -> String;
 }
 
-/// An operation with its time.
+/// An operation with its start and end times.
 #[derive(Debug, Clone)]
 pub struct Timed<O> {
     pub op: O,
     pub begun: u64,
-    /// Absent: it may never happen.
+    /// The end time, or `None` if the operation is unfinished and may never take effect.
     pub ended: Option<u64>,
-    /// Where in the order it is likely to stand.
+    /// A hint of the operation's likely position in the order.
     pub hint: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
-    /// In how many configurations it was found.
+    /// A valid order exists, and was found after exploring this many configurations.
     Linearizable(usize),
     Broken(Broken),
     Undecided {
@@ -65,18 +71,18 @@ pub enum Verdict {
     },
 }
 
-/// Why there is no such order.
+/// The evidence that a history is not linearizable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Broken {
-    /// Operations that had ended in the shortest part of the history, from its begin, that is broken already.
+    /// The number of finished operations in the shortest non-linearizable prefix of the history.
     pub ended: usize,
-    /// When the last of them ended.
+    /// The time at which the last of those operations ended.
     pub by: u64,
-    /// For people: how far an order goes, and what fits nowhere.
+    /// A human-readable account of the longest valid order and of the operations that fit nowhere.
     pub explanation: String,
 }
 
-/// Checks the operations of one entity.
+/// Checks whether the operations of one entity are linearizable.
 pub fn check<M: Model>(model: &M, operations: &[Timed<M::Op>]) -> Verdict {
     let mut order: Vec<usize> = (0..operations.len()).collect();
     order.sort_by_key(|place| operations[*place].begun);
@@ -87,7 +93,8 @@ pub fn check<M: Model>(model: &M, operations: &[Timed<M::Op>]) -> Verdict {
     }
 }
 
-/// The shortest broken part: what is broken up to one end is broken up to every later one.
+/// Finds the shortest non-linearizable prefix. Binary search works because every extension of such a prefix
+/// is also non-linearizable.
 fn shortest<M: Model>(model: &M, operations: &[Timed<M::Op>], order: &[usize]) -> Verdict {
     let mut ends: Vec<u64> = operations.iter().filter_map(|timed| timed.ended).collect();
     ends.sort_unstable();
@@ -112,27 +119,27 @@ enum Found {
     Order {
         configurations: usize,
     },
-    /// With the longest order that was possible.
+    /// No valid order exists. `furthest` is the longest partial one.
     None {
         furthest: Vec<usize>,
     },
     Undecided,
 }
 
-/// One placed operation and what may follow it. States are made when they are needed: of a long history only those on
-/// the way are held.
+/// A frame of the depth-first search: one placed operation and its remaining successors. States are computed
+/// on demand, so only those on the current path are held in memory.
 struct Frame<S> {
-    /// The operation placed to come here; `None`: the root.
+    /// The operation that was placed to reach this frame, or `None` for the root.
     placed: Option<usize>,
     state: S,
-    /// What may be placed next, the best last.
+    /// The operations that may be placed next, with the most promising last.
     open: Vec<usize>,
-    /// Where the one tried last leads to, as far as not entered.
+    /// The states produced by the last tried operation that have not been entered yet.
     ready: Vec<(usize, S)>,
 }
 
-/// Configurations that were entered, by a fingerprint of 128 bits: states can be large, and two that collide are less
-/// likely than a broken processor. A collision could hide an order, never make one up.
+/// The set of visited configurations, stored as 128-bit fingerprints because states can be large. A collision
+/// is less likely than a CPU fault, and could only hide a valid order, never invent one.
 struct Entered {
     hashers: [RandomState; 2],
     seen: HashSet<u128, RandomState>,
@@ -146,14 +153,15 @@ impl Entered {
         }
     }
 
-    /// True the first time.
+    /// Records a configuration, and returns true if it is new.
     fn enter(&mut self, configuration: &impl Hash) -> bool {
         let [high, low] = self.hashers.each_ref().map(|hasher| u128::from(hasher.hash_one(configuration)));
         self.seen.insert(high << 64 | low)
     }
 }
 
-/// Searches the part of the history up to `until`: what began later is left out, what ended later has not ended.
+/// Searches the prefix of the history up to time `until`. Operations that began later are omitted, and those
+/// that ended later count as unfinished.
 fn search<M: Model>(
     model: &M,
     operations: &[Timed<M::Op>],
@@ -191,7 +199,7 @@ fn search<M: Model>(
             }
             let open = open(model, operations, &order[first..], &placed, &state, &ended);
             stack.push(Frame { placed: at, state, open, ready: Vec::new() });
-            // Only a dead end is worth telling, and the furthest of them.
+            // Only the furthest dead end is worth reporting.
             if left < least_left {
                 least_left = left;
                 furthest.clear();
@@ -221,7 +229,7 @@ fn search<M: Model>(
     }
 }
 
-/// What may be placed next in a configuration; the best last.
+/// Returns the operations that may be placed next in a configuration, with the most promising last.
 fn open<M: Model>(
     model: &M,
     operations: &[Timed<M::Op>],
@@ -235,7 +243,7 @@ fn open<M: Model>(
     let mut next = Vec::new();
     for place in order.iter().copied() {
         let timed = &operations[place];
-        // Only what began before everything unplaced had ended can be next.
+        // An operation can be next only if it began before any unplaced operation ended.
         if timed.begun > earliest_end {
             break;
         }
@@ -249,7 +257,7 @@ fn open<M: Model>(
             if !next.is_empty() {
                 return vec![place];
             }
-            // It fits only in another state.
+            // This read does not fit the current state, so it must wait for another.
             continue;
         }
         let alike = |other: &usize| ended(*other).is_none() && model.alike(&operations[*other].op, &timed.op);
@@ -257,7 +265,7 @@ fn open<M: Model>(
             candidates.push(place);
         }
     }
-    // What has ended before what has not, then by the hint.
+    // Prefer finished operations to unfinished ones, then follow the hint.
     candidates.sort_by_key(|place| {
         let timed = &operations[*place];
         std::cmp::Reverse((ended(*place).is_none(), timed.hint, timed.begun))
@@ -265,7 +273,7 @@ fn open<M: Model>(
     candidates
 }
 
-/// A set of places.
+/// A bit set of operation indexes.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Bits(Box<[u64]>);
 
@@ -287,7 +295,8 @@ impl Bits {
     }
 }
 
-/// Lines of an order that are shown; the last ones tell most.
+/// The maximum number of lines displayed for an order. The last ones are displayed, because they are the most
+/// informative.
 const SHOWN_MAX: usize = 16;
 
 fn explain<M: Model>(

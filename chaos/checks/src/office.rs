@@ -1,8 +1,8 @@
-//! What must hold of an office that works on without its line (R-R8, R-R10). A ledger of what callers were told, against what
-//! the cluster's commits did and what it holds in the end.
+//! Checks an office that keeps working while offline (R-R8, R-R10). A ledger records the responses that
+//! callers received, and compares them with the cluster's commits and its final state.
 //!
-//! Everything that a caller asks for has a mark that no other request to its entity has: a document's reference, a step's
-//! note, a ticket's number. So the ledger needs no rule of the domain.
+//! Every request leaves a mark, a value that no other request to the same entity has, such as a document's
+//! reference, a step's note or a ticket's number. The ledger therefore needs no domain rules.
 
 use crate::{
     breaches::{Breach, Breaches},
@@ -13,31 +13,32 @@ use std::collections::{BTreeMap, BTreeSet};
 #[cfg(test)]
 mod tests;
 
-/// From the broken line to the next answer in the office, milliseconds.
+/// The maximum time from a link failure to the office's next response, in milliseconds.
 pub const GOES_ON_MS: u64 = 3_000;
 
 pub type RequestId = u128;
 
-/// What a request leaves behind.
+/// The kind of effect that a request leaves in the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leaves {
-    /// An opening, a document or a step of a case. Only these are taken from a machine that was given up.
+    /// The opening, a document or a step of a case. Only these are accepted from a retired office server.
     Paper,
-    /// Its mark is known from the answer.
+    /// A ticket, whose mark is known only from the response.
     Ticket,
     /// The end of a visit.
     Visit,
     Booking,
-    /// A text that takes the place of the one before.
+    /// A draft's text, which replaces the previous one.
     Draft,
     Session,
-    /// Nothing that is followed.
+    /// No effect that the ledger tracks.
     Nothing,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Answer {
-    /// By the cluster, or by the machine of this generation.
+    /// The request succeeded, either in the cluster (`None`) or offline on the office server of this
+    /// generation.
     Done(Option<u64>),
     Refused,
 }
@@ -47,21 +48,22 @@ struct Request {
     leaves: Leaves,
     entity: String,
     mark: String,
-    /// It was sent towards the cluster.
+    /// True if the request was sent towards the cluster.
     passed: bool,
-    /// Generations that were asked to decide it alone.
+    /// The generations of the office servers that were asked to decide the request offline.
     decided: BTreeSet<u64>,
-    /// The first of them was given up by then.
+    /// True if the first of those servers was already retired at that time.
     fenced: bool,
     answer: Option<Answer>,
-    /// Requests that had been done when it was asked, and when it was done itself.
+    /// The number of completed requests when this one was issued, and when it completed.
     span: (usize, usize),
-    /// The time that the office showed for it.
+    /// The time that the office displayed for the request's effect.
     shown_ms: Option<i64>,
 }
 
 impl Request {
-    /// Two sides may have decided it, neither knowing of the other.
+    /// Returns true if two deciders, the cluster or office servers, may have decided the request
+    /// independently.
     fn crossed(&self) -> bool {
         usize::from(self.passed) + self.decided.len() > 1
     }
@@ -71,7 +73,7 @@ impl Request {
     }
 }
 
-/// What stands on a receipt.
+/// The data printed on a receipt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Receipt {
     pub number: Option<String>,
@@ -79,36 +81,36 @@ pub struct Receipt {
     pub deadline: String,
 }
 
-/// A case as the cluster holds it.
+/// A case as stored in the cluster at the end of a run.
 #[derive(Debug, Clone, Default)]
 pub struct HeldCase {
-    /// Each with the time at which it was made.
+    /// The case's marks, each with the time at which it was made.
     pub marks: Vec<(String, i64)>,
     pub number: Option<String>,
     pub receipt: Option<Receipt>,
 }
 
-/// A ticket that is not over.
+/// An unfinished ticket as stored in the cluster at the end of a run.
 #[derive(Debug, Clone)]
 pub struct HeldTicket {
     pub mark: String,
-    /// The mark begins with it.
+    /// The ticket's day, which is also the prefix of its mark.
     pub day: String,
-    /// Where it is called or served.
+    /// The window at which the ticket is being called or served.
     pub window: Option<String>,
 }
 
-/// A booking whose visitor is expected.
+/// A booking whose visitor is still expected at the end of a run.
 #[derive(Debug, Clone)]
 pub struct HeldBooking {
     pub mark: String,
     pub slot: String,
 }
 
-/// What the cluster holds in the end. Cases and drafts are named as their entities.
+/// The cluster's state at the end of a run. Cases and drafts are keyed by their entity names.
 #[derive(Debug, Clone, Default)]
 pub struct Held {
-    /// Of all offices.
+    /// The cases of all offices.
     pub cases: BTreeMap<String, HeldCase>,
     pub tickets: Vec<HeldTicket>,
     pub bookings: Vec<HeldBooking>,
@@ -116,30 +118,32 @@ pub struct Held {
 }
 
 impl Held {
-    /// When a case got a request's mark, as often as it has it.
+    /// Returns the time of each occurrence of a request's mark in its case.
     fn times_of<'a>(&'a self, request: &'a Request) -> impl Iterator<Item = i64> + 'a {
         let marks = self.cases.get(&request.entity).into_iter().flat_map(|case| &case.marks);
         marks.filter(|(mark, _)| *mark == request.mark).map(|(_, at_ms)| *at_ms)
     }
 }
 
-/// What was judged: it shows whether runs reach what they are there for.
+/// Counts of what was checked, which show whether runs reach the situations that they are meant to test.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Facts {
     pub runs: u64,
-    /// Requests done by the cluster, and by a machine alone; those of both that had reached two sides.
+    /// The requests completed by the cluster. The next fields count those completed offline, and those of
+    /// either kind that reached two deciders.
     pub linked: u64,
     pub alone: u64,
     pub crossed: u64,
-    /// Receipts, and those of them that were given alone.
+    /// The receipts issued, followed by those issued offline.
     pub receipts: u64,
     pub receipts_alone: u64,
     pub tickets_alone: u64,
     pub tasks: u64,
     pub reunions: u64,
-    /// Papers of machines that were given up.
+    /// The case changes accepted from retired office servers.
     pub admitted: u64,
-    /// Answers that somebody waited for behind a broken line, and the longest wait in milliseconds.
+    /// The responses that a caller waited for during a link failure, followed by the longest wait in
+    /// milliseconds.
     pub waits: u64,
     pub wait_max_ms: u64,
 }
@@ -161,20 +165,21 @@ impl Facts {
     }
 }
 
-/// See the module.
+/// The checker for an office's offline work. It records each request, its response and its arrival in the
+/// cluster.
 #[derive(Debug, Default)]
 pub struct Ledger {
     requests: BTreeMap<RequestId, Request>,
-    /// Those that were done, in the order of their answers.
+    /// The completed requests, in the order of their responses.
     done: Vec<RequestId>,
     receipts: Vec<(RequestId, Receipt)>,
-    /// Entity and mark → how many marks had come to the cluster before it.
+    /// The order in which marks reached the cluster, by entity and mark.
     arrived: BTreeMap<(String, String), usize>,
-    /// How often each visit has ended there.
+    /// The number of times that each visit was ended in the cluster.
     served: BTreeMap<String, usize>,
-    /// Requests that a task names, and whether they are in force all the same.
+    /// The requests that a conflict task refers to, and whether each is in force nevertheless.
     tasks: BTreeMap<RequestId, bool>,
-    /// Generations that were given up at some time, and those that are not admitted now.
+    /// The generations that were ever retired, followed by those that are retired and not currently admitted.
     given_up: BTreeSet<u64>,
     fenced: BTreeSet<u64>,
     impatient: bool,
@@ -200,12 +205,12 @@ impl Ledger {
         self.requests.insert(id, request);
     }
 
-    /// A request sets out for the cluster.
+    /// Records that a request was sent towards the cluster.
     pub fn passed(&mut self, id: RequestId) {
         self.requests.entry(id).and_modify(|request| request.passed = true);
     }
 
-    /// A machine that is alone is given a request.
+    /// Records that an offline office server received a request.
     pub fn decides(&mut self, id: RequestId, generation: u64) {
         let Some(request) = self.requests.get_mut(&id) else { return };
         request.fenced |= request.decided.is_empty() && self.fenced.contains(&generation);
@@ -216,7 +221,8 @@ impl Ledger {
         self.requests.entry(id).and_modify(|request| request.answer = Some(Answer::Refused));
     }
 
-    /// A caller is told that it is done. `alone`: the generation that says so without the cluster. `mark`: if only the answer has it.
+    /// Records a successful response. `alone` is the generation of the office server that responded offline,
+    /// if one did. `mark` is given if only the response reveals it.
     pub fn done(&mut self, id: RequestId, alone: Option<u64>, mark: Option<String>) {
         let Some(request) = self.requests.get_mut(&id) else { return };
         request.answer = Some(Answer::Done(alone));
@@ -231,27 +237,30 @@ impl Ledger {
         self.facts.tickets_alone += u64::from(alone.is_some() && request.leaves == Leaves::Ticket);
     }
 
-    /// The marks that the machine has of a case at the moment when it answers a request to it.
+    /// Checks the marks that the office server has for a case at the moment when it responds to a request on
+    /// it.
     pub fn shown(&mut self, id: RequestId, marks: &[(String, i64)]) {
         let Some(request) = self.requests.get_mut(&id) else { return };
         request.shown_ms = marks.iter().find(|(mark, _)| *mark == request.mark).map(|(_, at_ms)| *at_ms);
         let times = marks.iter().filter(|(mark, _)| *mark == request.mark).count();
-        // A caller who asks again is answered as before, though the reunion may have made a task of it.
+        // A retry gets the original response, even if syncing has since turned the request into a task.
         if times != 1 && self.tasks.get(&id) != Some(&false) {
             let text = format!("the office answers {request:?}, and has it {times} times");
             self.breaches.add(Invariant::OfficeKept, text);
         }
     }
 
-    /// The machine answers a request that it does not know: repeated alone, it would be done again.
+    /// Reports that the office server responded to a request without remembering it, so that an offline retry
+    /// would execute it again.
     pub fn forgotten(&mut self, id: RequestId) {
         let text = format!("the office answers {:?}, and does not remember it", self.requests.get(&id));
         self.breaches.add(Invariant::OfficeKept, text);
     }
 
-    /// The visitor leaves with this for the request that accepted the case. `numbers`: those that the machine has at hand.
+    /// Records the receipt that a visitor got for the request that accepted the case. `numbers` is how many
+    /// case numbers the office server has left.
     pub fn receipt(&mut self, id: RequestId, receipt: Receipt, numbers: u64) {
-        // The cluster's number may come a moment after its acceptance.
+        // If the cluster accepted the case, its number may follow a moment later.
         if let Some(request) = self.requests.get(&id).filter(|request| !request.passed)
             && receipt.number.is_none()
             && numbers > 0
@@ -264,7 +273,8 @@ impl Ledger {
         self.receipts.push((id, receipt));
     }
 
-    /// Somebody at a machine that could work alone has waited so long behind a broken line.
+    /// Records that a caller waited `ms` during a link failure, at an office server that was able to work
+    /// offline.
     pub fn waited(&mut self, ms: u64, answered: bool) {
         self.facts.waits += u64::from(answered);
         self.facts.wait_max_ms = self.facts.wait_max_ms.max(ms);
@@ -273,14 +283,14 @@ impl Ledger {
         }
     }
 
-    /// A commit of the cluster has left this mark.
+    /// Records that a cluster commit has left this mark.
     pub fn arrived(&mut self, entity: String, mark: String) {
         let of = |request: &&Request| request.entity == entity && request.mark == mark;
         let barred = |request: &&Request| {
             request.fenced && request.decided.is_subset(&self.fenced) && !self.is_twice(request)
         };
         if let Some(request) = self.requests.values().filter(of).find(barred) {
-            // Another machine's ticket may have its number.
+            // Check only case changes, because another server's ticket may have the same number.
             if request.leaves == Leaves::Paper {
                 self.breaches.add(Invariant::OfficeFenced, format!("the cluster takes {request:?}"));
             }
@@ -289,12 +299,13 @@ impl Ledger {
         self.arrived.entry((entity, mark)).or_insert(before);
     }
 
-    /// A commit of the cluster has ended this ticket's visit at a window.
+    /// Records that a cluster commit ended this ticket's visit at a window.
     pub fn served(&mut self, ticket: &str) {
         *self.served.entry(ended_mark(ticket)).or_default() += 1;
     }
 
-    /// A task is opened; it keeps this request's entry.
+    /// Records that a conflict task was opened for a request's journal entry. `stands` is true if the request
+    /// is in force nevertheless.
     pub fn task(&mut self, id: Option<RequestId>, stands: bool) {
         self.facts.tasks += 1;
         if let Some(id) = id {
@@ -302,12 +313,12 @@ impl Ledger {
         }
     }
 
-    /// The cluster gives a generation up, or lets it tell its journal.
+    /// Records that the cluster retired a generation or, if `admitted`, allowed it to sync its journal.
     pub fn given_up(&mut self, generation: u64, admitted: bool) {
         self.given_up.insert(generation);
         if admitted {
             self.fenced.remove(&generation);
-            // What it tells now may still be on its way when it is given up again.
+            // Entries that it syncs now may still be in flight if it is retired again.
             let own = self.requests.values_mut().filter(|request| request.decided.contains(&generation));
             own.for_each(|request| request.fenced = false);
         } else {
@@ -315,17 +326,18 @@ impl Ledger {
         }
     }
 
-    /// A task says that the cluster has put the office's times right.
+    /// Records a task reporting that the cluster corrected the office's timestamps.
     pub fn clock_wrong(&mut self) {
         self.clock_wrong = true;
     }
 
-    /// The cluster may have given up waiting for a case that does not answer.
+    /// Records that the cluster may have stopped waiting for an unresponsive case.
     pub fn waits_no_longer(&mut self) {
         self.impatient = true;
     }
 
-    /// A machine has undone what it did alone, and works through the cluster again.
+    /// Checks an office server that has discarded its offline changes and works through the cluster again.
+    /// All its case changes must have arrived there.
     pub fn returned(&mut self, generation: u64) {
         let missing = self.in_force().map(|(_, request)| request).find(|request| {
             request.leaves == Leaves::Paper
@@ -339,7 +351,7 @@ impl Ledger {
         }
     }
 
-    /// The cluster has got the hall back so many times.
+    /// Records how many times the cluster has taken the office's queue back.
     pub fn reunions(&mut self, count: u64) {
         self.facts.reunions = count;
     }
@@ -352,18 +364,20 @@ impl Ledger {
         Facts { runs: 1, ..self.facts }
     }
 
-    /// Somebody else has kept hall, drafts and sessions since a machine decided it: it need not be there.
+    /// Returns true if a request's effect may legitimately be missing. Its server was retired, and the queue,
+    /// drafts and sessions have had another owner since.
     fn is_void(&self, request: &Request) -> bool {
         request.leaves != Leaves::Paper && !request.decided.is_disjoint(&self.given_up)
     }
 
-    /// Those that were done and must be in force, in the order of their answers.
+    /// Returns the completed requests whose effects must be in force, in the order of their responses.
     fn in_force(&self) -> impl Iterator<Item = (RequestId, &Request)> {
         let done = self.done.iter().filter_map(|id| Some((*id, self.requests.get(id)?)));
         done.filter(|(id, request)| !self.is_void(request) && self.tasks.get(id) != Some(&false))
     }
 
-    /// Two sides may have done it: under its id, or, as a case may be accepted on both, under another.
+    /// Returns true if two deciders may have executed the request, either under its own id or under another,
+    /// as when both accept the same case.
     fn is_twice(&self, request: &Request) -> bool {
         let same = |other: &&Request| other.entity == request.entity && other.mark == request.mark;
         request.crossed() || self.requests.values().filter(same).count() > 1
@@ -373,12 +387,12 @@ impl Ledger {
         self.requests.get(&ticket).is_some_and(|ticket| ended_mark(&ticket.mark) == visit.mark)
     }
 
-    /// Nobody knows whether it took effect.
+    /// Returns true if it is unknown whether the request took effect.
     fn is_in_doubt(request: &Request) -> bool {
         request.answer.is_none() || (request.answer == Some(Answer::Refused) && request.crossed())
     }
 
-    /// Judges the end: the faults are over, and every machine has told all.
+    /// Runs the final checks, after all faults have ended and every office server has synced.
     pub fn finish(&mut self, held: &Held) {
         let mut found = Breaches::default();
         self.kept(held, &mut found);
@@ -397,7 +411,7 @@ impl Ledger {
             let there = match request.leaves {
                 Leaves::Paper => times(request) > 0,
                 Leaves::Nothing => true,
-                // The task of a ticket that is not in force stands for its visit.
+                // If a ticket is not in force, its task also covers its visit.
                 Leaves::Visit
                     if self.tasks.iter().any(|(id, stands)| !stands && self.is_visit_of(*id, request)) =>
                 {
@@ -424,12 +438,13 @@ impl Ledger {
         }
     }
 
-    /// What was asked of a machine alone after it had answered something else of the case comes to the cluster after that.
+    /// Checks ordering: a request made offline after an earlier one on the same case had completed must reach
+    /// the cluster after it.
     fn in_order(&self, found: &mut Breaches) {
         let mut before: BTreeMap<(&str, u64), Vec<(usize, &Request)>> = BTreeMap::new();
         for (_, request) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Paper) {
             let Some(Answer::Done(Some(generation))) = request.answer else { continue };
-            // The cluster may have had it before all that the machine told.
+            // A request decided twice may have reached the cluster before everything that the server synced.
             let Some(place) = self.arrived.get(&request.key()).filter(|_| !self.is_twice(request)) else {
                 continue;
             };
@@ -457,14 +472,15 @@ impl Ledger {
         }
         for (id, receipt) in self.receipts.iter().filter(|(id, _)| self.tasks.get(id) != Some(&false)) {
             let Some(request) = self.requests.get(id) else { continue };
-            // A machine that was given up may have numbered it beside somebody else. Which number stays depends on the prints.
+            // A retired server and another decider may both have numbered the case. Which number remains
+            // depends on what was printed.
             let own = || self.requests.values().filter(|other| other.entity == request.entity);
             let sides: BTreeSet<_> = own().flat_map(|other| &other.decided).collect();
             let numbered_twice = sides.iter().any(|generation| self.given_up.contains(generation))
                 && (sides.len() > 1 || own().any(|other| other.passed));
             let there = held.cases.get(&request.entity).and_then(|case| case.receipt.as_ref());
             let same = there.is_some_and(|there| {
-                // Of two acceptances the cluster keeps the time of its own.
+                // Of two acceptances, the cluster retains the time of its own.
                 (there.accepted_ms == receipt.accepted_ms || self.is_twice(request))
                     && there.deadline == receipt.deadline
                     && (receipt.number.is_none() || numbered_twice || there.number == receipt.number)
@@ -474,7 +490,8 @@ impl Ledger {
                 found.add(Invariant::ReceiptTrue, text);
             }
         }
-        // It may be earlier: the office's clock may have been ahead.
+        // The cluster's time may be earlier than the displayed one, because the office's clock may have been
+        // ahead.
         for (_, request) in self.in_force().filter(|_| !self.clock_wrong) {
             let late = |at_ms: &i64| request.shown_ms.is_some_and(|shown_ms| *at_ms > shown_ms);
             if let Some(at_ms) = held.times_of(request).find(late).filter(|_| !self.is_twice(request)) {
@@ -486,7 +503,8 @@ impl Ledger {
     fn hall(&self, held: &Held, found: &mut Breaches) {
         let done = || self.done.iter().filter_map(|id| self.requests.get(id));
         let mut given = BTreeSet::new();
-        // A ticket that a wrong clock dated on another day is in a task, and that day gives its number too.
+        // A ticket that a wrong clock dated on another day ends up in a task, and that day issues the same
+        // number again.
         let misdated = |id: &&RequestId| self.clock_wrong && self.tasks.get(id) == Some(&false);
         let misdated: BTreeSet<_> = self
             .done
@@ -502,7 +520,8 @@ impl Ledger {
         }
         let nobodys: Vec<_> =
             held.tickets.iter().filter(|held| !given.contains(held.mark.as_str())).collect();
-        // What the cluster gave for a request that the office answered stays, if the office's ticket is not in force or of another day.
+        // If the office also answered a request, the cluster's ticket for it remains when the office's is not
+        // in force or is of another day.
         let unknown = |(id, request): &(&RequestId, &Request)| {
             let other_day = nobodys.iter().any(|held| !request.mark.starts_with(&held.day));
             let stays = request.crossed() && (other_day || self.tasks.get(id) == Some(&false));
@@ -541,7 +560,7 @@ impl Ledger {
         }
     }
 
-    /// A draft holds the text that was put last, or one of which nobody knows when it came.
+    /// Checks that each draft holds the last text written, or a text whose position in the order is unknown.
     fn drafts(&self, held: &Held, found: &mut Breaches) {
         for (draft, text) in &held.drafts {
             let own = |request: &Request| request.entity == *draft;
@@ -559,7 +578,7 @@ impl Ledger {
     }
 }
 
-/// The mark of the end of a ticket's visit.
+/// Returns the mark left by the end of a ticket's visit.
 pub fn ended_mark(ticket: &str) -> String {
     format!("{ticket} ended")
 }

@@ -1,7 +1,8 @@
-//! The report for people: one page that needs nothing beside itself, made of the same facts as the JSON.
+//! Renders the human-readable report: one self-contained HTML page with the same data as the JSON report.
 //!
-//! Style and drawings are inline, every text that comes from a run is escaped, and the page is well-formed XML, which
-//! is what its test can check. A reader in a hurry sees the verdict, then one line a drill, then each drill by itself.
+//! Styles and charts are inline, and all text from a run is escaped. The page is well-formed XML, so that its
+//! test can validate it. It shows the overall result first, then one line per drill, then each drill in
+//! detail.
 
 mod text;
 mod timeline;
@@ -12,41 +13,42 @@ use std::{collections::BTreeMap, fmt::Write};
 use text::{Escaped, count, duration, figure};
 
 const STYLE: &str = include_str!("page/style.css");
-/// Failing seeds shown; a batch that fails more often is not read seed by seed.
+/// The maximum number of failing seeds listed. Nobody reads a larger number of failures one by one.
 const FAILURES_SHOWN: usize = 100;
 
-/// What a batch of simulated runs came to.
+/// The summary of a batch of simulated runs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct SimSummary {
-    /// Runs, and the steps of all of them.
+    /// The number of runs, followed by their total number of steps.
     pub seeds: u64,
     pub steps: u64,
     pub seeds_per_minute: f64,
-    /// Faults injected, by kind.
+    /// The number of faults injected, by kind.
     pub injected: BTreeMap<String, u64>,
-    /// Operations by outcome.
+    /// The number of operations, by outcome.
     pub outcomes: BTreeMap<String, u64>,
-    /// In order of seeds; empty when every invariant held in every run.
+    /// The failures in seed order. It is empty if every invariant held in every run.
     pub failures: Vec<SimFailure>,
 }
 
-/// A seed that failed.
+/// A simulated run that failed, identified by its seed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct SimFailure {
     pub seed: u64,
-    /// Id of the invariant, or what else the run failed for.
+    /// The id of the violated invariant, or another cause of the failure.
     pub check: String,
     pub detail: String,
 }
 
-/// The page of a set of drills, and of a batch of simulated runs if there was one. `about` is a line of the caller's:
-/// version, machine, when.
+/// Renders the report for a set of drills and an optional batch of simulated runs. `about` is a free-form
+/// line, typically with the version, host and time.
 pub fn render(about: &str, drills: &[DrillReport], sim: Option<&SimSummary>) -> String {
     let mut page = String::with_capacity(16 * 1024 * (drills.len() + 2));
     page.push_str("<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"/>");
     page.push_str("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"/>");
     page.push_str("<meta name=\"color-scheme\" content=\"light dark\"/><title>Okno: proof report</title>");
-    // Not escaped: HTML takes it as it is, and it holds neither `<` nor `&`, as a test checks.
+    // The style sheet is not escaped, because HTML does not decode it. A test checks that it contains neither
+    // `<` nor `&`.
     let _ = write!(page, "<style>{STYLE}</style></head><body><main>");
     head(&mut page, about, drills, sim);
     if !drills.is_empty() {
@@ -65,7 +67,8 @@ pub fn render(about: &str, drills: &[DrillReport], sim: Option<&SimSummary>) -> 
     page
 }
 
-/// Writing to a `String` cannot fail, so the results of `write!` are dropped throughout.
+/// Writes the page's header with the overall result and totals. Writing to a `String` cannot fail, so this
+/// file ignores the results of `write!`.
 fn head(page: &mut String, about: &str, drills: &[DrillReport], sim: Option<&SimSummary>) {
     let of = |outcome| drills.iter().filter(|drill| drill.verdict == outcome).count() as u64;
     let (held, broken, skipped) = (of(Outcome::Held), of(Outcome::Broken), of(Outcome::Skipped));
@@ -107,7 +110,7 @@ fn tile(page: &mut String, name: &str, value: &str, class: &str) {
     let _ = write!(page, "<div class=\"tile {class}\"><dt>{name}</dt><dd>{}</dd></div>", Escaped(value));
 }
 
-/// A verdict is told by a word and a sign, never by colour alone.
+/// Returns the badge for an outcome. It has a word and a symbol, so that it never relies on colour alone.
 fn badge(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Held => "<span class=\"badge held\">✓ held</span>",
@@ -215,7 +218,7 @@ fn invariants(page: &mut String, drill: &DrillReport) {
         return;
     }
     page.push_str("<h3>Invariants</h3><ul class=\"checks\">");
-    // What broke stands first.
+    // List violated invariants first.
     for held in [false, true] {
         for verdict in drill.invariants.iter().filter(|verdict| verdict.held == held) {
             let (class, sign) = if held { ("held", "✓") } else { ("broken", "✗") };
@@ -237,7 +240,7 @@ fn rows_of(counted: &BTreeMap<String, u64>) -> Vec<(String, String)> {
     counted.iter().map(|(name, value)| (name.clone(), count(*value))).collect()
 }
 
-/// Small tables side by side; empty ones are left out.
+/// Writes small tables side by side, omitting empty ones.
 fn tables_of(page: &mut String, tables: &[(&str, Vec<(String, String)>)]) {
     page.push_str("<div class=\"tables\">");
     for (title, rows) in tables.iter().filter(|(_, rows)| !rows.is_empty()) {

@@ -1,4 +1,4 @@
-//! The report of a drill: the same facts as JSON for machines and as a page for people.
+//! The report of a drill, which is written as JSON for programs and rendered as a page for people.
 
 use crate::invariants::Verdict as Held;
 use serde::{Deserialize, Serialize};
@@ -7,47 +7,49 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// Every invariant held and everything configured happened.
+    /// Every invariant held, and every configured fault occurred.
     Held,
-    /// An invariant broke, or the drill could not do what it is for.
+    /// An invariant was violated, or the drill could not carry out its scenario.
     Broken,
-    /// Not run: what it needs is not here; the report says what.
+    /// The drill did not run, because a prerequisite is missing. The report says which.
     Skipped,
 }
 
-/// What one drill did and measured. Times are milliseconds of the drill's one monotonic clock.
+/// The actions and measurements of one drill. Times are milliseconds on the drill's single monotonic clock.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DrillReport {
     pub name: String,
-    /// Rows of the fault list.
+    /// The numbers of the rows in the fault list that this drill covers.
     pub faults: Vec<u32>,
     pub seed: u64,
     pub verdict: Outcome,
     pub scenario: String,
     pub expected: String,
-    /// Writes acknowledged to clients; of these lost or there twice.
+    /// The number of writes acknowledged to clients. The next two fields count those that were lost or
+    /// duplicated.
     pub acknowledged: u64,
     pub lost: u64,
     pub duplicated: u64,
     /// The longest time without an acknowledged write around the fault.
     pub downtime_ms: Option<u64>,
-    /// From the fault until every node had caught up again.
+    /// The time from the fault until every node had caught up again.
     pub redundancy_ms: Option<u64>,
-    /// Errors clients saw, by reason code.
+    /// The number of errors that clients saw, by reason code.
     pub errors: BTreeMap<String, u64>,
-    /// Faults injected, by kind.
+    /// The number of faults injected, by kind.
     pub injected: BTreeMap<String, u64>,
     pub invariants: Vec<Held>,
-    /// Anything else measured: name → figure with its unit in the name.
+    /// Other measurements by name. Each name ends with its unit.
     pub figures: BTreeMap<String, f64>,
     pub timeline: Timeline,
-    /// Why it broke or was skipped.
+    /// The reason why the drill failed or was skipped.
     pub explanation: String,
     pub took_ms: u64,
 }
 
 impl DrillReport {
-    /// Of a drill that has done nothing yet, and is broken until it shows otherwise.
+    /// Creates the report of a drill that has not run yet. Its outcome is `Broken` until the drill proves
+    /// otherwise.
     pub fn begin(name: &str, faults: &[u32], seed: u64, scenario: String, expected: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -72,21 +74,21 @@ impl DrillReport {
     }
 }
 
-/// What the page draws.
+/// A drill's throughput, latency and events over time, which the report page charts.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Timeline {
     pub bucket_ms: u64,
-    /// Per bucket: acknowledged writes, and the longest of their latencies.
+    /// The number of acknowledged writes in each bucket, followed by each bucket's maximum latency.
     pub acknowledged: Vec<u64>,
     pub latency_max_ms: Vec<f64>,
     pub marks: Vec<Mark>,
 }
 
-/// A fault, or its end, or what the cluster did.
+/// An event on the timeline: a fault, its end, or a reaction of the cluster.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Mark {
     pub at_ms: u64,
     pub what: String,
-    /// Faults that last: when they ended.
+    /// The end time of a fault that has a duration.
     pub until_ms: Option<u64>,
 }

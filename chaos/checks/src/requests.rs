@@ -1,26 +1,28 @@
-//! What became of each request, over all calls with its id: at most one effect, the same answer every time, and no answer
-//! that contradicts an earlier one.
+//! Determines the outcome of each request across all calls that used its id. A request must have at most one
+//! effect, get the same response every time, and never get a response that contradicts an earlier one.
 //!
-//! An operation is one call; a request is its id. A client that gave up may ask again with the same id, and so may one
-//! that succeeded. From the calls of one request comes at most one [`Effect`] for the linearizability check — from the
-//! begin of the first call it may be of, to the first answer that tells — and every contradiction is a violation.
+//! An operation is one call, and a request is identified by its id. A client may retry with the same id after
+//! giving up, or even after succeeding. A request's calls yield at most one successful [`Effect`] for the
+//! linearizability check, spanning from the start of the first call that may have caused it to the first
+//! definite response. Every contradiction is a violation.
 
 use crate::history::{Call, Entity, History, Operation, Outcome, RequestId};
 use std::collections::BTreeMap;
 
-/// What is answered at the door, before an entity is asked: no model of an entity knows why, and nothing remembers it.
+/// The refusals issued before a request reaches its entity. No entity model can predict them, and the cluster
+/// does not remember them.
 const AT_THE_DOOR: [&str; 4] =
     ["ENTITY_QUARANTINED", "REQUEST_ID_AHEAD", "REQUEST_ID_EXPIRED", "CALLER_NAME_TOO_LONG"];
 
-/// Something that happened to an entity, or may have.
+/// An effect that a request had, or may have had, on an entity.
 #[derive(Debug, Clone)]
 pub struct Effect<'a> {
     pub operation: &'a Operation,
     pub begun: u64,
-    /// Absent: it may be still to come, or never.
+    /// The time of the first definite response, or `None` if the effect may still happen later or never.
     pub ended: Option<u64>,
     pub outcome: Option<&'a Outcome>,
-    /// A call of it ended unknown before it was told.
+    /// True if one of the request's calls ended with an unknown outcome before the definite response.
     pub doubtful: bool,
 }
 
@@ -33,7 +35,7 @@ impl<'a> Effect<'a> {
         &self.operation.call
     }
 
-    /// Log index the cluster named; 0: none.
+    /// Returns the log index that the cluster reported, or 0 if there is none.
     pub fn index(&self) -> u64 {
         match self.outcome {
             Some(Outcome::Done { index, .. }) => *index,
@@ -45,26 +47,26 @@ impl<'a> Effect<'a> {
         matches!(self.outcome, Some(Outcome::Done { .. }))
     }
 
-    /// It took effect, or may have.
+    /// Returns true if the request took effect or may have.
     pub fn may_be(&self) -> bool {
         self.outcome.is_none() || self.is_done()
     }
 }
 
-/// What the calls came to.
+/// The result of grouping a history's calls by request.
 #[derive(Debug, Default)]
 pub struct Requests<'a> {
-    /// In no particular order.
+    /// The effects of all requests, in no particular order.
     pub effects: Vec<Effect<'a>>,
-    /// Answers to one request that contradict each other.
+    /// Descriptions of responses to one request that contradict each other.
     pub contradictions: Vec<String>,
-    /// Requests that were asked for more than once.
+    /// The number of requests that were sent in more than one call.
     pub asked_again: usize,
-    /// Requests whose outcome was unknown and told later.
+    /// The number of requests whose unknown outcome was resolved by a later response.
     pub resolved: usize,
 }
 
-/// Sorts a history's operations out by request.
+/// Groups a history's operations by request, and determines each request's effect.
 pub fn sort_out(history: &History) -> Requests<'_> {
     let mut found = Requests::default();
     let mut calls: BTreeMap<(u32, RequestId), Vec<&Operation>> = BTreeMap::new();
@@ -91,8 +93,8 @@ fn show(operation: &Operation) -> String {
 impl<'a> Requests<'a> {
     fn must_be_refused(&mut self, operation: &Operation, reason: &str) {
         let wrong = |outcome: &Outcome| match outcome {
-            // Nothing else is a ground: a leader that is none any more keeps what it knows of time and quarantines to itself.
-            // A clock that stepped has made the id too old.
+            // The only other allowed refusal is an expired id, which a clock step can cause. A deposed leader
+            // must not refuse based on its own view of time or quarantines.
             Outcome::Refused(seen) => seen != reason && seen != "REQUEST_ID_EXPIRED",
             Outcome::Done { .. } => true,
             Outcome::NotApplied(_) | Outcome::Unknown(_) => false,
@@ -116,14 +118,15 @@ impl<'a> Requests<'a> {
         }
     }
 
-    /// All calls of one request, in the order they began.
+    /// Processes all calls of one request, given in order of their start.
     fn request(&mut self, calls: &[&'a Operation]) {
         self.asked_again += usize::from(calls.len() > 1);
         let mut done: Option<&'a Outcome> = None;
         let mut open: Option<Effect<'a>> = None;
         let mut first_told: Option<Effect<'a>> = None;
-        // Reason → begin of the first call refused so. The cluster remembers the refusal of an attempt above 1, and nodes
-        // retry by themselves: the same refusal may come again, even if the entity has changed since.
+        // The start of the first call refused for each reason. The cluster remembers refusals of attempts
+        // after the first, and nodes retry by themselves, so the same refusal may recur even after the entity
+        // has changed.
         let mut refused: BTreeMap<&str, u64> = BTreeMap::new();
         for call in calls.iter().copied() {
             if call.call != calls[0].call || call.entity != calls[0].entity {
@@ -146,7 +149,8 @@ impl<'a> Requests<'a> {
                         let refused = format!("{} is refused as {reason}", show(call));
                         self.contradictions.push(format!("{refused} and told {done:?}"));
                     }
-                    // No attempt of this call can take effect any more; a later call may be decided anew.
+                    // No attempt of this call can take effect any more, but a later call may be decided
+                    // afresh.
                     let before = open.take();
                     if !AT_THE_DOOR.contains(&reason.as_str()) {
                         self.resolved += usize::from(before.is_some());
@@ -198,7 +202,7 @@ impl<'a> Requests<'a> {
             }
         }
         match first_told {
-            // Whatever was asked after the first answer adds nothing.
+            // Calls after the first success add nothing.
             Some(effect) => self.effects.push(effect),
             None => self.effects.extend(open),
         }

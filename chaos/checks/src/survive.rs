@@ -1,6 +1,9 @@
-//! Compares the nodes' stores after a run with the answers that clients got: everything acknowledged is there, once, with
-//! its number; nothing is there that was refused or never asked for; and messages between entities arrived once. Each fact
-//! is checked by itself, without a search, so this decides where the search for an order cannot, and names what is missing.
+//! Compares the nodes' stores after a run with the responses that clients received. Everything acknowledged
+//! must be stored once, under its number. Nothing refused or never requested may be stored, and messages
+//! between entities must have arrived once.
+//!
+//! Each fact is checked independently and without a search. This check therefore gives a result even when the
+//! linearizability search cannot, and it names what is missing.
 
 use crate::{
     breaches::Breach,
@@ -10,14 +13,14 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Facts that were compared.
+/// The numbers of acknowledged effects and case-ticket links that were compared.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Compared {
     pub acknowledged: usize,
     pub links: usize,
 }
 
-/// Compares every node's store with what was told.
+/// Compares every node's final store with the responses that clients received, and with the other stores.
 pub fn compare(history: &History, requests: &Requests<'_>, breaches: &mut Vec<Breach>) -> Compared {
     let told = Told::of(requests);
     let mut compared = Compared::default();
@@ -37,12 +40,12 @@ pub fn compare(history: &History, requests: &Requests<'_>, breaches: &mut Vec<Br
     compared
 }
 
-/// Effects by what they are about.
+/// The effects of a history, indexed by what they concern.
 struct Told<'r, 'a> {
     effects: &'r [Effect<'a>],
-    /// Documents that were asked for, by reference.
+    /// The requests to add a document, by the document's reference.
     documents: BTreeMap<&'a str, Vec<&'r Effect<'a>>>,
-    /// Documents of a case that were removed, or may have been.
+    /// The case and number of each document that was or may have been removed.
     removed: BTreeSet<(&'a Entity, u32)>,
     by_entity: BTreeMap<&'a Entity, Vec<&'r Effect<'a>>>,
 }
@@ -71,7 +74,7 @@ impl<'r, 'a> Told<'r, 'a> {
         told
     }
 
-    /// Everything acknowledged is there.
+    /// Checks that every acknowledged effect is in a node's store.
     fn acknowledged(&self, node: &Final, breaches: &mut Vec<Breach>, compared: &mut Compared) {
         for effect in self.effects {
             let Some(Outcome::Done { reply, index }) = effect.outcome else { continue };
@@ -86,7 +89,7 @@ impl<'r, 'a> Told<'r, 'a> {
         }
     }
 
-    /// What of an acknowledged effect a store lacks.
+    /// Describes the part of an acknowledged effect that is missing from a store, if any.
     fn missing(&self, node: &Final, effect: &Effect<'_>, reply: &Reply) -> Option<String> {
         match effect.entity() {
             Entity::Case(id) => {
@@ -107,7 +110,7 @@ impl<'r, 'a> Told<'r, 'a> {
                 let queue = node.queues.get(office);
                 let ticket = match reply {
                     Reply::TicketTaken { ticket, .. } | Reply::Ticket(ticket) => ticket,
-                    // A queue nobody took a ticket of is not shown where windows are not.
+                    // A queue without tickets is omitted from final states that do not include windows.
                     Reply::Window(window) => {
                         let windows = queue?.windows.as_ref()?;
                         let there = windows.iter().any(|own| own.number == window.number);
@@ -117,13 +120,13 @@ impl<'r, 'a> Told<'r, 'a> {
                 };
                 let Some(queue) = queue else { return Some("no such queue".into()) };
                 if ticket.name.day < queue.day {
-                    // A past day's: swept, or about to be.
+                    // A past day's ticket has been archived, or is about to be.
                     return None;
                 }
                 let Some(now) = queue.tickets.iter().find(|own| own.name == ticket.name) else {
                     return (!queue.tickets.is_empty()).then(|| format!("no ticket {}", ticket.name.number));
                 };
-                // A ticket never goes back, unless somebody sends it there.
+                // A ticket never returns to an earlier phase unless a call sends it back.
                 let sent = |effect: &&Effect<'_>| sends_back(effect.call()) && effect.may_be();
                 let back = self.by_entity.get(effect.entity()).is_some_and(|all| all.iter().any(sent));
                 let was = stand(&ticket.phase);
@@ -133,7 +136,7 @@ impl<'r, 'a> Told<'r, 'a> {
         }
     }
 
-    /// Nothing is there unasked, and nothing twice.
+    /// Checks that a node's store contains nothing unrequested and nothing twice.
     fn unasked(&self, node: &Final, breaches: &mut Vec<Breach>) {
         let mut seen: BTreeMap<&str, (&str, u32)> = BTreeMap::new();
         for (id, case) in &node.cases {
@@ -194,7 +197,7 @@ impl<'r, 'a> Told<'r, 'a> {
     }
 }
 
-/// The final stage.
+/// The rank of a ticket's final phase.
 const LAST: u8 = 3;
 
 const fn sends_back(call: &Call) -> bool {
@@ -210,7 +213,7 @@ const fn stand(phase: &Phase) -> u8 {
     }
 }
 
-/// What cases and queues said to each other arrived, once, and both remember the same.
+/// Checks that the link messages between cases and queues arrived exactly once, and that both sides agree.
 fn links(node: &Final, history: &History, breaches: &mut Vec<Breach>, compared: &mut Compared) {
     let offices: BTreeMap<&str, &str> = history
         .operations
@@ -223,7 +226,7 @@ fn links(node: &Final, history: &History, breaches: &mut Vec<Breach>, compared: 
     let mut broken = |text: String| {
         breaches.push((Invariant::MessagesOnce, format!("node {}: {text}", node.node)));
     };
-    // How many times each ticket names a case.
+    // Count how many times each ticket refers to each case.
     let mut named: BTreeMap<(&str, &TicketName, &str), usize> = BTreeMap::new();
     for (office, queue) in &node.queues {
         for ticket in &queue.tickets {

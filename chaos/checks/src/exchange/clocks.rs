@@ -1,61 +1,63 @@
-//! The clocks of deliveries, judged when a leader says that one has run out: a delivery has its whole time to be
-//! acknowledged and then to be worked on, and its whole work time anew under a new leader. Only a lost connection or a
-//! connector's goodbye ends it sooner (`docs/client-developer/channels.md`).
+//! Checks delivery timeouts whenever a leader reports one (`docs/client-developer/channels.md`). A delivery
+//! gets its full time to be acknowledged and then to be processed, and a new leader restarts the processing
+//! time. Only a lost connection or a connector's graceful disconnect ends it sooner.
 //!
-//! Every leader goes by what it heard itself. A leader that was paused or cut off, and deposed, may wrongly report that a
-//! clock ran out. That must end no delivery, which is checked when a lapse commits.
+//! Each leader relies only on what it has heard itself. A leader that was paused or cut off and then deposed
+//! may wrongly report a timeout. Such a report must not end a delivery, which is checked when the timeout
+//! commits.
 
 use super::{Exchange, Token};
 use crate::invariants::Invariant;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A clock may run fast by a fifth, and shows whole milliseconds.
+/// The fraction of a timeout that must really elapse, since a clock may run 20% fast. The slack below allows
+/// for millisecond rounding.
 const FAST: (u64, u64) = (5, 6);
 const SLACK_US: u64 = 5_000;
 
-/// Why a clock ran out.
+/// The reason why a delivery timed out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Why {
-    /// Nobody acknowledged it.
+    /// The delivery was never acknowledged.
     Unheard,
-    /// It was not settled in time.
+    /// The delivery was not settled in time.
     Overdue,
-    /// Its connector has said goodbye.
+    /// The connector disconnected gracefully.
     Gone,
 }
 
 #[derive(Debug, Default)]
 struct Delivery {
     handed_us: u64,
-    /// What the leader of each term heard of it.
+    /// The events that each term's leader has heard for this delivery.
     heard: BTreeMap<u64, Heard>,
-    /// The connection to its connector is lost; the connector has said goodbye.
+    /// True if the connection to the connector was lost. `gone` is true if it disconnected gracefully.
     lost: bool,
     gone: bool,
 }
 
-/// When a leader heard that a delivery was acknowledged, and when it heard the last report on it.
+/// The times at which a leader heard a delivery's acknowledgement and its latest progress report.
 #[derive(Debug, Clone, Copy, Default)]
 struct Heard {
     working_us: Option<u64>,
     progressed_us: Option<u64>,
 }
 
-/// Times are those of the whole run, microseconds.
+/// The state of the delivery timeout checker. Times are microseconds on the run's global clock.
 #[derive(Debug, Default)]
 pub(super) struct Clocks {
     now_us: u64,
     ack_us: u64,
     work_us: u64,
-    /// When the leader of each term began.
+    /// The time at which each term's leader took office.
     leaders: BTreeMap<u64, u64>,
     out: BTreeMap<(String, Token), Delivery>,
-    /// What leaders said has run out, by their terms.
+    /// The timeouts that leaders have reported: term, message id and token.
     said: BTreeSet<(u64, String, Token)>,
 }
 
 impl Clocks {
-    /// Has the leader of this term said that this one has run out?
+    /// Returns true if the leader of this term has reported a timeout of this delivery.
     pub fn said(&self, term: u64, id: &str, token: Token) -> bool {
         self.said.contains(&(term, id.to_owned(), token))
     }
@@ -65,7 +67,7 @@ impl Clocks {
         self.out.insert((id.to_owned(), token), delivery);
     }
 
-    /// May this clock have run out now, on the leader of this term?
+    /// Returns true if the leader of this term may time the delivery out now, for this reason.
     fn may_lapse(&self, term: u64, id: &str, token: Token, why: Why) -> bool {
         let Some(delivery) = self.out.get(&(id.to_owned(), token)) else { return false };
         let over =
@@ -87,7 +89,7 @@ impl Clocks {
 }
 
 impl Exchange {
-    /// How long deliveries have to be acknowledged, and to be worked on.
+    /// Creates a checker with the given time limits for acknowledging and for processing a delivery.
     pub fn with_leases(ack_ms: u64, work_ms: u64) -> Self {
         let clocks = Clocks { ack_us: ack_ms * 1_000, work_us: work_ms * 1_000, ..Clocks::default() };
         Self { clocks, ..Self::default() }
@@ -98,13 +100,13 @@ impl Exchange {
         self.clocks.now_us = now_us;
     }
 
-    /// A node became leader in this term.
+    /// Records that a node became the leader of this term.
     pub fn leads(&mut self, term: u64) {
         let now_us = self.clocks.now_us;
         self.clocks.leaders.entry(term).or_insert(now_us);
     }
 
-    /// The leader of this term has heard that a delivery arrived.
+    /// Records that the leader of this term heard a delivery's acknowledgement.
     pub fn acknowledged(&mut self, term: u64, id: &str, token: Token) {
         let now_us = self.clocks.now_us;
         if let Some(delivery) = self.clocks.out.get_mut(&(id.to_owned(), token)) {
@@ -116,8 +118,8 @@ impl Exchange {
         }
     }
 
-    /// The leader of this term has heard of a report on a delivery, which other nodes may have applied earlier. A report
-    /// implies that the delivery arrived: a later acknowledgement changes nothing.
+    /// Records that the leader of this term heard a progress report, which other nodes may have applied
+    /// earlier. A report implies an acknowledgement, so a later one changes nothing.
     pub fn reported(&mut self, term: u64, id: &str, token: Token) {
         let now_us = self.clocks.now_us;
         if let Some(delivery) = self.clocks.out.get_mut(&(id.to_owned(), token)) {
@@ -127,7 +129,8 @@ impl Exchange {
         }
     }
 
-    /// The connection to a delivery's holder is lost; `gone`: the holder has said goodbye.
+    /// Records that the connection to a delivery's holder was lost. `gone` is true if the holder disconnected
+    /// gracefully.
     pub fn given_back(&mut self, id: &str, token: Token, gone: bool) {
         self.facts.given_back += 1;
         if let Some(delivery) = self.clocks.out.get_mut(&(id.to_owned(), token)) {
@@ -136,7 +139,7 @@ impl Exchange {
         }
     }
 
-    /// The leader of this term says that the clock of a delivery has run out.
+    /// Checks a timeout that the leader of this term reports for a delivery.
     pub fn lapses(&mut self, term: u64, id: &str, token: Token, why: Why) {
         match why {
             Why::Unheard => self.facts.unheard += 1,

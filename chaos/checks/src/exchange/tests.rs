@@ -1,8 +1,8 @@
-//! What the judge of channels believes, and what it does not.
+//! Tests which event sequences the channel checker accepts and which it rejects.
 
 use super::*;
 
-/// When everything here happens.
+/// The default commit time in these tests.
 const NOW: i64 = 1_000;
 const BODY: Digest = [1; 32];
 const ANSWER: Digest = [2; 32];
@@ -41,7 +41,7 @@ fn ended(outcome: &str, body: Option<Digest>) -> Happened {
     Happened::Ended { channel: "registry".into(), id: "c.1".into(), outcome: outcome.into(), body }
 }
 
-/// A request that was sent, accepted and handed out with token 1.
+/// Returns a checker with one request that was sent, accepted and dispatched with token 1.
 fn asked() -> Exchange {
     let mut exchange = Exchange::default();
     exchange.committed(NOW, &Cause::Other, vec![request(Asked::Sent)]);
@@ -143,7 +143,7 @@ fn an_old_token_that_counts_is_seen() {
     let mut exchange = again();
     exchange.told(&Verdict { id: "c.1".into(), token: (0, 1, 2), said: Said::Complete(None) }, "");
     assert_eq!(broken(&mut exchange), [Invariant::TokenNewest]);
-    // A token that was given before is none.
+    // Reusing a token is a violation.
     let mut exchange = asked();
     exchange.lapses(1, "c.1", (0, 1, 1), Why::Unheard);
     exchange.committed(NOW, &lapse, vec![moved("c.1", Move::Unheard, Stand::Ready)]);
@@ -201,7 +201,7 @@ fn a_letter_taken_twice_is_seen() {
     let mut exchange = Exchange::default();
     exchange.committed(NOW, &brought, vec![letter(1, ANSWER)]);
     assert_eq!(broken(&mut exchange), [Invariant::BodiesKept]);
-    // Forgotten after its time it is a new one.
+    // Once an inbound message has been forgotten, its repetition counts as a new one.
     let mut exchange = Exchange::default();
     exchange.committed(NOW, &brought, vec![letter(1, BODY)]);
     let forgotten = Happened::LettersForgotten { channel: "registry".into(), numbers: vec![1] };
@@ -224,7 +224,7 @@ fn with(subs: &[Sub], what: Move, stand: Stand) -> Happened {
     Happened::Moved { channel: "registry".into(), message, what }
 }
 
-/// What the archive does with the first of the requests within.
+/// Returns an event of the first nested request in the `archive` channel.
 fn there(what: Move, expires_ms: Option<i64>, stand: Stand) -> Happened {
     let message = Message { depth: 1, expires_ms, ..message("c.1.1", stand) };
     Happened::Moved { channel: "archive".into(), message, what }
@@ -235,7 +235,8 @@ fn ended_there(outcome: &str, body: Option<Digest>) -> Happened {
     Happened::Ended { channel, id: "c.1.1".into(), outcome, body }
 }
 
-/// A request on whose account two others are asked: the archive, and one that takes nothing.
+/// Returns a checker with a request that has two nested ones: to `archive`, and to a channel that accepts
+/// nothing.
 fn asking() -> Exchange {
     let mut exchange = asked();
     let ask = says(1, Said::Ask(vec![wanted("archive"), wanted("nowhere")]));
@@ -286,18 +287,18 @@ fn bodies_that_a_case_does_not_name_are_seen() {
 #[test]
 fn a_message_that_does_not_wait_for_all_is_seen() {
     let refused = sub(2, "nowhere", Some(("refused", None)));
-    // It waits for its turn again though one is open.
+    // The message becomes ready although a nested request is still open.
     let mut exchange = asking();
     let subs = [sub(1, "archive", None), refused.clone()];
     exchange.committed(NOW, &Cause::Other, vec![with(&subs, Move::SubAnswered, Stand::Ready)]);
     assert_eq!(broken(&mut exchange), [Invariant::AsksBounded]);
     exchange.committed(NOW, &take(), vec![with(&subs, Move::HandedOut, out(2))]);
     assert_eq!(broken(&mut exchange), [Invariant::AsksBounded]);
-    // It ends.
+    // The message ends while its nested requests are open.
     let mut exchange = asking();
     exchange.committed(NOW, &Cause::Other, vec![ended("withdrawn", None)]);
     assert_eq!(broken(&mut exchange), [Invariant::AsksBounded]);
-    // It waits on though all have answered.
+    // The message keeps waiting although all nested requests are answered.
     let mut exchange = asking();
     let subs = [sub(1, "archive", Some(("refused", None))), sub(2, "nowhere", None)];
     exchange.committed(NOW, &Cause::Other, vec![with(&subs, Move::SubAnswered, Stand::Asking)]);
@@ -345,7 +346,7 @@ fn requests_beyond_their_bounds_are_seen() {
     );
     assert_eq!(ask(vec![wanted("archive")], &[sub(1, "nowhere", None)]), [Invariant::AsksBounded], "another");
     assert_eq!(ask(vec![wanted("archive")], &[sub(2, "archive", None)]), [Invariant::AsksBounded], "its id");
-    // One within must end by the time it was given, and lies one deeper.
+    // A nested request must expire by its deadline, and is one level deeper.
     for (expires_ms, fine) in [(Some(NOW + 500), true), (Some(NOW + 501), false), (None, false)] {
         let mut exchange = asking();
         exchange.committed(NOW, &Cause::Other, vec![there(Move::Accepted, expires_ms, Stand::Ready)]);
@@ -354,7 +355,7 @@ fn requests_beyond_their_bounds_are_seen() {
     let mut exchange = asked();
     exchange.committed(NOW, &Cause::Other, vec![there(Move::Accepted, Some(NOW), Stand::Ready)]);
     assert!(broken(&mut exchange).contains(&Invariant::AsksBounded), "nobody asked");
-    // Nothing is handed out whose time is over, and nothing expires before it.
+    // An expired message must not be dispatched, and no message may expire early.
     let mut exchange = asking();
     exchange.committed(NOW, &Cause::Other, vec![there(Move::Accepted, Some(NOW + 500), Stand::Ready)]);
     exchange.committed(NOW + 499, &Cause::Other, vec![ended_there("expired", None)]);
@@ -363,7 +364,7 @@ fn requests_beyond_their_bounds_are_seen() {
     exchange.committed(NOW, &Cause::Other, vec![there(Move::Accepted, Some(NOW + 500), Stand::Ready)]);
     exchange.committed(NOW + 500, &take(), vec![there(Move::HandedOut, Some(NOW + 500), out(2))]);
     assert_eq!(broken(&mut exchange), [Invariant::AsksBounded]);
-    // What was within the bounds is not refused as beyond them.
+    // A nested request within the limits must not be refused for exceeding them.
     let mut exchange = asked();
     let verdict = Verdict { id: "c.1".into(), token: (0, 1, 1), said: Said::Ask(vec![wanted("archive")]) };
     exchange.told(&verdict, "SUBREQUEST_IMPOSSIBLE");
@@ -391,7 +392,7 @@ fn a_delivery_has_its_whole_time() {
         assert!(broken.is_empty() || broken == [Invariant::LeaseKept]);
         broken.is_empty()
     };
-    // A fifth faster than true time is still sound.
+    // A clock may run 20% faster than real time.
     assert!(!lapses(&mut handed(), 1_800_000, 1, Why::Unheard));
     assert!(lapses(&mut handed(), 1_840_000, 1, Why::Unheard));
     assert!(!lapses(&mut handed(), 9_000_000, 1, Why::Overdue), "nobody works on it");
@@ -405,14 +406,14 @@ fn a_delivery_has_its_whole_time() {
     assert!(!lapses(&mut acknowledged(), 9_000_000, 1, Why::Unheard), "it was heard of");
     assert!(!lapses(&mut acknowledged(), 3_000_000, 1, Why::Overdue));
     assert!(lapses(&mut acknowledged(), 3_200_000, 1, Why::Overdue));
-    // A report begins the work time anew.
+    // A progress report restarts the processing time.
     let mut reported = acknowledged();
     reported.now(3_000_000);
     reported.committed(NOW, &says(1, Said::Progress), vec![moved("c.1", Move::Progressed, out(1))]);
     reported.reported(1, "c.1", TOKEN);
     assert!(!lapses(&mut reported, 3_200_000, 1, Why::Overdue));
     assert!(lapses(&mut reported, 4_700_000, 1, Why::Overdue));
-    // A report says that it arrived, too: an acknowledgement that comes later begins nothing anew.
+    // A report also implies an acknowledgement, so a later one restarts nothing.
     let late = || {
         let mut exchange = handed();
         exchange.now(1_500_000);
@@ -425,7 +426,8 @@ fn a_delivery_has_its_whole_time() {
     assert!(!lapses(&mut late(), 3_100_000, 1, Why::Overdue));
     assert!(!lapses(&mut late(), 3_200_000, 1, Why::Unheard));
     assert!(lapses(&mut late(), 3_200_000, 1, Why::Overdue));
-    // The way is lost: what was not acknowledged goes back at once, what was stays until a goodbye.
+    // After a lost connection, an unacknowledged delivery returns at once, and an acknowledged one only after
+    // a graceful disconnect.
     for (gone, overdue) in [(false, false), (true, true)] {
         let mut lost = handed();
         lost.given_back("c.1", TOKEN, gone);
@@ -435,7 +437,7 @@ fn a_delivery_has_its_whole_time() {
         assert!(!lapses(&mut lost, 1_600_000, 1, Why::Overdue));
         assert_eq!(lapses(&mut lost, 1_600_000, 1, Why::Gone), overdue);
     }
-    // A new leader grants one whole work time, acknowledged or not.
+    // A new leader grants the full processing time, whether or not the delivery was acknowledged.
     let led_anew = || {
         let mut exchange = handed();
         exchange.now(5_000_000);
@@ -450,8 +452,8 @@ fn a_delivery_has_its_whole_time() {
     assert_eq!(broken(&mut unknown), [Invariant::LeaseKept]);
 }
 
-/// A leader that was paused and deposed goes by what it heard itself, and says that a delivery is overdue that another one
-/// knows to be worked on. That is no fault; that somebody heeds it is.
+/// A paused and deposed leader may report a delivery as overdue while the new leader knows that it is in
+/// progress. The report is not a violation, but acting on it is.
 #[test]
 fn a_former_leaders_clock_ends_nothing() {
     const TOKEN: Token = (0, 1, 1);

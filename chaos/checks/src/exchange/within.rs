@@ -1,24 +1,24 @@
-//! Requests within requests: a connector that holds a message asks other channels first, the message waits for all of them
-//! and then comes again with their answers (`docs/client-developer/channels.md`). They are bounded in number, depth and time, so that no
-//! wait is for ever.
+//! Checks nested requests (`docs/client-developer/channels.md`). A connector that holds a message can first
+//! send requests to other channels. The message waits for all of them, and is then delivered again with their
+//! answers. Nested requests are limited in number, depth and time, so that no wait lasts forever.
 
 use super::{Digest, Exchange, Left, Message, Move, Said, Stand, Sub, Verdict, Wanted};
 use crate::invariants::Invariant;
 
-/// Requests made on account of one request.
+/// The maximum number of nested requests per message.
 const SUBS_MAX: usize = 8;
-/// How deep they lie at most; those of a case lie at 0.
+/// The maximum nesting depth. A case's own requests have depth 0.
 const DEPTH_MAX: u32 = 3;
-/// Different bodies of failed attempts of a message.
+/// The maximum number of distinct bodies retained from a message's failed attempts.
 const RECEIVED_MAX: usize = 8;
-/// Bodies an answer names besides its own.
+/// The maximum number of bodies that an answer references besides its own.
 const OTHERS_MAX: usize = 24;
-/// How long one waits of which nothing was said.
+/// The default lifetime of a nested request that has no explicit expiry.
 const DAY_MS: i64 = 24 * 3_600 * 1_000;
 
 impl Exchange {
-    /// A channel takes a message. One that lies within another was asked for by the connector that held that one, and
-    /// is as it was asked for.
+    /// Checks a message that a channel accepts. A nested one must match what the connector holding its parent
+    /// requested.
     pub(super) fn taken_within(&mut self, channel: &str, message: &Message) {
         let Some((parent, _)) = message.id.rsplit_once('.').filter(|(parent, _)| parent.contains('.')) else {
             if message.depth != 0 || !message.subs.is_empty() {
@@ -54,7 +54,8 @@ impl Exchange {
         self.channels.values().find_map(|channel| channel.ended.get(id))
     }
 
-    /// What a move makes of the requests within a message. `said`: by whoever held it, if that led here.
+    /// Checks how an event changes a message's nested requests. `said` holds the holder's verdicts, if they
+    /// caused the event.
     pub(super) fn others_of(
         &mut self,
         time_ms: i64,
@@ -75,7 +76,7 @@ impl Exchange {
                 wanted.is_some()
             }
             Move::SubAnswered => self.answered_within(before, after),
-            // Nothing is handed out that still waits, or whose time is over.
+            // A message must not be dispatched while it is still waiting or after it has expired.
             Move::HandedOut => {
                 before.subs == after.subs
                     && after.subs.iter().all(|sub| sub.answer.is_some())
@@ -91,7 +92,7 @@ impl Exchange {
         }
     }
 
-    /// By when each of them must have ended.
+    /// Records the deadline of each new nested request.
     fn promise(&mut self, time_ms: i64, before: &Message, after: &Message, wanted: &[Wanted]) {
         self.facts.within += wanted.len() as u64;
         for (sub, wanted) in after.subs[before.subs.len()..].iter().zip(wanted) {
@@ -101,7 +102,8 @@ impl Exchange {
         }
     }
 
-    /// One of them, and one alone, has been answered, as its channel ended it; with the last the message waits for its turn.
+    /// Returns true if exactly one nested request was answered, with the outcome that its channel recorded.
+    /// The last answer must make the message ready.
     fn answered_within(&mut self, before: &Message, after: &Message) -> bool {
         let changed: Vec<(&Sub, &Sub)> =
             before.subs.iter().zip(&after.subs).filter(|(one, other)| one != other).collect();
@@ -111,7 +113,7 @@ impl Exchange {
         self.facts.within_expired += u64::from(answer.0 == "expired");
         let as_ended = match self.left(&open.id) {
             Some(left) => (&left.outcome, left.body) == (&answer.0, answer.1),
-            // What a channel did not take it never ended.
+            // A request that its channel refused has no recorded end.
             None => answer.0 == "refused" && answer.1.is_none() && self.message(&open.id).is_none(),
         };
         let all = after.subs.iter().all(|sub| sub.answer.is_some());
@@ -120,7 +122,8 @@ impl Exchange {
         as_ended && same && before.subs.len() == after.subs.len() && after.stand == stand
     }
 
-    /// A message ends: not while somebody it waits for may still answer, and as expired only when it is.
+    /// Checks the end of a message. It must not end while a nested request can still be answered, nor expire
+    /// before its time.
     pub(super) fn leaves(&mut self, time_ms: i64, before: &Message, outcome: &str) {
         if outcome == "expired" && before.expires_ms.is_none_or(|at| time_ms < at) {
             self.breaches.add(Invariant::AsksBounded, format!("{before:?} expired at {time_ms}"));
@@ -136,7 +139,8 @@ impl Exchange {
         }
     }
 
-    /// What came with an attempt that failed is kept (R-I2): each different body once, the first ones and the newest.
+    /// Records the body of a failed attempt, which must be retained (R-I2). Each distinct body counts once,
+    /// and beyond the limit the earliest ones and the newest remain.
     pub(super) fn receives(&mut self, id: &str, said: &[Said]) {
         let failed = said.iter().find_map(|said| match said {
             Said::Fail(body) => Some(*body),
@@ -150,8 +154,8 @@ impl Exchange {
         }
     }
 
-    /// The bodies that an answer names besides its own: what came with failed attempts, those of the requests within it, their
-    /// answers', and what these name.
+    /// Returns the bodies that a message's answer must reference besides its own: those of failed attempts,
+    /// of its nested requests and their answers, and those that these answers reference.
     pub(super) fn others(&self, message: &Message) -> Vec<Digest> {
         let of = |sub: &Sub| {
             let left = self.left(&sub.id);
@@ -163,7 +167,7 @@ impl Exchange {
         received.chain(message.subs.iter().flat_map(of)).take(OTHERS_MAX).collect()
     }
 
-    /// An ask is refused as impossible only if it is.
+    /// Checks that nested requests are refused as impossible only if they really exceed a limit.
     pub(super) fn told_impossible(&mut self, verdict: &Verdict, reason: &str) {
         let Said::Ask(wanted) = &verdict.said else { return };
         if reason != "SUBREQUEST_IMPOSSIBLE" {
@@ -183,7 +187,8 @@ impl Exchange {
     }
 }
 
-/// Do the requests stand as the connector wanted them, behind those that were there, and within the bounds?
+/// Returns true if the nested requests were appended exactly as the connector requested, and are within the
+/// limits.
 fn made(channel: &str, before: &Message, after: &Message, wanted: &[Wanted]) -> bool {
     let had = before.subs.len();
     let kept = after.subs.get(..had) == Some(before.subs.as_slice());
