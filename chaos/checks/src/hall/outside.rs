@@ -1,5 +1,6 @@
-//! An outside queue system at an office (R-Q13): what it tells takes effect once and only by whom the office named, and
-//! what it is told is enough to know where every visitor is (`docs/administrator/queue.md`).
+//! Checks an external queue system at an office (R-Q13, `docs/administrator/queue.md`). Each of its events
+//! takes effect once, and only if an authorised caller sent it. The events sent to the system must suffice
+//! for it to know every visitor's state.
 
 use super::{Hall, Stand, Ticket, show};
 use crate::{
@@ -8,20 +9,20 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A system and a name there: of an event, or of a ticket.
+/// An external system's code, and the name of an event or a ticket in that system.
 pub type Outside = (String, String);
 
-/// What an outside system tells.
+/// An event that an external system submits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Telling {
-    /// Who speaks for it.
+    /// The caller that submitted the event on the system's behalf.
     pub by: String,
     pub event: Outside,
-    /// The ticket's name there.
+    /// The ticket's name in the external system.
     pub ticket: String,
 }
 
-/// An event that was taken.
+/// An external event that the queue accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Taken {
     pub day: Day,
@@ -29,10 +30,10 @@ pub struct Taken {
     pub ticket: Option<TicketName>,
 }
 
-/// What an outside system is told of one of our tickets, as far as it tells where the visitor is.
+/// An event sent to an external system about one of our tickets, reduced to the visitor's state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Told {
-    /// `office:day:number:revision`.
+    /// The event's id, of the form `office:day:number:revision`.
     pub id: String,
     pub ticket: TicketName,
     pub stand: Stand,
@@ -40,23 +41,26 @@ pub struct Told {
 
 #[derive(Debug, Default)]
 pub(super) struct Book {
-    /// Events that were taken: on which days, for it is known on the next one only, and which ticket they are of.
+    /// The day and ticket of each acceptance of an event. There can be several, because an event is
+    /// remembered only until the end of the next day.
     taken: BTreeMap<Outside, Vec<(Day, Option<TicketName>)>>,
-    /// Tickets of outside systems by day and name there.
+    /// The tickets of external systems, by day and external name.
     tickets: BTreeMap<(Day, Outside), TicketName>,
-    /// Ids of what was told, in order, and where the other side believes everybody to be.
+    /// The ids of the events sent, in order. `believed` holds the ticket states that the external system
+    /// would derive from them.
     told: Vec<String>,
     ids: BTreeSet<String>,
     believed: BTreeMap<TicketName, Stand>,
 }
 
 impl Hall {
-    /// Who may speak for which system is in the rules: may they?
+    /// Returns true if the office's rules authorise the event's sender to act for its system.
     fn may_tell(&self, telling: &Telling) -> bool {
         self.rules.outside.get(&telling.event.0).is_some_and(|connectors| connectors.contains(&telling.by))
     }
 
-    /// A commit of the office's queue that an outside system's event led to, or none did, with the events it took.
+    /// Checks a queue commit. `telling` is the external event that caused it, if any, and `taken` lists the
+    /// events that it accepted.
     pub fn told_by_outside(&mut self, telling: Option<&Telling>, taken: &[Taken]) {
         match (telling, taken) {
             (None, []) => {}
@@ -92,7 +96,7 @@ impl Hall {
         }
     }
 
-    /// A ticket of an outside system: one of its name a day.
+    /// Checks that an external system's ticket name is used only once per day.
     pub(super) fn named_outside(&mut self, ticket: &Ticket) {
         let Some(outside) = ticket.outside.clone() else { return };
         let key = (ticket.name.day, outside);
@@ -102,10 +106,10 @@ impl Hall {
         }
     }
 
-    /// An outside system was told that its event was taken, now or before.
+    /// Checks a response telling an external system that its event was accepted, now or earlier.
     pub fn answered_outside(&mut self, telling: &Telling, ticket: Option<&TicketName>) {
         let known = self.outside.taken.get(&telling.event);
-        // Of an event that was told once more days later, either answer may come last.
+        // If the event was resubmitted days later, the responses may arrive in either order.
         let of_one = |(_, own): &(Day, Option<TicketName>)| ticket.is_none() || own.as_ref() == ticket;
         let fine = known.is_some_and(|taken| taken.iter().any(of_one));
         if !fine || !self.may_tell(telling) {
@@ -114,7 +118,7 @@ impl Hall {
         }
     }
 
-    /// An outside system is told.
+    /// Records an event sent to an external system, which must happen only once.
     pub fn tells_outside(&mut self, told: Told) {
         self.facts.told_outside += 1;
         if !self.outside.ids.insert(told.id.clone()) {
@@ -124,7 +128,7 @@ impl Hall {
         self.outside.believed.insert(told.ticket, told.stand);
     }
 
-    /// What a node's journal would tell an outside system when everything has come to rest, from its beginning.
+    /// Checks the events that a node's journal would export from its beginning, once the run has quiesced.
     pub fn exported(&mut self, node: u64, ids: &[String]) {
         if ids != self.outside.told {
             let (found, told) = (ids.len(), self.outside.told.len());
@@ -145,10 +149,10 @@ impl Hall {
     }
 }
 
-/// Days since a fixed one.
+/// Converts a date to a number of days since a fixed epoch.
 const fn days(day: Day) -> i64 {
     let (year, month, of_month) = ((day / 10_000) as i64, (day / 100 % 100) as i64, (day % 100) as i64);
-    // Years begin with March, so that the odd day is the last.
+    // Count years from March, so that the leap day is the last day of the year.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + of_month
 }

@@ -1,4 +1,4 @@
-//! What the judge of an office believes, and what it does not.
+//! Tests which event sequences the queue checker accepts and which it rejects.
 
 use super::*;
 
@@ -23,7 +23,7 @@ fn hall() -> Hall {
     Hall::new(Rules { fairness_ms: B, windows, outside })
 }
 
-/// Everything of it happened, a second apart; what broke.
+/// Feeds the events to the checker one second apart, and returns the violated invariants.
 fn broken(hall: &mut Hall, all: impl IntoIterator<Item = Happened>) -> Vec<Invariant> {
     for (second, what) in (1..).zip(all) {
         hall.happened(second * 1_000, what);
@@ -124,7 +124,7 @@ fn who_is_passed_over_beyond_the_bound_is_seen() {
     assert_eq!(pass(B, false), []);
     assert_eq!(pass(B + 1, false), [Invariant::FairTurn]);
     assert_eq!(pass(B + 1, true), [], "out of turn is out of turn");
-    // Nobody the window serves is passed over.
+    // Skipping a ticket that the window does not serve is not a violation.
     let mut other = ticket("Б001", 0, 1, Stand::Waiting);
     other.group = 'Б';
     let call = moved(ticket("А001", 2 * B, 2, at("2")), Move::Called);
@@ -255,7 +255,7 @@ mod from_outside {
         Taken { day, event: ("elq".into(), event.into()), ticket: Some(name("А001")) }
     }
 
-    /// A visitor whom the outside system registered.
+    /// Returns a checker with one ticket that the external system registered.
     fn registered() -> Hall {
         let mut hall = super::hall();
         let outside = Some(("elq".to_owned(), "v1".to_owned()));
@@ -291,7 +291,7 @@ mod from_outside {
         assert_eq!(again(DAY), [Invariant::OutsideOnce]);
         assert_eq!(again(20_260_301), [Invariant::OutsideOnce], "the day after, which begins a month");
         assert_eq!(again(20_260_302), [], "forgotten by then");
-        // A name stands for one ticket a day.
+        // An external name identifies only one ticket per day.
         let mut hall = registered();
         let outside = Some(("elq".to_owned(), "v1".to_owned()));
         let ticket = Ticket { name: name("А002"), outside, ..super::ticket("А002", 0, 1, Stand::Waiting) };

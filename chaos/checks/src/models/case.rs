@@ -7,7 +7,7 @@ use crate::{
 };
 use std::collections::BTreeMap;
 
-/// Entries of each sort that a case takes.
+/// The limits on a case's documents, interagency requests and steps, and on a document's sheets.
 const DOCUMENTS_MAX: u32 = 500;
 const REQUESTS_MAX: u32 = 64;
 const STEPS_MAX: u32 = 1_000;
@@ -15,30 +15,30 @@ const SHEETS_MAX: u32 = 10_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct State<'a> {
-    /// `None`: there is no such case.
+    /// The case's stage, or `None` if the case does not exist.
     stage: Option<Stage>,
     office: &'a str,
     service: &'a str,
     ticket: Option<&'a TicketName>,
-    /// By number.
+    /// The number and reference of each document, sorted by number.
     documents: Vec<(u32, &'a str)>,
     documents_last: u32,
     steps_last: u32,
     requests_last: u32,
-    /// One bit for each interagency request without an answer.
+    /// A bit set of the unanswered interagency requests.
     open: u64,
-    /// The stage that goes on after a suspension.
+    /// The stage in which the case resumes after a suspension.
     before: Stage,
 }
 
-/// The model of one case.
+/// The sequential model of one case.
 pub struct CaseModel<'a> {
     setting: &'a Setting,
-    /// Numbers under which reads have shown documents, by reference: a document never has another,
+    /// The document numbers that reads have shown, by reference. A document's number never changes.
     numbers: BTreeMap<&'a str, u32>,
-    /// and a number is never given again.
+    /// The document references that reads have shown, by number. A number is never reused.
     references: BTreeMap<u32, &'a str>,
-    /// No date but the first was possible.
+    /// The first date of the run. While no later date is possible, no period measured in days can have ended.
     first_day: u32,
 }
 
@@ -48,7 +48,7 @@ enum Decision<'a> {
 }
 
 impl<'a> CaseModel<'a> {
-    /// `reads`: everything that was seen of this case.
+    /// Creates the model. `reads` must contain every observed state of this case.
     pub fn new(setting: &'a Setting, reads: impl Iterator<Item = &'a CaseSeen>) -> Self {
         let references: BTreeMap<u32, &str> = reads
             .flat_map(|seen| &seen.documents)
@@ -124,7 +124,7 @@ impl<'a> CaseModel<'a> {
                 vec![Decision::Done(Box::new(next), Reply::DocumentRemoved)]
             }
             Call::Advance(step) => self.advance(state, stage, step, op),
-            // Calls of queues, and calls that must not come this far.
+            // Queue calls and invalid requests can never be applied to a case.
             _ => Vec::new(),
         }
     }
@@ -186,7 +186,7 @@ impl<'a> CaseModel<'a> {
             Step::MarkUnclaimed => Stage::Unclaimed,
             Step::Archive => Stage::Archived,
         };
-        // Where nothing depends on it any more it is forgotten: fewer states differ.
+        // Reset the field once it no longer matters, so that fewer states are distinct.
         if to != Stage::Suspended {
             next.before = Stage::Draft;
         }
@@ -199,7 +199,7 @@ impl<'a> CaseModel<'a> {
             decisions.push(Decision::Refused("STORAGE_NOT_OVER"));
             may = op.latest_day > self.first_day;
         }
-        // The act bounds all suspensions for a reason together, in days.
+        // The regulation limits the total days of all suspensions for one reason.
         if matches!(step, Step::Suspend { .. }) && op.latest_day > self.first_day {
             decisions.push(Decision::Refused("SUSPENSION_TOO_LONG"));
         }
@@ -257,7 +257,7 @@ impl<'a> Model for CaseModel<'a> {
         for decision in self.decide(state, op) {
             match (decision, op.seen) {
                 (Decision::Done(state, _), None) => next.push(*state),
-                // Without an outcome it is as if it never happened.
+                // A refusal that nobody observed is equivalent to the call never happening.
                 (Decision::Refused(_), None) => {}
                 (Decision::Done(state, reply), Some(Outcome::Done { reply: seen, .. })) if reply == *seen => {
                     next.push(*state);
@@ -275,7 +275,8 @@ impl<'a> Model for CaseModel<'a> {
     }
 
     fn alike(&self, one: &Op<'a>, other: &Op<'a>) -> bool {
-        // Documents that nobody ever saw have names that nobody ever saw.
+        // Documents that no read ever showed are interchangeable, because their references were never
+        // observed.
         let unseen = |op: &Op<'a>| match op.call {
             Call::AddDocument { reference, sheets } if op.seen.is_none() => {
                 let named = self.numbers.contains_key(reference.as_str());
@@ -303,7 +304,8 @@ const fn takes_documents(stage: Stage) -> bool {
     !matches!(stage, Stage::Issued | Stage::Withdrawn | Stage::Unclaimed | Stage::Archived)
 }
 
-/// The table of `docs/administrator/case-states.md`.
+/// Returns true if a step is allowed from a stage, according to the table in
+/// `docs/administrator/case-states.md`.
 pub const fn possible(from: Stage, step: &Step) -> bool {
     use Stage as F;
     match step {

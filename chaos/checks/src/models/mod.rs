@@ -1,28 +1,29 @@
-//! Small sequential models of the entities, written from the requirements and `docs/administrator/case-states.md` and from nothing of
-//! the domain's code: what may come of a call in a state, refusals included.
+//! Small sequential models of the entities, which define the possible results of a call in a state, including
+//! refusals. They are written from the requirements and `docs/administrator/case-states.md`, independently of
+//! the domain's code.
 //!
-//! They say as much as an observer can know. What depends on the calendar (a day that may have turned, a storage term
-//! that may be over) is open only as far as the dates that were possible leave it open.
+//! A model specifies only what an observer can know. Outcomes that depend on the calendar, such as a change
+//! of day or the end of a storage period, are left open only as far as the run's possible dates allow.
 
 pub mod case;
 pub mod queue;
 
 use crate::history::{Call, Day, Outcome, Setting};
 
-/// A call as a model takes it.
+/// A call and its observed outcome, as input to a model.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Op<'a> {
     pub client: u32,
     pub call: &'a Call,
-    /// `None`: nobody learned it.
+    /// The observed outcome, or `None` if it is unknown.
     pub seen: Option<&'a Outcome>,
-    /// The latest date that may have been in use when it was decided, and the latest time.
+    /// The latest date that may have been in use when the call was decided, followed by the latest such time.
     pub latest_day: Day,
     pub latest_ms: i64,
 }
 
 impl Op<'_> {
-    /// True for outcomes that change nothing.
+    /// Returns true if the operation changes nothing, because it is a read or was refused.
     pub fn reads(&self) -> bool {
         self.call.reads() || matches!(self.seen, Some(Outcome::Refused(_)))
     }
@@ -33,7 +34,7 @@ impl Op<'_> {
     }
 }
 
-/// May the client work in this office?
+/// Returns true if the client may work in this office.
 fn works_in(setting: &Setting, client: u32, office: &str) -> bool {
     setting.officers.get(&client).is_none_or(|offices| offices.contains(office))
 }

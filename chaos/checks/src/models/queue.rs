@@ -1,12 +1,13 @@
-//! The model of an office's queue: who waits, who is at which window, which windows are open, and which number comes next.
+//! The model of an office's queue: who waits, who is at which window, which windows are open, and which
+//! number comes next.
 //!
-//! A visitor is called by since when they wait; priority is a head start of the office's fairness bound and no more, so
-//! that whoever came earlier than that goes first (R-Q12). Times are taken from what was seen of a ticket, by anybody; of
-//! one that nobody ever saw either order is possible.
+//! Visitors are called in order of waiting time. Priority gives a head start of exactly the office's fairness
+//! bound (R-Q12). Times come from any observation of a ticket, and an unobserved ticket may be called in
+//! either order.
 //!
-//! The office's date is not seen, only bounded: an operation may meet the queue's own day or a later one that was
-//! possible by then. Once a day may be over, its end may have closed its tickets, and a sweep removed them. Nor is the time:
-//! who was put off may be back, and a break be over, once a clock may have shown so, and not before.
+//! The office's date and time are only bounded, not observed. An operation may run on the queue's day or on
+//! any later day possible by then, and a day that may be over may have had its tickets closed and removed. A
+//! postponement or a break may end once some clock may have reached its end, but not before.
 
 use super::{Op, works_in};
 use crate::{
@@ -21,27 +22,27 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 
 mod stand;
 
-/// Numbers of one letter and day.
+/// The maximum number of tickets per prefix and day.
 const NUMBERS_MAX: u16 = 999;
-/// The number behind which a letter may go on: none, or one of those behind which it does after a recovery.
+/// The numbers after which a prefix may continue: 0 normally, and the others after a forced recovery.
 const GAPS: &[u16] = &[0, 500, 625, 750, 875];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct State<'a> {
-    /// Of the latest ticket; 0: none yet.
+    /// The day of the latest ticket, or 0 if there is none yet.
     day: Day,
-    /// The last number of each letter on that day.
+    /// The last number issued for each prefix on that day.
     last: Vec<(char, u16)>,
-    /// In the order they were taken.
+    /// The tickets, in the order in which they were taken.
     tickets: Vec<Ticket<'a>>,
-    /// Those that were ever opened, closed or called from, by number.
+    /// The windows that were ever opened, closed or called from, sorted by number.
     windows: Vec<Window<'a>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct Window<'a> {
     number: &'a str,
-    /// Another day it is as if nothing had been said of it.
+    /// The day to which the state applies. On any other day the window has no state.
     day: Day,
     stand: WindowStand,
 }
@@ -52,11 +53,11 @@ struct Ticket<'a> {
     letter: char,
     number: u16,
     priority: bool,
-    /// Letter of the windows that serve it.
+    /// The prefix that determines which windows serve the ticket.
     group: char,
-    /// Only this window calls it; empty: any.
+    /// The only window that may call the ticket, or empty for any.
     bound: &'a str,
-    /// To the window that has it or had it last.
+    /// The number of calls to the ticket's current or last window.
     calls: u8,
     put_offs: u8,
     redirects: u8,
@@ -69,19 +70,18 @@ enum Place<'a> {
     Called(&'a str),
     InService(&'a str),
     Finished(&'a str),
-    /// Until then; 0: nobody learned until when.
+    /// The ticket is postponed until this time, which is 0 if it was never observed.
     PutOff(i64),
 }
 
-/// The model of one office's queue.
+/// The sequential model of one office's queue.
 pub struct QueueModel<'a> {
     setting: &'a Setting,
     code: &'a str,
     office: Option<&'a Office>,
-    /// Dates that were possible or have been seen, in order: clocks that are behind the fastest may show others than
-    /// the setting names.
+    /// The possible or observed dates, sorted. Slower clocks may show dates that the setting does not list.
     days: Vec<Day>,
-    /// What is known of when tickets were taken.
+    /// The observed start of each ticket's wait.
     waits: BTreeMap<&'a TicketName, Wait>,
 }
 
@@ -96,16 +96,16 @@ enum Decision<'a> {
     Done(State<'a>, Seeing<'a>),
 }
 
-/// What a reply must show.
+/// The reply that the model expects for a successful call.
 enum Seeing<'a> {
-    /// With how many may wait before it.
+    /// A new ticket, with the possible range of visitors ahead of it.
     Taken(Ticket<'a>, RangeInclusive<u32>),
     Ticket(Ticket<'a>),
     Window(Window<'a>),
 }
 
 impl<'a> QueueModel<'a> {
-    /// `seen`: everything that was seen of this queue.
+    /// Creates the model. `seen` must contain every observed outcome of this queue.
     pub fn new(setting: &'a Setting, office: &'a str, seen: impl Iterator<Item = &'a Outcome>) -> Self {
         let mut days: Vec<Day> = setting.days.iter().map(|(_, day)| *day).collect();
         let mut waits = BTreeMap::new();
@@ -126,7 +126,8 @@ impl<'a> QueueModel<'a> {
         self.waits.get(&name).copied()
     }
 
-    /// Is a ticket with priority called before one without that was taken earlier? `None`: it is not known.
+    /// Returns whether a priority ticket is called before an earlier ordinary one, or `None` if that is
+    /// unknown.
     fn overtakes(&self, later: &Ticket<'_>, earlier: &Ticket<'_>, office: &Office) -> Option<bool> {
         let later = self.wait(later)?;
         if later.before_all {
@@ -195,8 +196,8 @@ impl<'a> QueueModel<'a> {
         Decision::Done(next, Seeing::Taken(ticket, ahead(office, &ticket, &others)))
     }
 
-    /// Is `one` called before `other`? They stand in the order they were taken, and go by it among those with priority and
-    /// among those without. `None`: it is not known.
+    /// Returns whether `one` is called before `other`, or `None` if that is unknown. Each comes with its
+    /// index in the order of taking, which decides between tickets of equal priority.
     fn goes_before(
         &self,
         one: (usize, &Ticket<'_>),
@@ -213,7 +214,7 @@ impl<'a> QueueModel<'a> {
         }
     }
 
-    /// Whom a window that is free and open calls.
+    /// Returns the possible results of a call from a free and open window.
     fn call_next(
         &self,
         state: &State<'a>,
@@ -228,7 +229,7 @@ impl<'a> QueueModel<'a> {
             let free = ticket.bound.is_empty() || !state.works(ticket.bound, day);
             ticket.day == day && (ticket.bound == window || serves(ticket.group) && free)
         };
-        // Those who wait; those who were put off may be back.
+        // Collect the waiting tickets, and the postponed ones that may be back.
         let eligible: Vec<(usize, &Ticket<'a>, bool)> = state
             .tickets
             .iter()
@@ -257,7 +258,8 @@ impl<'a> QueueModel<'a> {
         all
     }
 
-    /// Can the window call on this day? What it is refused with, and whether it may not be.
+    /// Returns the refusal that a call from this window may get on this day, and whether the call may
+    /// succeed.
     fn ready(state: &State<'_>, window: &str, day: Day, latest_ms: i64) -> (Option<&'static str>, bool) {
         if state.held_by(window, day) {
             return (Some("WINDOW_BUSY"), false);
@@ -269,7 +271,7 @@ impl<'a> QueueModel<'a> {
         }
     }
 
-    /// What comes of a call from a window that is known, on every day it may be.
+    /// Returns the possible results of a call from a known window, over all possible days.
     fn calls(
         &self,
         state: &State<'a>,
@@ -310,7 +312,8 @@ impl<'a> QueueModel<'a> {
         })
     }
 
-    /// What is done with a ticket of the day. One of a past day is refused, and a later day may have come.
+    /// Decides an operation that needs a ticket of the current day. It may be refused if the ticket's day is
+    /// or may be over.
     fn of_today(
         &self,
         state: &State<'a>,
@@ -330,7 +333,7 @@ impl<'a> QueueModel<'a> {
         })
     }
 
-    /// As above, with a ticket that the window has called and not begun to serve.
+    /// Like `of_today`, for a ticket that the window has called but not begun to serve.
     fn called_at(
         &self,
         state: &State<'a>,
@@ -376,7 +379,7 @@ impl<'a> QueueModel<'a> {
         changed(state, known, Ticket { group, bound, redirects, calls: 0, place: Place::Waiting, ..known })
     }
 
-    /// A window is opened, closed or left for a break, on every day it may be.
+    /// Decides an opening, closing or break of a window, over all possible days.
     fn window(
         &self,
         state: &State<'a>,
@@ -395,7 +398,7 @@ impl<'a> QueueModel<'a> {
         self.days(state, op.latest_day).into_iter().map(on).collect()
     }
 
-    /// The dates an operation may have met: the queue's own, and later ones.
+    /// Returns the dates on which an operation may have run: the queue's own and later ones.
     fn days(&self, state: &State<'a>, latest: Day) -> Vec<Day> {
         let own = (state.day != 0).then_some(state.day);
         let later = self.days.iter().copied().filter(|day| *day > state.day && *day <= latest);
@@ -456,7 +459,7 @@ impl<'a> QueueModel<'a> {
                 changed(state, known, Ticket { place: Place::InService(window), ..known })
             }),
             Call::PutOff { ticket, window, .. } => {
-                // Until when is seen, or known to nobody.
+                // Take the end of the postponement from the reply, or 0 if it is unknown.
                 let until_ms = match op.seen {
                     Some(Outcome::Done { reply: Reply::Ticket(seen), .. }) => match seen.phase {
                         Phase::PutOff { until_ms } => until_ms,
@@ -531,7 +534,7 @@ impl<'a> QueueModel<'a> {
                     receives(state, window, day, office).map(|()| WindowStand::Break { until_ms })
                 })
             }
-            // Calls of cases, and calls that must not come this far.
+            // Case calls and invalid requests can never be applied to a queue.
             _ => Vec::new(),
         }
     }
@@ -565,7 +568,7 @@ impl<'a> QueueModel<'a> {
             return vec![Decision::Refused("TICKET_UNKNOWN")];
         };
         let mut decisions = decide(known);
-        // The day may have turned: its end closed what was open, and then the sweep came.
+        // The day may have ended, which closes open tickets and later removes them.
         if latest > known.day {
             decisions.push(Decision::Refused("TICKET_STATE"));
             decisions.push(Decision::Refused("TICKET_UNKNOWN"));
@@ -578,7 +581,7 @@ impl<'a> QueueModel<'a> {
             Seen::Absent => state.day == 0,
             Seen::Queue(QueueSeen { day, tickets, windows, .. }) => {
                 let of_day = state.tickets.iter().filter(|ticket| ticket.day == state.day).count();
-                // A sweep after midnight removes them all, if no ticket of the new day was taken yet.
+                // A sweep after midnight removes all tickets, if none of the new day was taken yet.
                 let all = tickets.len() == of_day || (tickets.is_empty() && self.later_than(state.day));
                 let shown = windows.as_ref().is_none_or(|windows| {
                     windows.len() == state.windows.len()
@@ -600,7 +603,7 @@ impl<'a> QueueModel<'a> {
         }
     }
 
-    /// The day's end gives a ticket that is still open its final state.
+    /// Returns true if the observed ticket may have been closed by the end of its day.
     fn closed_by_its_day(&self, own: &Ticket<'_>, seen: &TicketSeen) -> bool {
         let open = !matches!(own.place, Place::Finished(_));
         let closed = matches!(&seen.phase, Phase::Finished(window) if window.is_empty());
@@ -612,12 +615,12 @@ impl<'a> QueueModel<'a> {
     }
 }
 
-/// The dates an answer shows.
+/// Returns the dates that appear in a reply.
 fn days_of(outcome: &Outcome) -> Vec<Day> {
     let Outcome::Done { reply, .. } = outcome else { return Vec::new() };
     match reply {
         Reply::TicketTaken { ticket, .. } | Reply::Ticket(ticket) => vec![ticket.name.day],
-        // A window is opened on a day that nobody has taken a ticket of yet.
+        // A window can be opened on a day that has no ticket yet.
         Reply::Window(window) => vec![window.day],
         Reply::Read(Seen::Queue(queue)) => {
             let windows = queue.windows.iter().flatten().map(|window| window.day);
@@ -627,7 +630,7 @@ fn days_of(outcome: &Outcome) -> Vec<Day> {
     }
 }
 
-/// The tickets an answer shows.
+/// Returns the tickets that appear in a reply.
 fn tickets_of(outcome: &Outcome) -> &[TicketSeen] {
     let Outcome::Done { reply, .. } = outcome else { return &[] };
     match reply {
@@ -660,7 +663,7 @@ impl<'a> Model for QueueModel<'a> {
                     state
                 }
                 (Decision::Refused(reason), Some(Outcome::Refused(seen))) if reason == seen => state.clone(),
-                // Without an outcome a refusal is as if it never happened.
+                // Skip mismatches. A refusal that nobody observed is equivalent to the call never happening.
                 _ => continue,
             };
             if !next[before..].contains(&after) {

@@ -1,4 +1,5 @@
-//! The ledger rejects each known fault for the invariant that it breaks, and nothing else.
+//! Tests that the ledger reports each known fault as the invariant that it violates, and reports nothing
+//! else.
 
 use super::*;
 
@@ -8,7 +9,8 @@ fn receipt() -> Receipt {
     Receipt { number: Some("17".into()), accepted_ms: 5, deadline: "2026-03-05".into() }
 }
 
-/// Generation 1 has done a document, an acceptance and a ticket alone.
+/// Returns a ledger in which generation 1 has added a document, accepted a case and issued a ticket while
+/// offline.
 fn alone() -> Ledger {
     let mut ledger = Ledger::default();
     let asked =
@@ -22,7 +24,8 @@ fn alone() -> Ledger {
     ledger
 }
 
-/// What breaks if the marks arrive in this order, and the cluster holds what `change` makes of them.
+/// Returns the invariants violated if the marks arrive in this order and `change` then modifies the ledger
+/// and the final state.
 fn judged(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut Held)) -> Vec<Invariant> {
     let mut ledger = alone();
     marks.iter().for_each(|mark| ledger.arrived(CASE.into(), (*mark).into()));

@@ -1,4 +1,4 @@
-//! The page of made-up drills: whole, escaped, and frank about what broke.
+//! Tests with sample drills that the report page is complete, escaped and explicit about failures.
 
 use super::*;
 use crate::{
@@ -14,7 +14,7 @@ fn counted(rows: &[(&str, u64)]) -> BTreeMap<String, u64> {
     rows.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect()
 }
 
-/// Load at 50 ms a bucket with silence in `quiet`, and slow answers after it.
+/// Returns a timeline with 50 ms buckets, no writes during `quiet`, and slow responses right after it.
 fn timeline(buckets: usize, quiet: std::ops::Range<usize>, marks: Vec<Mark>) -> Timeline {
     let acknowledged = (0..buckets).map(|at| {
         let busy = 40 + (at * 7 % 13) as u64;
@@ -147,7 +147,8 @@ fn simulated() -> SimSummary {
     }
 }
 
-/// Tags nest and close, attributes are quoted, every `&` begins an entity: what an XML parser would refuse is told.
+/// Checks that the text is well-formed XML: tags nest and close, attributes are quoted, and every `&` starts
+/// an entity. Returns the number of elements.
 fn check_xml(text: &str) -> Result<usize, String> {
     let (mut open, mut elements) = (Vec::new(), 0);
     let mut rest = text.strip_prefix("<!DOCTYPE html>\n").ok_or("no document type")?;
@@ -206,7 +207,7 @@ fn the_checker_sees_what_is_malformed() {
     }
 }
 
-/// `OKNO_PAGE_SAMPLE` keeps the page, to look at it.
+/// Set `OKNO_PAGE_SAMPLE` to a path to save the page for inspection.
 #[test]
 fn the_page_is_whole_and_well_formed() {
     assert!(!STYLE.contains(['<', '&']), "a style is not escaped");

@@ -1,8 +1,9 @@
-//! Texts and numbers as the page shows them.
+//! Formats text and numbers for the report page.
 
 use std::fmt::{self, Display, Write};
 
-/// A text in HTML, also between quotes. What XML has no place for becomes a replacement character.
+/// Text escaped for HTML content or a quoted attribute. Characters that XML does not allow become the
+/// replacement character.
 pub struct Escaped<'a>(pub &'a str);
 
 impl Display for Escaped<'_> {
@@ -25,7 +26,7 @@ impl Display for Escaped<'_> {
     }
 }
 
-/// `1 234 567`, with narrow spaces that do not break.
+/// Formats a count with narrow non-breaking spaces, e.g. `1 234 567`.
 pub fn count(value: u64) -> String {
     let digits = value.to_string();
     let mut out = String::new();
@@ -38,7 +39,7 @@ pub fn count(value: u64) -> String {
     out
 }
 
-/// A number with as many decimals as it is worth: three figures that count.
+/// Formats a number with about three significant digits. Numbers of 100 or more are rounded to integers.
 pub fn decimal(value: f64) -> String {
     let size = value.abs();
     if !value.is_finite() {
@@ -46,7 +47,7 @@ pub fn decimal(value: f64) -> String {
     }
     if size >= 100.0 || value.fract() == 0.0 {
         let sign = if value < 0.0 { "−" } else { "" };
-        // Saturates; nothing measured comes near.
+        // The cast saturates, and no measurement comes near that limit.
         return format!("{sign}{}", count(size.round() as u64));
     }
     let decimals = if size >= 10.0 {
@@ -59,7 +60,7 @@ pub fn decimal(value: f64) -> String {
     format!("{value:.decimals$}").replace('-', "−")
 }
 
-/// `850 ms`, `3.4 s`, `2 min 05 s`.
+/// Formats a duration, e.g. `850 ms`, `3.4 s` or `2 min 05 s`.
 pub fn duration(ms: u64) -> String {
     match ms {
         0..1_000 => format!("{ms}\u{202f}ms"),
@@ -68,7 +69,8 @@ pub fn duration(ms: u64) -> String {
     }
 }
 
-/// A figure whose name ends in its unit: name without it, value with it.
+/// Formats a measurement whose name ends with its unit. Returns the name without the unit, and the value with
+/// it.
 pub fn figure(name: &str, value: f64) -> (String, String) {
     const UNITS: &[(&str, &str)] = &[
         ("_per_second", "/s"),

@@ -1,7 +1,9 @@
-//! A drill over time, as SVG: what clients got acknowledged, the longest latency, and the faults behind both.
+//! Renders a drill's timeline as SVG: acknowledged writes, the maximum latency, and the faults in the
+//! background.
 //!
-//! Throughput from zero, because its height is what matters; latency on a logarithmic scale, because a fault makes it
-//! a thousandfold. A strip between the two shows where nothing was acknowledged at all.
+//! The throughput axis starts at zero, because its absolute level matters. The latency axis is logarithmic,
+//! because a fault multiplies latency by a thousand. A strip between the two marks the periods without any
+//! acknowledged write.
 
 use super::text::{Escaped, count, decimal, duration};
 use crate::report::{Mark, Timeline};
@@ -10,24 +12,25 @@ use std::fmt::Write;
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 58.0;
 const RIGHT: f64 = 14.0;
-/// Numbers of the marks stand above the panels.
+/// The top margin, which holds the numbers of the timeline's events.
 const TOP: f64 = 26.0;
 const THROUGHPUT_HEIGHT: f64 = 130.0;
 const STRIP_HEIGHT: f64 = 7.0;
 const GAP: f64 = 16.0;
 const LATENCY_HEIGHT: f64 = 100.0;
 const BOTTOM: f64 = 24.0;
-/// Columns drawn at most: more could not be told apart, and a long run must not make a page of megabytes.
+/// The maximum number of columns drawn. More would be indistinguishable, and a long run must not produce a
+/// page of megabytes.
 const COLUMNS_MAX: usize = 480;
-/// Marks drawn and listed at most; the rest are counted.
+/// The maximum number of events drawn and listed. The rest are only counted.
 const MARKS_MAX: usize = 60;
-/// Numbers nearer to each other than this would overlap: the later one is left to the list.
+/// The minimum distance between event numbers. A closer one would overlap, so it appears only in the list.
 const NUMBER_APART: f64 = 15.0;
 
-/// Buckets as they are drawn.
+/// One column of the chart, which merges one or more buckets.
 struct Column {
     acknowledged: u64,
-    /// `None`: nothing was acknowledged.
+    /// The maximum latency, or `None` if nothing was acknowledged.
     latency_ms: Option<f64>,
 }
 
@@ -64,7 +67,7 @@ impl Columns {
         self.columns.iter().map(|column| self.rate(column)).fold(0.0, f64::max)
     }
 
-    /// Stretches without an acknowledged write, between the first and the last that was: (from, to) in columns.
+    /// Returns the column ranges without an acknowledged write, between the first and the last such write.
     fn silences(&self) -> Vec<(usize, usize)> {
         let busy: Vec<usize> = self
             .columns
@@ -77,7 +80,7 @@ impl Columns {
     }
 }
 
-/// The next larger number whose half is round too.
+/// Rounds up to a round number whose half is also round.
 fn round_up(value: f64) -> f64 {
     if value <= 0.0 {
         return 1.0;
@@ -87,13 +90,13 @@ fn round_up(value: f64) -> f64 {
     steps.into_iter().map(|step| step * power).find(|step| *step >= value).unwrap_or(10.0 * power)
 }
 
-/// Between two vertical lines, at most eight of them.
+/// Returns the interval between vertical grid lines, in milliseconds, chosen to give at most ten intervals.
 fn seconds_step(end_ms: u64) -> u64 {
     let steps = [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000, 600_000, 3_600_000];
     steps.into_iter().find(|step| end_ms / step <= 10).unwrap_or_else(|| end_ms / 8 + 1)
 }
 
-/// A line of the throughput without axes, for the table of all drills.
+/// Renders a throughput sparkline for the table of all drills.
 pub fn spark(timeline: &Timeline) -> String {
     const SPARK_WIDTH: f64 = 150.0;
     const SPARK_HEIGHT: f64 = 24.0;
@@ -122,7 +125,7 @@ pub fn spark(timeline: &Timeline) -> String {
     out
 }
 
-/// The drawing with its list of marks.
+/// Writes the timeline chart and its list of events.
 pub fn draw(page: &mut String, timeline: &Timeline) {
     let Some(columns) = Columns::of(timeline) else { return };
     let plot = Plot::new(&columns);
@@ -147,7 +150,7 @@ struct Plot<'a> {
     columns: &'a Columns,
     end_ms: u64,
     rate_top: f64,
-    /// Decades of the latency axis: from 10^low to 10^high ms.
+    /// The exponents of the latency axis, which runs from 10^low to 10^high ms.
     low: f64,
     high: f64,
 }
@@ -175,7 +178,7 @@ impl<'a> Plot<'a> {
         Self::latency_top() + LATENCY_HEIGHT
     }
 
-    /// What lies behind the end is drawn at the end.
+    /// Converts a time to an x coordinate. Times past the end are clamped to it.
     fn x(&self, ms: u64) -> f64 {
         LEFT + ms.min(self.end_ms) as f64 / self.end_ms as f64 * (WIDTH - LEFT - RIGHT)
     }
@@ -263,7 +266,8 @@ impl<'a> Plot<'a> {
         }
     }
 
-    /// One line per stretch with answers; a column of its own is a dash, so that it is seen.
+    /// Draws one latency line per stretch with responses. An isolated column becomes a dash, so that it is
+    /// visible.
     fn latency(&self, page: &mut String) {
         let mut path = String::new();
         let mut drawing = false;
@@ -288,7 +292,7 @@ impl<'a> Plot<'a> {
         }
     }
 
-    /// Faults that last, behind everything.
+    /// Draws the faults that have a duration as background bands.
     fn bands(&self, page: &mut String, marks: &[Mark]) {
         for mark in marks.iter().take(MARKS_MAX) {
             let Some(until) = mark.until_ms else { continue };
@@ -302,7 +306,7 @@ impl<'a> Plot<'a> {
         }
     }
 
-    /// Where each mark begins, with its number in the list.
+    /// Draws a vertical line at the start of each event, with its number in the list.
     fn lines(&self, page: &mut String, marks: &[Mark]) {
         let mut last = f64::NEG_INFINITY;
         for (number, mark) in marks.iter().take(MARKS_MAX).enumerate() {
@@ -322,7 +326,7 @@ impl<'a> Plot<'a> {
         }
     }
 
-    /// Invisible columns that tell their figures.
+    /// Draws invisible columns whose tooltips show their values.
     fn hovers(&self, page: &mut String) {
         for (at, column) in self.columns.columns.iter().enumerate() {
             let x = self.x_of(at);

@@ -1,4 +1,5 @@
-//! The files under `histories/`: each bad one breaks exactly the invariants it names, each good one none.
+//! Checks the files under `histories/`. Each bad history must violate exactly the invariants that it names,
+//! and each good one none.
 
 use okno_checks::{examine::examine, history::History, invariants::Invariant};
 use serde::Deserialize;

@@ -1,5 +1,6 @@
-//! Histories of a random sequential execution, its operations stretched until they overlap: accepted, whatever became
-//! unknown; and rejected once one outcome is changed into what cannot have been.
+//! Property tests on histories generated from a random sequential execution, whose operations are stretched
+//! until they overlap. Such a history must be accepted whichever outcomes are unknown, and rejected once one
+//! outcome is made impossible.
 
 use okno_checks::{
     examine::{Examined, examine},
@@ -12,18 +13,18 @@ use proptest::prelude::*;
 use std::collections::BTreeMap;
 
 const CASE: &str = "c1";
-/// Between the moments at which two operations take effect.
+/// The time between the effects of two consecutive operations.
 const PACE: u64 = 100;
 
-/// What one operation is to be.
+/// The random parameters of one generated operation.
 #[derive(Debug, Clone)]
 struct Plan {
     kind: u8,
     number: u32,
-    /// How far its begin lies before its effect, and its end behind.
+    /// How long before its effect the operation starts, followed by how long after it the operation ends.
     before: u64,
     behind: u64,
-    /// The client is not told; of these some never happened.
+    /// True if the client never learns the outcome. `happened` then says whether the operation took effect.
     unknown: bool,
     happened: bool,
 }
@@ -41,7 +42,7 @@ fn plans() -> impl Strategy<Value = Vec<Plan>> {
     prop::collection::vec(plan, 1..60)
 }
 
-/// A case as simple as can be: drafts that are accepted or withdrawn.
+/// A minimal case implementation, whose drafts can only be accepted or withdrawn.
 #[derive(Default)]
 struct Case {
     stage: Option<Stage>,
@@ -169,10 +170,11 @@ fn open() -> Call {
     Call::OpenCase { office: "tikhaya".into(), service: "paper".into(), ticket: None }
 }
 
-/// Changes one outcome into something that no execution of these calls can give.
+/// Changes one outcome into one that no execution of these calls can produce.
 fn lie(history: &mut History, at: usize) -> Option<String> {
     let count = history.operations.len();
-    // A document of an unknown outcome may have the next number, and be removed again: nobody can tell them apart then.
+    // A document with an unknown outcome may take the next number and be removed again, which would make the
+    // change undetectable.
     let unknown = |operation: &Operation| {
         matches!(operation.call, Call::AddDocument { .. }) && matches!(operation.outcome, Outcome::Unknown(_))
     };
@@ -181,7 +183,7 @@ fn lie(history: &mut History, at: usize) -> Option<String> {
         let operation = &mut history.operations[nth];
         let told = format!("{:?} → {:?}", operation.call, operation.outcome);
         match (&operation.call, &mut operation.outcome) {
-            // No other call gives this document its number.
+            // No other call can give this document that number.
             (Call::AddDocument { .. }, Outcome::Done { reply: Reply::DocumentAdded { document }, .. }) => {
                 *document += beyond;
             }
@@ -194,7 +196,7 @@ fn lie(history: &mut History, at: usize) -> Option<String> {
                 *outcome = Outcome::Refused("CASE_CLOSED".into());
             }
             (Call::AddDocument { reference, .. }, outcome @ Outcome::Refused(_)) => {
-                // Told that it is there, with the highest number of all.
+                // Claim that the document was added, with a number higher than any other.
                 let _asked = reference;
                 *outcome = Outcome::Done { reply: Reply::DocumentAdded { document: 1_000 }, index: 1 };
             }
@@ -228,7 +230,7 @@ proptest! {
         }
     }
 
-    /// An acknowledged document that the stores lack is missed whatever else is unknown.
+    /// The loss of an acknowledged document is detected, whichever other outcomes are unknown.
     #[test]
     fn what_is_lost_is_missed(plans in plans(), at in 0..60_usize) {
         let mut history = history(&plans);

@@ -1,5 +1,5 @@
-//! The checks on histories: committed bad ones are rejected for what is wrong with them, committed good ones and
-//! generated ones are accepted, and what a generated one is made to lie about is found.
+//! Tests of the history checks. Committed bad histories are rejected for the right reason, committed good
+//! ones and generated ones are accepted, and a falsified outcome in a generated one is detected.
 
 mod committed;
 mod generated;

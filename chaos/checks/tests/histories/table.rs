@@ -1,4 +1,5 @@
-//! The model's table of steps is written by hand; `docs/administrator/case-states.md` is made from the domain. They must agree.
+//! Checks that the model's hand-written table of steps agrees with `docs/administrator/case-states.md`, which
+//! is generated from the domain.
 
 use okno_checks::{
     history::{Stage, Step},

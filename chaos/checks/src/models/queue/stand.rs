@@ -1,4 +1,4 @@
-//! How tickets and windows of the model stand, what of it shows, and what a call changes.
+//! The queue model's ticket and window states: comparing them with observations, and changing them.
 
 use super::{Decision, Place, Seeing, State, Ticket, Window};
 use crate::history::{Day, Office, Phase, TicketName, TicketSeen, WindowSeen, WindowStand};
@@ -16,7 +16,7 @@ impl Ticket<'_> {
     pub(super) fn shows(&self, seen: &TicketSeen) -> bool {
         let place = match (&seen.phase, self.place) {
             (Phase::Waiting, Place::Waiting) => true,
-            // It may be back by itself.
+            // A postponed ticket may have returned by itself.
             (Phase::Waiting, Place::PutOff(_)) => true,
             (Phase::PutOff { until_ms }, Place::PutOff(own)) => own == 0 || own == *until_ms,
             (Phase::Called(window), Place::Called(at))
@@ -31,7 +31,7 @@ impl Ticket<'_> {
 impl Window<'_> {
     pub(super) fn shows(&self, seen: &WindowSeen) -> bool {
         let stand = match (self.stand, seen.stand) {
-            // Nobody learned until when.
+            // The end of the break was never observed.
             (WindowStand::Break { until_ms: 0 }, WindowStand::Break { .. }) => true,
             (own, seen) => own == seen,
         };
@@ -45,7 +45,7 @@ impl<'a> State<'a> {
         known.map(|known| known.stand)
     }
 
-    /// Somebody works at the window today, or is on a break.
+    /// Returns true if the window is staffed on this day, meaning open or on a break.
     pub(super) fn works(&self, window: &str, day: Day) -> bool {
         self.stand(window, day).is_some_and(|stand| stand != WindowStand::Closed)
     }
@@ -69,7 +69,7 @@ impl<'a> State<'a> {
     }
 }
 
-/// May visitors be sent to this window?
+/// Checks that visitors may be sent to this window, and returns the refusal's reason otherwise.
 pub(super) fn receives(
     state: &State<'_>,
     window: &str,
@@ -85,8 +85,9 @@ pub(super) fn receives(
     }
 }
 
-/// How many may be called before a new visitor by the window that comes to it first. `others`: who may go before it, and
-/// whether they surely do. At which windows somebody works is not known.
+/// Returns the possible range of visitors called before a new one, at the window that reaches it first.
+/// `others` lists the tickets that may precede it, and whether each certainly does. Which windows are staffed
+/// is unknown.
 pub(super) fn ahead(
     office: &Office,
     new: &Ticket<'_>,
@@ -106,7 +107,7 @@ pub(super) fn ahead(
             count(&|other| {
                 let own = *number == other.bound;
                 let always = own || other.bound.is_empty() && serves(letters, other);
-                // Whoever is bound to a window where nobody works is called by others.
+                // A ticket bound to an unstaffed window is called by other windows.
                 (always, own || serves(letters, other))
             })
         })
@@ -118,7 +119,7 @@ pub(super) fn ahead(
     least..=counts.iter().map(|(_, most)| *most).max().unwrap_or(0)
 }
 
-/// A visitor goes to a window, which that opens.
+/// Calls a ticket to a window, which also opens the window.
 pub(super) fn call<'a>(state: &State<'a>, ticket: Ticket<'a>, window: &'a str, day: Day) -> Decision<'a> {
     let mut open = state.clone();
     open.put(Window { number: window, day, stand: WindowStand::Open });
