@@ -1,4 +1,4 @@
-//! What the apply thread waits for.
+//! The signals that wake the apply thread.
 
 use crate::core::change::Configured;
 use parking_lot::{Condvar, Mutex};
@@ -8,18 +8,18 @@ use std::time::Duration;
 struct ApplyState {
     watermark: u64,
     stopped: bool,
-    /// The result of the configuration entry that apply waits at.
+    /// The result of the configuration entry at which apply is waiting.
     configured: Option<Configured>,
-    /// Copies installed: what apply had begun before an install is void.
+    /// The number of snapshots installed. Work that apply started before an installation is void.
     installs: u64,
 }
 
-/// How far apply may go.
+/// Tells the apply thread how far it may apply, and wakes it.
 #[derive(Default)]
 pub struct ApplySignal {
     state: Mutex<ApplyState>,
     wake: Condvar,
-    /// Apart from `wake`, so that a rising watermark does not end a rest.
+    /// Ends a pause. It is separate from `wake`, so that a rising watermark does not.
     hurry: Condvar,
 }
 
@@ -40,7 +40,7 @@ impl ApplySignal {
     pub fn installed(&self) {
         self.change(|s| s.installs += 1);
     }
-    /// Waits until there is something beyond `applied`; `None` when stopped.
+    /// Waits until the watermark exceeds `applied` and returns it. Returns `None` once stopped.
     pub fn wait(&self, applied: u64) -> Option<u64> {
         let mut state = self.state.lock();
         while state.watermark <= applied && !state.stopped {
@@ -48,15 +48,17 @@ impl ApplySignal {
         }
         (!state.stopped).then_some(state.watermark)
     }
-    /// Waits for `most`, or until somebody waits for apply, which `awaited` tells.
+    /// Pauses for up to `most`, or until someone waits for apply. It does not pause if `awaited` returns
+    /// true.
     pub fn rest(&self, most: Duration, awaited: impl FnOnce() -> bool) {
-        // Asked under the lock: whoever begins to wait later finds this thread asleep.
+        // Check under the lock, so that a later waiter finds this thread asleep and can wake it.
         let mut state = self.state.lock();
         if !awaited() {
             self.hurry.wait_for(&mut state, most);
         }
     }
-    /// Somebody has begun to wait for apply. The caller does not hold the table of waiters.
+    /// Ends apply's pause because someone has started to wait. The caller must not hold the waiter table's
+    /// lock.
     pub fn hurry(&self) {
         drop(self.state.lock());
         self.hurry.notify_one();
@@ -64,8 +66,8 @@ impl ApplySignal {
     pub fn installs(&self) -> u64 {
         self.state.lock().installs
     }
-    /// Waits until raft uses the configuration entry at `index`; `None` when stopped, or when a copy was installed since
-    /// `installs` were counted.
+    /// Waits until raft adopts the configuration entry at `index`. Returns `None` if stopped, or if a
+    /// snapshot was installed since `installs` was read.
     pub fn wait_configured(&self, index: u64, installs: u64) -> Option<Configured> {
         let mut state = self.state.lock();
         loop {

@@ -1,6 +1,9 @@
-//! The apply thread: reads the log up to the watermark, applies bounded slices, tells listeners, answers.
-//! It alone writes the applied state, except that the raft thread installs copies. Its batches are not synced, because the
-//! one WAL keeps them behind the log; only changes of members are.
+//! The apply thread. It reads the log up to the watermark, applies it in bounded slices, notifies listeners
+//! and reports outcomes.
+//!
+//! It is the only writer of the applied state, apart from snapshot installation on the raft thread. Only its
+//! membership changes are synced. Other batches need no sync, because the shared WAL orders them after the
+//! log.
 
 use super::{
     digests::{Digests, Views},
@@ -28,20 +31,21 @@ use uuid::Uuid;
 
 pub struct ApplyThread {
     pub hub: Arc<Hub>,
-    /// Shared with the raft thread, which takes it over while it installs a copy; otherwise only this thread locks it.
+    /// The applied state. The raft thread locks it only to install a snapshot.
     pub state: Arc<Mutex<StateStore>>,
     pub log: LogStore,
-    /// The founding commit is applied.
+    /// True once the founding commit is applied.
     pub founded: bool,
     pub cluster: Uuid,
-    /// Set up to join: the founders are pinned as the first commit names them.
+    /// True if this node was set up to join, and so takes the founders' pins from the founding commit.
     pub joined: bool,
-    /// Digests are computed elsewhere: reading every row would hold apply for seconds.
+    /// Passes views to the digest thread. Reading every row here would block apply for seconds.
     pub digests: Digests,
 }
 
 impl ApplyThread {
-    /// Runs until stopped. Wrong data quarantine the node, a failing disk ends the process (stop on wrong data).
+    /// Runs until stopped. Corrupt data quarantines the node, and a disk failure ends the process (rule "stop
+    /// on wrong data").
     pub fn run(mut self) {
         match self.slices() {
             Ok(()) => {}
@@ -79,7 +83,7 @@ impl ApplyThread {
         }
     }
 
-    /// The next slice, applied; `None`: there is none, or a copy took its place.
+    /// Applies the next slice. Returns `None` if there is none or a snapshot has superseded it.
     fn slice(&self, watermark: u64, installs: u64) -> Result<Option<AppliedSlice>, StorageError> {
         let (entry, reached) = {
             let mut state = self.state.lock();
@@ -111,8 +115,8 @@ impl ApplyThread {
         Ok(Some(slice))
     }
 
-    /// The state holds the slice: tells listeners, waiters and raft, in this order, so that a caller with an answer finds
-    /// what listeners built from the slice.
+    /// Announces an applied slice to listeners, waiters and raft. Listeners come first, so that a caller who
+    /// has a response also sees what they derived from the slice.
     fn applied(&mut self, slice: &Arc<AppliedSlice>) -> Result<(), StorageError> {
         if !self.founded {
             self.look_for_founding(slice)?;
@@ -127,7 +131,7 @@ impl ApplyThread {
         self.hub.table.lock().settle(slice, &mut answers);
         self.hub.deliver(answers);
         self.hub.inbox.applied(slice.last, self.founded, self.hub.applied_wanted.load(Acquire));
-        // A copy may have been installed since: then there is no state of this index left to compare or digest.
+        // A snapshot may have been installed meanwhile, leaving no state at this index to compare or digest.
         let (compares, mark, reader) = {
             let state = self.state.lock();
             (steps::compares(&state, slice), state.mark().clone(), state.reader())
@@ -140,7 +144,7 @@ impl ApplyThread {
             self.hub.judge(found.into_iter().collect());
         }
         if let Some(index) = slice.marker {
-            // The view must be of this index: apply goes on only after it is taken.
+            // Take the view before apply continues, so that it is at exactly this index.
             let view = reader.view();
             if view.mark()?.index != index {
                 return Ok(());
@@ -153,7 +157,8 @@ impl ApplyThread {
         Ok(())
     }
 
-    /// The first commit must name the incarnations pinned here (a cluster is founded once).
+    /// Handles the founding commit if the slice contains it. It must name the incarnations pinned here (rule
+    /// "a cluster is founded once").
     fn look_for_founding(&mut self, slice: &AppliedSlice) -> Result<(), StorageError> {
         let pins = self.hub.members.lock().pins().filter(|_| !self.joined);
         let founding = steps::founded(&self.state.lock(), slice, self.cluster, pins.as_deref())?;
@@ -175,13 +180,13 @@ impl ApplyThread {
     }
 }
 
-/// Bytes digested between two pauses: some milliseconds.
+/// The bytes digested between two pauses, a few milliseconds of work.
 const DIGEST_PIECE: usize = 256 * 1024;
-/// Pause after each piece, as a multiple of the time that it took. All members digest at the same index, so at the same
-/// time, while clients need the processors; there is a day between two digests.
+/// The pause after each chunk, as a multiple of the time that it took. All members digest at the same moment
+/// while clients need the CPU, and there is a day until the next digest.
 const DIGEST_RESTS: u32 = 3;
 
-/// Why a digest has no result.
+/// The reason why a digest was not completed.
 enum NoDigest {
     Stopped,
     Storage(StorageError),
@@ -209,7 +214,7 @@ fn digest(hub: &Hub, view: &StateView) -> Result<[u8; 32], NoDigest> {
     })
 }
 
-/// Digests all rows of the views handed in, one after the other.
+/// Runs the digest thread, which hashes all rows of each view that it receives.
 pub fn digest_thread(hub: &Hub, views: &Views) {
     while let Some((index, view)) = views.next() {
         let began = system::monotonic();
@@ -220,7 +225,7 @@ pub fn digest_thread(hub: &Hub, views: &Views) {
                 hub.judge(found.into_iter().collect());
             }
             Err(NoDigest::Stopped) => return,
-            // A disk that fails says nothing about the data: no quarantine.
+            // A disk failure does not prove that the data is corrupt, so do not quarantine.
             Err(NoDigest::Storage(error @ (StorageError::Io { .. } | StorageError::Engine(_)))) => {
                 hub.fatal.exit(EXIT_IO, &format!("digest at index {index}: {error}"));
             }

@@ -1,10 +1,11 @@
-//! Copies of the database: taken for members that lack entries cut from the log, sent, received, and kept until raft takes
-//! or refuses them. `core::snapshots` and the storage decide; here are threads and files.
+//! The threads and files for snapshots: taking them, sending them, receiving them, and staging them until
+//! raft accepts or rejects them. The policy is in `core::snapshots` and the storage crate.
 //!
-//! Invariants
-//! - One copy at a time is taken, and one received, neither on the raft or apply thread; only the checkpoint itself touches
-//!   the live database. A received copy that raft has not judged yet counts: each is a whole database on the disk.
-//! - A received copy is answered exactly once: installed, or why not.
+//! Invariants:
+//! - At most one snapshot is being taken and one received, neither on the raft or apply thread. Only the
+//!   checkpoint itself touches the live database. A staged snapshot counts as being received, because each is
+//!   a whole database on disk.
+//! - A received snapshot gets exactly one result: installed, or the reason why not.
 
 use super::{fatal::EXIT_IO, hub::Hub};
 use crate::{
@@ -32,16 +33,17 @@ use std::{
 };
 use tokio::sync::oneshot;
 
-/// What became of a received copy.
+/// The result of a received snapshot: `Ok` if it was installed, or the reason why not.
 pub type Verdict = Result<(), String>;
 
 pub struct Copies {
-    /// `None`: this node neither takes nor installs copies (tests, and data that cannot be used).
+    /// The location of the databases. If `None`, the node neither takes nor installs snapshots, as in tests
+    /// or with unusable data.
     home: Option<Arc<dyn Home>>,
-    /// `identity`, as far as it says which cluster this node's copies are of.
+    /// A copy of the identity record, which names the cluster that this node's snapshots belong to.
     record: Mutex<Arc<IdentityRecord>>,
     source: Mutex<Option<Arc<dyn Source>>>,
-    /// Received, checked, and not yet taken by raft.
+    /// Verified snapshots that raft has not accepted or rejected yet, by number.
     candidates: Mutex<BTreeMap<u64, (Candidate, oneshot::Sender<Verdict>)>>,
     receiving: AtomicBool,
     next: AtomicU64,
@@ -73,18 +75,18 @@ impl Copies {
         self.record.lock().clone()
     }
 
-    /// A copy was installed, and with it the generation of its cluster.
+    /// Updates the identity record after a snapshot was installed, which may change the cluster's generation.
     pub fn set_record(&self, record: IdentityRecord) {
         *self.record.lock() = Arc::new(record);
     }
 
-    /// Takes a copy, in a thread of its own; answered by [`Event::Copied`].
+    /// Takes a snapshot on a new thread and reports the result with [`Event::Copied`].
     pub fn take(hub: &Arc<Hub>) {
         let own = hub.clone();
         let taking = std::thread::Builder::new().name("okno-copy".into()).spawn(move || {
             let hub = own;
             let of = CopyOf::new(&hub.copies.record());
-            // Read at the rate it may be sent at: the disk is the live database's too.
+            // Limit reading to the sending rate, because the live database shares the disk.
             let mut pace = Pace::new(hub.settings.raft.snapshot_bytes_per_second.0);
             let mut go_on = |bytes| {
                 std::thread::sleep(pace.after(bytes));
@@ -107,12 +109,12 @@ impl Copies {
                     hub.push(Event::Copied(Some(facts)));
                 }
                 Err(SnapshotError::Storage(error @ (StorageError::Io { .. } | StorageError::Engine(_)))) => {
-                    // The disk is full or failing; raft and apply use the same disk and will show which.
+                    // The disk is full or failing. Raft and apply use the same disk and will find out which.
                     tracing::error!(%error, "no copy can be taken for a member that needs one");
                     hub.push(Event::Copied(None));
                 }
                 Err(SnapshotError::Storage(error @ StorageError::Corrupt { .. })) => {
-                    // Taking a copy reads everything, so it can find damage that nobody has met yet.
+                    // Taking a snapshot reads all data, so it can be the first to find corruption.
                     hub.push(Event::Copied(None));
                     hub.quarantine(&format!("taking a copy found damage: {error}"), REMEDY_REBUILD);
                 }
@@ -132,7 +134,7 @@ impl Copies {
         *self.source.lock() = None;
     }
 
-    /// Sends the copy that raft's message names; answered by [`Event::Sent`].
+    /// Sends the snapshot that raft's message names and reports the result with [`Event::Sent`].
     pub fn send(hub: &Arc<Hub>, message: Message) {
         let to = message.to;
         let index = message.get_snapshot().get_metadata().index;
@@ -156,12 +158,12 @@ impl Copies {
         });
     }
 
-    /// Raft takes it: it is to be installed now.
+    /// Takes a staged snapshot for installation.
     pub fn claim(&self, copy: u64) -> Option<(Candidate, oneshot::Sender<Verdict>)> {
         self.candidates.lock().remove(&copy)
     }
 
-    /// Raft does not need it.
+    /// Deletes a staged snapshot that raft does not need, and notifies its sender.
     pub fn discard(&self, copy: u64) {
         if let Some((candidate, tell)) = self.claim(copy) {
             drop(candidate);
@@ -170,7 +172,7 @@ impl Copies {
         }
     }
 
-    /// A member begins to send a copy. `Err`: refused.
+    /// Starts receiving a snapshot from a member. `Err` holds the reason for refusing it.
     pub fn receive(
         hub: &Arc<Hub>,
         from: NodeId,
@@ -191,7 +193,7 @@ impl Copies {
             return Err("another copy is being received".into());
         }
         let busy = Receiving(hub.clone());
-        // The last sender may have left before raft's verdict.
+        // The previous sender may have disconnected before raft decided on its snapshot.
         if !hub.copies.candidates.lock().is_empty() {
             return Err("a copy that was received is not judged yet".into());
         }
@@ -203,11 +205,11 @@ impl Copies {
     }
 }
 
-/// One transfer is under way.
+/// A guard that marks a snapshot transfer as in progress.
 struct Receiving(Arc<Hub>);
 
 impl Receiving {
-    /// A disk that fails on the data path ends the process.
+    /// Converts an error to text for the sender. An I/O error ends the process.
     fn fail(&self, error: SnapshotError) -> String {
         if let SnapshotError::Storage(StorageError::Io { .. }) = &error {
             self.0.fatal.exit(EXIT_IO, &format!("receiving a copy: {error}"));
@@ -257,7 +259,7 @@ impl SnapshotSink for Sink {
     }
 }
 
-/// Bytes in a second, kept by sleeping; 0: no limit.
+/// A rate limit in bytes per second, enforced by sleeping. 0 means no limit.
 pub struct Pace {
     per_second: u64,
 }
@@ -267,7 +269,7 @@ impl Pace {
         Self { per_second }
     }
 
-    /// How long these bytes may take.
+    /// Returns how long to sleep after transferring `bytes`.
     pub fn after(&mut self, bytes: u64) -> std::time::Duration {
         let micros = bytes.saturating_mul(1_000_000).checked_div(self.per_second).unwrap_or(0);
         std::time::Duration::from_micros(micros)

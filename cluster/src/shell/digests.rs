@@ -1,9 +1,9 @@
-//! The view waiting to be digested: one, the newest.
+//! A single-slot channel that passes state views from the apply thread to the digest thread.
 //!
-//! Digesting reads every row, so apply must not wait for it. A view pins the data it sees, so no more than one may wait.
-//! When markers come faster than rows are read, the newest view replaces the one that waits. Members compare index by
-//! index, and a missing digest is no difference. The last marker of a burst is digested everywhere, so every burst ends in
-//! a comparison of all members. Skipped markers are logged and counted.
+//! Digesting reads every row, so apply must not wait for it. A view pins its data, so only one may be queued:
+//! a newer view replaces it. Members compare digests per index, and a missing digest is not a mismatch. Every
+//! member digests the last marker of a burst, so each burst ends with a full comparison. Skipped markers are
+//! logged and counted.
 
 use okno_storage::state::StateView;
 use parking_lot::{Condvar, Mutex};
@@ -19,10 +19,10 @@ struct Shared<V> {
     wake: Condvar,
 }
 
-/// The apply thread's end. Dropped, it ends the digesting thread once nothing waits.
+/// The sending end, held by the apply thread. Dropping it ends the digest thread once the slot is empty.
 pub struct Digests<V = StateView>(Arc<Shared<V>>);
 
-/// The digesting thread's end.
+/// The receiving end, held by the digest thread.
 pub struct Views<V = StateView>(Arc<Shared<V>>);
 
 pub fn digests<V>() -> (Digests<V>, Views<V>) {
@@ -32,7 +32,7 @@ pub fn digests<V>() -> (Digests<V>, Views<V>) {
 }
 
 impl<V> Digests<V> {
-    /// Never waits. Returns the index that gave up its place, if one waited.
+    /// Queues a view without blocking. Returns the index of the view that it replaced, if any.
     pub fn put(&self, index: u64, view: V) -> Option<u64> {
         let before = self.0.place.lock().waiting.replace((index, view));
         self.0.wake.notify_one();
@@ -48,7 +48,7 @@ impl<V> Drop for Digests<V> {
 }
 
 impl<V> Views<V> {
-    /// Waits for the next one; `None`: there will be none.
+    /// Waits for the next view. Returns `None` once the sender is dropped and the slot is empty.
     pub fn next(&self) -> Option<(u64, V)> {
         let mut place = self.0.place.lock();
         loop {

@@ -1,7 +1,7 @@
-//! What the raft thread, the apply thread, the transport and the handle share.
+//! The state shared by the raft thread, the apply thread, the transport and the handle.
 //!
-//! Lock order: none of the locks here is held while another is taken, nor while a port, a listener or the
-//! transport is called.
+//! There is no lock order. Do not hold one of these locks while taking another, or while calling a port, a
+//! listener or the transport.
 
 use super::{
     apply_signal::ApplySignal,
@@ -41,7 +41,7 @@ use std::{
 };
 use tokio::sync::{oneshot, watch};
 
-/// What the raft thread last said of itself, for the status.
+/// The raft state that the raft thread last published, for status reports.
 #[derive(Debug, Clone, Default)]
 pub struct RaftFacts {
     pub leader: Option<NodeId>,
@@ -51,11 +51,11 @@ pub struct RaftFacts {
     pub matches: Vec<(NodeId, u64)>,
 }
 
-/// Upper bounds of the classes in which appends are counted, microseconds; the last class is open.
+/// The upper bounds of the append duration histogram, in microseconds. One more bucket holds longer appends.
 pub const APPEND_BOUNDS_US: [u64; 12] =
     [250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 1_000_000, 5_000_000];
 
-/// Counters; they only grow.
+/// Monotonic counters for metrics.
 #[derive(Default)]
 pub struct Counters {
     pub turns: AtomicU64,
@@ -73,11 +73,11 @@ pub struct Counters {
     pub elections: AtomicU64,
     /// Appends that took longer than `disk_slow`.
     pub slow_appends: AtomicU64,
-    /// Appends by how long they took; see [`APPEND_BOUNDS_US`].
+    /// The histogram of append durations; see [`APPEND_BOUNDS_US`].
     pub appends: [AtomicU64; APPEND_BOUNDS_US.len() + 1],
-    /// Messages with entries that were not taken in because the disk is full.
+    /// Messages with entries that were dropped because the disk is full.
     pub disk_full_messages: AtomicU64,
-    /// Markers at which this node digested nothing, because a newer one came before the last was done.
+    /// Markers that this node did not digest, because a newer one replaced them in the queue.
     pub markers_passed_over: AtomicU64,
 }
 
@@ -85,7 +85,8 @@ fn ids(table: &MemberTable) -> BTreeSet<NodeId> {
     table.current.iter().map(|m| m.node_id).collect()
 }
 
-/// Slots of open proposals and reads: whoever holds one can be answered without blocking.
+/// The slots reserved by pending proposals and reads. Holding one guarantees that the outcome can be
+/// delivered without blocking.
 #[derive(Default)]
 pub struct Slots {
     pub proposals: AtomicUsize,
@@ -110,42 +111,43 @@ pub struct Hub {
     pub count: Counters,
     pub fatal: Arc<dyn Fatal>,
     pub transport: OnceLock<Arc<dyn Transport>>,
-    /// For readers of the archive; the raft thread alone writes it.
+    /// The log, for the archiver to read. Only the raft thread writes it.
     pub log: OnceLock<LogStore>,
     pub handler: OnceLock<Arc<dyn ForwardHandler>>,
     pub listeners: RwLock<Vec<Arc<dyn ApplyListener>>>,
     ports: RwLock<BTreeMap<u16, Arc<dyn ShardPort>>>,
-    /// Answers awaited by calls of the handle. Never iterated.
+    /// The response channels of the handle's pending calls. The maps are never iterated.
     calls: Mutex<HashMap<u64, oneshot::Sender<Result<u64, ReadError>>>>,
     transfers: Mutex<HashMap<u64, oneshot::Sender<Result<NodeId, TransferError>>>>,
     changes: Mutex<HashMap<u64, oneshot::Sender<Result<Changed, ChangeError>>>>,
     pub copies: Copies,
-    /// Where transfers of copies run.
+    /// The tokio runtime on which snapshot transfers run.
     pub runtime: tokio::runtime::Handle,
     next_id: AtomicU64,
     pub alarms: Mutex<BTreeSet<String>>,
-    /// This node's alarms, which the other members are told.
+    /// This node's alarms, which are gossiped to the other members.
     pub own_alarms: Mutex<Arc<[MemberAlarm]>>,
     pub stopped: AtomicBool,
     pub intake_stopped: AtomicBool,
-    /// The founding commit was applied while this process ran: the cluster is new.
+    /// True if the founding commit was applied while this process ran, which means that the cluster is new.
     pub founded_here: AtomicBool,
-    /// The own disk is full: entries from a leader are not taken in, because they would have to be written.
+    /// True while this node's disk is full. Entries from a leader are then dropped.
     pub disk_stopped: AtomicBool,
     /// See [`Known::complete`].
     pub complete: Mutex<Option<BTreeSet<NodeId>>>,
-    /// The log is archived up to here; `u64::MAX`: nobody archives it.
+    /// The index up to which the log is archived, or `u64::MAX` if there is no archiver.
     pub archived: AtomicU64,
-    /// The raft thread waits to hear how far apply is.
+    /// True if the raft thread should be woken when apply advances.
     pub applied_wanted: AtomicBool,
-    /// Since when this leader can stamp nothing; `u64::MAX`: it can, or does not lead. The raft thread alone uses it.
+    /// The time since which this leader has been unable to issue timestamps, or `u64::MAX` if it can or does
+    /// not lead. Only the raft thread uses it.
     unstamped_since_ms: AtomicU64,
-    /// When the append under way began; 0: none.
+    /// The start time of the raft thread's current disk operation, or 0 if there is none.
     pub disk_busy_since_ms: AtomicU64,
     began: Instant,
 }
 
-/// What [`Hub::new`] cannot make itself.
+/// The dependencies of [`Hub::new`].
 pub struct HubParts {
     pub own: NodeId,
     pub settings: ClusterSettings,
@@ -207,7 +209,7 @@ impl Hub {
         })
     }
 
-    /// Monotonic, milliseconds since the start, from 1.
+    /// Returns monotonic milliseconds since the hub was created, starting at 1.
     pub fn now_ms(&self) -> u64 {
         self.ms_of(super::system::monotonic())
     }
@@ -229,7 +231,8 @@ impl Hub {
 
     // Slots.
 
-    /// Reserves the slots of outcomes: all or none.
+    /// Reserves slots for `count` proposals of `bytes` in total. Returns false, reserving nothing, if they do
+    /// not fit.
     pub fn reserve(&self, count: usize, bytes: usize) -> bool {
         let taken = self.slots.proposals.fetch_add(count, AcqRel) + count;
         let size = self.slots.bytes.fetch_add(bytes, AcqRel) + bytes;
@@ -254,7 +257,7 @@ impl Hub {
         self.slots.reads.fetch_sub(1, AcqRel);
     }
 
-    // Answers.
+    // Responses.
 
     pub fn register(&self, shard: u16, port: Arc<dyn ShardPort>) {
         self.ports.write().insert(shard, port);
@@ -268,7 +271,7 @@ impl Hub {
         }
     }
 
-    /// Delivers answers, one notice per shard, and gives their slots back.
+    /// Delivers outcomes, one notice per shard, and releases their slots.
     pub fn deliver(&self, answers: Answers) {
         if !answers.settled.is_empty() {
             self.release(answers.settled.len(), answers.settled.iter().map(|answer| answer.bytes).sum());
@@ -294,7 +297,7 @@ impl Hub {
         }
     }
 
-    /// Tells who waits.
+    /// Routes a response from the raft thread to whoever waits for it.
     pub fn reply(&self, reply: Reply) {
         match reply {
             Reply::Outcomes(answers) => self.deliver(answers),
@@ -307,7 +310,7 @@ impl Hub {
         }
     }
 
-    /// Answers what the raft thread will never see any more.
+    /// Fails an event that the raft thread will never process because it has ended.
     pub fn answer_unseen(&self, event: Event) {
         if let Some(reply) = turn::unseen(event) {
             self.reply(reply);
@@ -320,7 +323,7 @@ impl Hub {
         }
     }
 
-    /// Changes who waits for apply, and ends its rest for them.
+    /// Modifies the waiter table, and ends apply's pause if anyone is waiting afterwards.
     pub fn waiters<T>(&self, change: impl FnOnce(&mut Table) -> T) -> T {
         let mut table = self.table.lock();
         let (changed, awaited) = (change(&mut table), table.is_awaited());
@@ -331,14 +334,14 @@ impl Hub {
         changed
     }
 
-    /// Everything that waits is answered, and whatever comes later.
+    /// Closes the waiter table, failing all current and future waiters.
     pub fn close_table(&self, why: Unknown) {
         let mut answers = Answers::default();
         self.table.lock().close(why, &mut answers);
         self.deliver(answers);
     }
 
-    /// A place for the answer to a call; `forget_call` gives it up.
+    /// Registers a response channel for a read and returns its id. `forget_call` removes it.
     pub fn await_call(&self) -> (u64, oneshot::Receiver<Result<u64, ReadError>>) {
         let id = self.next_id();
         let (tell, hear) = oneshot::channel();
@@ -360,7 +363,7 @@ impl Hub {
             Some(waiting) => {
                 let _ = waiting.send(result);
             }
-            // Asked for by the node itself.
+            // The node started this transfer itself.
             None => tracing::info!(?result, "leadership transfer ended"),
         }
     }
@@ -382,14 +385,14 @@ impl Hub {
 
     // Members, clocks, hashes.
 
-    /// Takes over a new member table: whom to connect to, and whose clocks and hashes count.
+    /// Adopts a new member table, which determines the peers to dial and whose clocks and hashes count.
     pub fn set_table(&self, table: Arc<MemberTable>) {
         self.peers.lock().set_members(&table.voters().collect(), &ids(&table));
         self.members.lock().set_table(table);
         self.dial();
     }
 
-    /// Connects to all nodes known now, and to no others.
+    /// Connects to exactly the currently known peers.
     pub fn dial(&self) {
         let peers = self.members.lock().dial();
         if let Some(transport) = self.transport.get().filter(|_| self.is_open()) {
@@ -397,7 +400,7 @@ impl Hub {
         }
     }
 
-    /// What the driver must know of other nodes.
+    /// Collects the peer information that the driver needs.
     pub fn known(&self) -> Known {
         let now_ms = self.now_ms();
         let heard = self.peers.lock().heard(now_ms, HEARD_WITHIN_MS);
@@ -405,7 +408,8 @@ impl Hub {
         Known { complete, ..Known::new(self.reader.level(), heard, &self.members.lock()) }
     }
 
-    /// The positions that the log is kept for: those of members heard lately, and of the archive.
+    /// Returns the positions for which the log is retained: those of recently seen members and of the
+    /// archiver.
     pub fn positions(&self) -> Vec<u64> {
         let within = u64::try_from(self.settings.raft.keep_log_for.as_millis()).unwrap_or(u64::MAX);
         let mut all = self.peers.lock().positions(self.now_ms(), within);
@@ -426,15 +430,15 @@ impl Hub {
         }
     }
 
-    /// The time that may be stamped now; the clocks are looked at for each stamp, because ours may have jumped since the
-    /// last one.
+    /// Returns the timestamp for a commit made now. The clocks are compared on every call, because the local
+    /// one may have jumped.
     pub fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError> {
         let (wall_ms, now_ms) = (self.wall_ms(), self.now_ms());
         let verdict = self.peers.lock().verdict(wall_ms, now_ms);
         clock::stamp(&verdict, wall_ms, replicated_ms)
     }
 
-    /// Looks at the clocks for alarms and outliers; called with every tick.
+    /// Compares the clocks and updates the clock alarms. Called on every tick.
     pub fn look_at_clocks(&self) -> Verdict {
         let verdict = self.peers.lock().verdict(self.wall_ms(), self.now_ms());
         let before = std::mem::replace(&mut *self.verdict.lock(), verdict);
@@ -444,7 +448,7 @@ impl Hub {
                 verdict.alarm(),
             );
         }
-        // After an outage the others' clocks have yet to be heard: that is no alarm.
+        // After an outage, allow time for the others' clock reports to arrive before raising the alarm.
         let (now_ms, since) = (self.now_ms(), &self.unstamped_since_ms);
         let refuses = self.leads() && self.stamp(self.reader.applied().1).is_err();
         let since_ms = match (refuses, since.load(Relaxed)) {
@@ -493,7 +497,7 @@ impl Hub {
         }
     }
 
-    /// Closes the node to raft and clients (stop on wrong data). The first reason stays.
+    /// Closes the node to raft and clients (rule "stop on wrong data"). Only the first reason is recorded.
     pub fn quarantine(&self, reason: &str, remedy: &str) {
         let entered = self.phase.send_if_modified(|phase| {
             let open = !matches!(phase, NodePhase::Quarantined { .. } | NodePhase::Stopping);
@@ -510,7 +514,8 @@ impl Hub {
         }
     }
 
-    /// Has the pins written once they are complete; until then shows who is missing.
+    /// Asks the raft thread to persist the pins once they are complete. Until then, publishes the missing
+    /// founders in the node's phase.
     pub fn look_at_pins(&self) {
         let (pins, missing, refused_by) = {
             let members = self.members.lock();

@@ -1,4 +1,4 @@
-//! The raft thread's inbox: a [`Mailbox`] that other threads put things into, and that wakes the raft thread.
+//! The raft thread's inbox: a thread-safe [`Mailbox`] that wakes the raft thread.
 
 use crate::core::{
     event::Event,
@@ -31,17 +31,18 @@ impl Inbox {
         out
     }
 
-    /// Gives the event back if the raft thread has ended.
+    /// Queues an event, or returns it if the raft thread has ended.
     pub fn push(&self, event: Event) -> Result<(), Event> {
         self.change(true, |mail| mail.push(event))
     }
 
-    /// False: dropped, because there is no room.
+    /// Queues raft messages from a peer. Returns false if they were dropped because the inbox is full or
+    /// closed.
     pub fn messages(&self, from: u64, messages: Vec<Message>) -> bool {
         self.change(true, |mail| mail.messages(from, messages))
     }
 
-    /// How far apply has come. Wakes the raft thread only if it said that it waits for that.
+    /// Records apply's progress, and wakes the raft thread only if `wake` is set.
     pub fn applied(&self, index: u64, founded: bool, wake: bool) {
         self.change(wake, |mail| mail.applied(index, founded));
     }
@@ -58,12 +59,13 @@ impl Inbox {
         self.change(true, Mailbox::stop);
     }
 
-    /// Nothing is taken in any more; returns what still waits.
+    /// Closes the inbox and returns the events still queued.
     pub fn close(&self) -> Vec<Event> {
         self.change(false, Mailbox::close)
     }
 
-    /// Waits until there is something, or `until`, and takes everything; see [`Mailbox::waits`] and [`Mailbox::take`].
+    /// Waits for input, but no later than `until`, and takes all of it; see [`Mailbox::waits`] and
+    /// [`Mailbox::take`].
     pub fn take(&self, until: Instant, wanted: bool, spare: Vec<Event>) -> Taken {
         let mut state = self.state.lock();
         while !state.mail.waits(wanted) {

@@ -1,4 +1,4 @@
-//! What the transport delivers: handshakes, raft messages, gossip and forwarded calls.
+//! Handles what the transport receives: handshakes, raft messages, gossip and forwarded calls.
 
 use super::{copies::Copies, hub::Hub};
 use crate::{
@@ -17,7 +17,7 @@ use std::sync::{
 use uuid::Uuid;
 
 impl Hub {
-    /// Takes a hello into account: whom to pin, and whom to connect to.
+    /// Applies a hello to the admission state, then persists new pins and dials new addresses.
     fn learn(&self, hello: impl FnOnce(&mut Members, u32) -> Result<bool, Refusal>) -> Result<(), Refusal> {
         let level = self.reader.level();
         let (news, later) = {
@@ -71,7 +71,8 @@ impl Inlet for Hub {
     fn messages(&self, from: NodeId, messages: Vec<Message>) {
         let mut messages = messages;
         if self.disk_stopped.load(Acquire) {
-            // The leader sends them again when there is room. The other messages take no room and prevent elections.
+            // Drop entries; the leader resends them later. Other messages need no disk space, and they
+            // prevent elections.
             let before = messages.len();
             messages.retain(|m| m.get_msg_type() != MessageType::MsgAppend || m.entries.is_empty());
             self.count.disk_full_messages.fetch_add((before - messages.len()) as u64, Relaxed);
@@ -83,14 +84,14 @@ impl Inlet for Hub {
     }
 
     fn gossip(&self, from: NodeId, gossip: Gossip) -> Result<(), Refusal> {
-        // A removed node may never receive the entry that removed it, because a leader sends to members only. So its link
-        // ends, and the next handshake tells it.
+        // A removed node may never receive the entry that removed it, because a leader sends only to members.
+        // Closing its link makes it learn that from the next handshake.
         {
             let members = self.members.lock();
             if members.table().is_removed(from) {
                 return Err(Refusal::Removed(from));
             }
-            // The member table has named another incarnation since its hello was accepted.
+            // The member table has named another incarnation since this node's hello was accepted.
             if members.barred().contains(&from) {
                 return Err(Refusal::Incarnation(from));
             }
@@ -111,7 +112,7 @@ impl Inlet for Hub {
     }
 
     fn unreachable(&self, node: NodeId) {
-        // Nobody waits for it: a raft thread that has ended need not know.
+        // If the raft thread has ended, it does not need this event.
         let _ = self.inbox.push(Event::Unreachable(node));
     }
 

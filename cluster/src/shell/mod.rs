@@ -1,15 +1,15 @@
-//! The threads that do what the core asks, and what they share.
+//! The threads that execute the core's effects, and their shared state.
 //!
-//! - [`raft_thread`] owns the driver and `identity`: drains everything that waits into one turn, does its effects
-//! - [`apply_thread`] owns the state: reads the log up to the watermark, applies slices, answers
-//! - [`hub`] what both and the handle share · [`inbox`] the raft thread's mailbox
-//! - [`peers`] what members say about themselves · [`watchdog`] a disk that does not return
-//! - [`copies`] of the database, for members that lack entries cut from the log
-//! - [`digests`] the view that waits to be digested
-//! - [`fatal`] the end of the process · [`raft_log`] what raft-rs says
+//! - [`raft_thread`]: owns the driver and `identity`, and runs a turn for each batch of input.
+//! - [`apply_thread`]: owns the state, applies the log in slices up to the watermark, and reports outcomes.
+//! - [`hub`]: the state shared by both threads and the handle. [`inbox`]: the raft thread's mailbox.
+//! - [`peers`]: the members' gossip. [`watchdog`]: detects a hung disk.
+//! - [`copies`]: snapshots for members that lack truncated entries.
+//! - [`digests`]: passes state views to the digest thread.
+//! - [`fatal`]: process exit. [`raft_log`]: log output of raft-rs.
 //!
-//! The threads do not wait for each other, with two exceptions: apply waits at a configuration entry until raft uses it,
-//! and raft takes over the state to install a copy (raft and apply never wait).
+//! The threads never wait for each other (rule "raft and apply never wait"), with two exceptions: apply waits
+//! at a configuration entry until raft adopts it, and raft locks the state to install a snapshot.
 
 pub mod apply_signal;
 pub mod apply_thread;

@@ -1,8 +1,9 @@
-//! Whether work comes quickly enough to be worth gathering. A quiet cluster has time to spare, and delays nothing.
+//! Detects whether events arrive fast enough to be worth batching. A quiet cluster has spare capacity and
+//! delays nothing.
 
 use std::time::{Duration, Instant};
 
-/// So many events in a row, each within so long of the one before, are busy.
+/// The load counts as busy after `RUN` consecutive events, each within `GAP` of the previous one.
 const RUN: u32 = 64;
 const GAP: Duration = Duration::from_millis(20);
 
@@ -13,7 +14,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Counts an event, and says whether it is one of a busy time.
+    /// Records an event and returns true if the load is currently busy.
     pub fn is_busy(&mut self, now: Instant) -> bool {
         let close = self.last.replace(now).is_some_and(|last| now.saturating_duration_since(last) <= GAP);
         self.run = if close { self.run.saturating_add(1) } else { 0 };

@@ -1,5 +1,5 @@
-//! What members say about themselves: clocks, progress, hashes. One lock, taken a few times a second per
-//! member, and briefly for each stamp.
+//! The state that members gossip about themselves: clocks, progress and hashes. It is under one lock, taken a
+//! few times a second per member and briefly for each timestamp.
 
 use crate::{
     api::NodeId,
@@ -15,7 +15,7 @@ use std::{
     sync::Arc,
 };
 
-/// Chain points told in one gossip: at full load some 1.3 s of them.
+/// The number of hash chain points in one gossip message. At full load they cover about 1.3 s.
 const POINTS_TOLD: usize = 16;
 
 pub struct Peers {
@@ -24,16 +24,16 @@ pub struct Peers {
     chains: Agreement,
     digests: Agreement,
     newest_digest: BTreeMap<NodeId, Point>,
-    /// What a member said it had applied, and when on our monotonic clock.
+    /// Each member's reported applied index, with the local monotonic time of the report.
     applied: BTreeMap<NodeId, (u64, u64)>,
     quarantined: BTreeSet<NodeId>,
-    /// The members, whose reports count; `None`: everybody's do.
+    /// The members, whose reports count. If `None`, every node counts.
     members: Option<BTreeSet<NodeId>>,
-    /// Each member's alarms, and when it told them, on our monotonic clock.
+    /// Each member's alarms, with the local monotonic time of the report.
     alarms: BTreeMap<NodeId, (u64, Arc<[MemberAlarm]>)>,
 }
 
-/// A finding and what it is about.
+/// A hash mismatch, with the name of the hash series in which it was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disagreement {
     pub what: &'static str,
@@ -55,7 +55,7 @@ impl Peers {
         }
     }
 
-    /// The members changed: whose clocks and hashes decide, and whose reports are forgotten.
+    /// Updates the voters and drops the reports of former members.
     pub fn set_members(&mut self, voters: &BTreeSet<NodeId>, all: &BTreeSet<NodeId>) {
         self.clocks.set_voters(voters.clone());
         self.chains.set_voters(voters.clone());
@@ -66,18 +66,19 @@ impl Peers {
         self.members = Some(all.clone());
     }
 
-    /// Members heard within `within_ms` that are not quarantined.
+    /// Returns the members heard from within `within_ms` that are not quarantined.
     pub fn heard(&self, now_ms: u64, within_ms: u64) -> BTreeSet<NodeId> {
         let fresh = self.fresh(now_ms, within_ms).map(|(node, _)| node);
         fresh.filter(|node| !self.quarantined.contains(node)).collect()
     }
 
-    /// Applied indexes of the members heard within `within_ms`.
+    /// Returns the applied indexes of the members heard from within `within_ms`.
     pub fn positions(&self, now_ms: u64, within_ms: u64) -> Vec<u64> {
         self.fresh(now_ms, within_ms).map(|(_, applied)| applied).collect()
     }
 
-    /// Members heard within `within_ms`, with their applied index. Nodes about to join report too, and do not count.
+    /// Yields the members heard from within `within_ms`, with their applied index. Nodes that are about to
+    /// join also gossip, but are excluded.
     fn fresh(&self, now_ms: u64, within_ms: u64) -> impl Iterator<Item = (NodeId, u64)> + '_ {
         let said = self.applied.iter().map(|(node, (applied, at))| (*node, *applied, *at));
         let members = said.filter(|(node, ..)| self.members.as_ref().is_none_or(|all| all.contains(node)));
@@ -86,7 +87,7 @@ impl Peers {
             .map(|(node, applied, _)| (node, applied))
     }
 
-    /// What a member said; `now_ms` is our monotonic clock at that moment.
+    /// Records a member's gossip, received at the monotonic time `now_ms`, and returns any hash mismatches.
     pub fn hear(&mut self, from: NodeId, gossip: &Gossip, now_ms: u64) -> Vec<Disagreement> {
         self.clocks.hear(from, gossip.clock_ms, now_ms);
         self.applied.insert(from, (gossip.applied, now_ms));

@@ -1,12 +1,12 @@
-//! The lines of raft-rs, which logs through `slog`, among those of the node.
+//! Forwards the `slog` output of raft-rs to the node's `tracing` log.
 
 use slog::{Drain, Level, Logger, Never, OwnedKVList, Record};
 
-/// Target of these lines: what a log filter calls them.
+/// The `tracing` target of raft-rs output, for use in log filters.
 pub const TARGET: &str = "raft";
 
-/// The logger raft-rs is given. Each level has a call site of its own, so that the log filter decides about a line by the
-/// same target that the line shows.
+/// Returns the logger for raft-rs. Each level has its own call site, so that filters match the same target
+/// that the output shows.
 pub fn logger() -> Logger {
     Logger::root(Lines, slog::o!())
 }

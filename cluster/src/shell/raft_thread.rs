@@ -1,5 +1,5 @@
-//! The raft thread: takes everything that waits and plays one turn of [`Turns`] after the other. It alone writes the log and
-//! `identity`. What a turn does, and in which order, stands in `core::turn`.
+//! The raft thread. It repeatedly takes all queued input and runs a turn of [`Turns`]. It is the only writer
+//! of the log and of `identity`. `core::turn` defines the steps of a turn.
 
 use super::{
     copies::Copies,
@@ -43,23 +43,23 @@ pub struct RaftThread {
     pub unreadable: Unreadable,
 }
 
-/// What turns are done with: the stores, and whom the raft thread tells.
+/// The production `Shell` of the raft thread: its stores, the shared hub and the transport.
 pub struct Hands {
     pub hub: Arc<Hub>,
     pub log: LogStore,
     pub identity: Identity,
-    /// The apply thread's; taken over while a copy is installed.
+    /// The apply thread's state, locked here only to install a snapshot.
     pub state: Arc<Mutex<StateStore>>,
     pub transport: Arc<dyn Transport>,
 }
 
 impl RaftThread {
-    /// Runs until stopped. An error is final.
+    /// Runs until stopped. Any error is fatal.
     pub fn run(mut self) {
         match catch_unwind(AssertUnwindSafe(|| self.turns())) {
             Ok(Ok(())) => {}
             Ok(Err(error)) => self.end(&error),
-            // The driver is not touched any more: raft-rs was left in the middle of something.
+            // Do not use the driver again, because the panic left raft-rs in an unknown state.
             Err(panic) => match self.unreadable.get() {
                 Some(error) => self.end(error),
                 None => resume_unwind(panic),
@@ -91,7 +91,8 @@ impl RaftThread {
             let now = system::monotonic();
             let ticks = now >= next_tick;
             if ticks {
-                // Ticks missed in a long append are not made up, or a slow disk would look like a dead leader.
+                // Skip the ticks missed during a long append. Otherwise a slow local disk would look like a
+                // dead leader.
                 next_tick = now + tick;
             }
             hub.count.turns.fetch_add(1, Relaxed);
@@ -108,7 +109,7 @@ impl RaftThread {
 }
 
 impl Hands {
-    /// Does something whose time the watchdog limits.
+    /// Runs a disk operation under the watchdog.
     fn timed<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
         self.hub.disk_busy_since_ms.store(self.hub.now_ms(), Release);
         let out = work(self);
@@ -150,7 +151,8 @@ impl Shell for Hands {
         self.timed(|this| work(&mut this.identity, &this.log))
     }
 
-    /// The one place where entries, term and vote reach the disk.
+    /// Performs an append and records its duration. This is the regular write path for entries, term and
+    /// vote.
     fn append(&mut self, persist: Persist) -> Result<bool, StorageError> {
         let began = system::monotonic();
         let entries = persist.entries.len() as u64;
@@ -179,7 +181,7 @@ impl Shell for Hands {
         let installed = self.timed(|this| {
             steps::install(candidate, &mut this.identity, &this.log, &mut state.lock(), persist)
         });
-        // Its sender may have left.
+        // The sender may have disconnected.
         let _ = tell.send(installed.as_ref().map(|_| ()).map_err(ToString::to_string));
         let table = installed?;
         let hub = &self.hub;
@@ -224,7 +226,7 @@ impl Shell for Hands {
         }
     }
 
-    /// What the status shows, and who need not get entries at once.
+    /// Publishes the raft status, and tells the transport which voters do not need entries urgently.
     fn publish(&mut self, driver: &Driver) {
         self.transport.set_spare(&driver.spare());
         if !matches!(*self.hub.phase.borrow(), NodePhase::Quarantined { .. }) {

@@ -1,5 +1,5 @@
-//! A disk that does not return silences the heartbeats by itself. This thread answers those who wait, and ends the process,
-//! because the raft thread, which hangs in the disk, cannot.
+//! The disk watchdog. A hung disk blocks the raft thread, which stops its heartbeats but also prevents it
+//! from reacting. This thread then fails all waiters and ends the process.
 
 use super::{fatal::EXIT_IO, hub::Hub};
 use crate::api::Unknown;
@@ -9,7 +9,7 @@ use std::{
 };
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// A longer pause between two looks means that the whole process stood still.
+/// A longer gap between two checks means that the whole process was suspended.
 const STOOD_STILL_MS: u64 = 2_000;
 
 pub fn run(hub: &Arc<Hub>) {
@@ -18,7 +18,7 @@ pub fn run(hub: &Arc<Hub>) {
     while !hub.stopped.load(Acquire) {
         std::thread::sleep(LOOK_EVERY);
         let now = hub.now_ms();
-        // The whole process stood still (SIGSTOP, a paused machine): the disk's time to answer begins anew.
+        // The whole process was suspended (SIGSTOP, a paused VM), so restart the disk's timeout.
         if now.saturating_sub(looked) > STOOD_STILL_MS {
             awake_since = now;
         }

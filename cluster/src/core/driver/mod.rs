@@ -1,14 +1,16 @@
-//! raft-rs behind `on(events, now) → effects`: what to persist, send, apply and answer, and in which order. The
-//! raft thread and the simulator do what it says; nothing else calls raft-rs.
+//! The driver wraps raft-rs as `on(events, now) → effects`. It decides what to persist, send, apply and
+//! report, and in which order. The raft thread and the simulator execute the effects; no other code calls
+//! raft-rs.
 //!
-//! Invariants
-//! - Between `ready` and `advance_append` raft is not touched: input waits in `queue` until `Persisted`.
-//! - A leader's messages leave before its own append is synced (raft thesis, 10.2.1). All others leave after it, because
-//!   they promise what must survive a crash: those of other roles, and all of a turn in which term or vote changed or a
-//!   change of members was committed.
-//! - The watermark, up to which apply may go, is the last of raft's `committed_entries`, never the hard state's commit.
-//! - At most one append is under way.
-//! - The election timeout is a function of (seed, node, term), set after every call of raft.
+//! Invariants:
+//! - Raft is not called between `ready` and `advance_append`. Input waits in `queue` until `Persisted`.
+//! - A leader sends its messages before its own append is synced (Raft thesis, 10.2.1). Other messages wait
+//!   for the sync, because they promise something that must survive a crash. These are the messages of other
+//!   roles, and all messages of a turn that changed term or vote or committed a membership change.
+//! - The watermark, up to which apply may run, is the last of raft's `committed_entries`, never the hard
+//!   state's commit index.
+//! - At most one append is in flight.
+//! - The election timeout is a function of (seed, node, term), and is set again after every call into raft.
 
 mod ready;
 mod recover;
@@ -41,26 +43,27 @@ use raft::{
 };
 use std::{collections::VecDeque, sync::Arc};
 
-/// Bytes of committed entries handed out in one turn; the rest follows in the next one. They come without their data.
+/// The maximum bytes of committed entries that raft returns in one turn. The entries are read without their
+/// data.
 const COMMITTED_BYTES_PER_TURN: u64 = 4 << 20;
 
-/// What a driver starts from.
+/// The recovered state from which a [`Driver`] is created.
 pub struct Start {
     pub id: NodeId,
-    /// The members, as applied; before the founding commit, as given to `okno init`.
+    /// The applied member table or, before the founding commit, the list given to `okno init`.
     pub table: MemberTable,
     pub log: LogStore,
-    /// The larger of what `identity` and the database say; see [`recover()`].
+    /// The newer of the hard states in `identity` and in the database; see [`recover()`].
     pub hard_state: HardState,
     pub conf_state: ConfState,
     pub applied: u64,
-    /// The founding commit is applied.
+    /// True if the founding commit is applied.
     pub founded: bool,
-    /// All incarnations are pinned in `identity`.
+    /// True if all incarnations are pinned in `identity`.
     pub pinned: bool,
-    /// The synced mark in `identity`.
+    /// The (term, index) of the last synced entry, as recorded in `identity`.
     pub synced: (u64, u64),
-    /// Never the same twice for one node: part of every read's context.
+    /// A value unique to this start of the node. It is part of every ReadIndex context.
     pub boot: u64,
     /// Set when raft could not read the log, just before it panics.
     pub unreadable: Unreadable,
@@ -73,7 +76,8 @@ pub struct Timing {
     pub election_ticks: (usize, usize),
     pub transfer_park_ms: u64,
     pub read_round_ms: u64,
-    /// Entries a voter may lack and still count towards the quorum after a change; a learner that lacks no more is promoted.
+    /// The number of entries that a voter may lag and still count towards the quorum after a change. A
+    /// learner within this lag is promoted.
     pub caught_up: u64,
     pub seed: u64,
 }
@@ -93,16 +97,16 @@ impl From<&ClusterSettings> for Timing {
     }
 }
 
-/// An append under way.
+/// An append in flight.
 struct Waiting {
-    /// `None`: only the commit index is written, raft waits for nothing.
+    /// Raft's `Ready` for this append, or `None` if only the commit index is being written.
     ready: Option<Ready>,
     sequence: u64,
-    /// Messages that may leave only once it is synced.
+    /// The messages to send once the append is synced.
     after: Vec<Message>,
-    /// (term, index) of its last entry.
+    /// The (term, index) of the last entry appended.
     last: Option<(u64, u64)>,
-    /// Index of the copy that is installed before.
+    /// The index of the snapshot that is installed before the entries, if any.
     installs: Option<u64>,
 }
 
@@ -113,11 +117,11 @@ pub struct Driver {
     pub(super) table: Arc<MemberTable>,
     pub(super) known: Known,
     pub(super) changing: Option<Changing>,
-    /// (index, term) of the last configuration entry that took effect here.
+    /// The (index, term) of the last configuration entry that took effect on this node.
     pub(super) configured: (u64, u64),
     /// This node's own removal, held back until others know that it is committed.
     pub(super) leaving: Option<Reaching>,
-    /// The highest commit index that a leader has sent since this process began.
+    /// The highest commit index received from a leader since this process started.
     pub(super) told_commit: u64,
     pub(super) copying: Copying,
     log: LogStore,
@@ -127,14 +131,15 @@ pub struct Driver {
     founded: bool,
     closed: bool,
     pub(super) intake_stopped: bool,
-    /// (term, its election timeout in ticks), so that it is not drawn again after every call of raft.
+    /// The current term and its election timeout in ticks, cached to avoid drawing it after every call into
+    /// raft.
     election: (u64, usize),
     waiting: Option<Waiting>,
     queue: VecDeque<Event>,
     sequence: u64,
     /// Raft's hard state as it is on disk, or about to be.
     saved: HardState,
-    /// (term, index) of the last entry synced, and what `identity` says of it.
+    /// The (term, index) of the last synced entry. The next field is the value recorded in `identity`.
     synced: (u64, u64),
     synced_noted: (u64, u64),
     synced_noted_at_ms: u64,
@@ -142,11 +147,11 @@ pub struct Driver {
     watermark: u64,
     /// The term this node leads in, and the index of that term's first entry.
     pub(super) leading: Option<(u64, u64)>,
-    /// When it began to lead last.
+    /// The time at which this node last became leader.
     pub(super) led_since_ms: u64,
-    /// Term in which the founding commit was asked for.
+    /// The term in which the founding commit was last requested.
     found_asked: u64,
-    /// Raft dropped the founding commit that was handed in: the next tick asks again.
+    /// True if raft dropped the proposed founding commit, so that the next tick requests it again.
     found_dropped: bool,
     role: RoleState,
     pub(super) proposals: Proposals,
@@ -154,7 +159,8 @@ pub struct Driver {
     pub(super) transfer: Option<Transfer>,
 }
 
-/// The synced mark in `identity` may be this late, so that not every append writes `identity` too.
+/// The maximum delay before the synced watermark is recorded in `identity`. It avoids writing that file on
+/// every append.
 pub const SYNCED_EVERY_MS: u64 = 100;
 
 impl Driver {
@@ -172,11 +178,11 @@ impl Driver {
             check_quorum: true,
             pre_vote: true,
             read_only_option: ReadOnlyOption::Safe,
-            // Uncommitted data are bounded at intake, where each proposal reserves the slot of its outcome. Raft's own
-            // count would need the data of committed entries, which it does not get.
+            // Uncommitted data is bounded at admission, where each proposal reserves a slot. Raft's own
+            // accounting would need the data of committed entries, which it does not get.
             max_uncommitted_size: raft::NO_LIMIT,
             max_committed_size_per_ready: COMMITTED_BYTES_PER_TURN,
-            // Merging would grow one message without bound for a follower that lags.
+            // Batching would grow a single message without limit for a lagging follower.
             batch_append: false,
             ..Config::default()
         };
@@ -213,7 +219,7 @@ impl Driver {
             waiting: None,
             queue: VecDeque::new(),
             sequence: 0,
-            // The commit index may have come from apply's batch, which is not synced.
+            // Treat the commit index as unsaved: it may have come from an apply batch, which is not synced.
             saved: HardState { commit: 0, ..start.hard_state },
             synced: (last_term, last_index),
             synced_noted: start.synced,
@@ -232,7 +238,7 @@ impl Driver {
         Ok(driver)
     }
 
-    /// One turn: takes in everything that happened and says what must be done. `now_ms` is monotonic.
+    /// Runs one turn: processes the events and returns the effects to execute. `now_ms` is monotonic.
     pub fn on(&mut self, events: impl IntoIterator<Item = Event>, now_ms: u64) -> Effects {
         self.now_ms = self.now_ms.max(now_ms);
         let mut fx = Effects::default();
@@ -303,14 +309,14 @@ impl Driver {
             Event::Found { term, data } => {
                 let wanted = self.leading.is_some_and(|(t, _)| t == term) && !self.founded;
                 if wanted && self.append(vec![Entry { data: data.into(), ..Entry::default() }]).is_err() {
-                    // Dropped by raft, as during a transfer: ask again, but not in this turn.
+                    // Raft dropped it, for example during a transfer. Retry on the next tick.
                     self.found_dropped = true;
                 }
             }
             Event::Own { term, data } => {
                 let leads = self.leading.is_some_and(|(t, _)| t == term) && self.founded;
                 if leads && !self.intake_stopped && !self.backlogged() {
-                    // Dropped by raft, as during a transfer: whoever wants it asks again.
+                    // Raft may drop it, for example during a transfer. Its source retries.
                     let _ = self.append(vec![Entry { data: data.into(), ..Entry::default() }]);
                 }
             }
@@ -361,7 +367,8 @@ impl Driver {
         match check::check(from, &message, facts) {
             Verdict::Step => {
                 let (term, told) = (message.term, says_commit(&message).then_some(message.commit));
-                // Errors of `step` are dropped proposals and answers of unknown nodes: nothing to do about either.
+                // `step` fails only for dropped proposals and responses from unknown nodes. Both can be
+                // ignored.
                 let _ = self.node.step(message);
                 if term == self.node.raft.term {
                     self.told_commit = self.told_commit.max(told.unwrap_or(0));
@@ -379,8 +386,8 @@ impl Driver {
         self.close(fx);
     }
 
-    /// Are messages of this node accepted? Yes from members and from nodes that shook hands, because the newest members
-    /// may not be in the table here yet; no from removed and barred nodes.
+    /// Returns true if messages from this node are accepted. Members are, and so are nodes that completed a
+    /// handshake, since new members may not be in the local table yet. Removed and barred nodes are not.
     pub(super) fn admits(&self, from: NodeId) -> bool {
         let known = self.table.get(from).is_some() || self.known.admitted.contains(&from);
         known && !self.table.is_removed(from) && !self.known.barred.contains(&from)
@@ -390,12 +397,13 @@ impl Driver {
         self.founded
     }
 
-    /// Apply is so far behind that a leader admits nothing and a follower takes no entries: raft does not wait for apply.
+    /// Returns true if apply lags so far that a leader must admit no proposals and a follower no entries.
+    /// This is the only backpressure, because raft never waits for apply.
     pub(super) fn backlogged(&self) -> bool {
         self.watermark - self.applied > BACKLOG_MAX
     }
 
-    /// Appends entries of a leader in one proposal; returns the index of the first.
+    /// Proposes entries to raft as one batch and returns the index of the first.
     pub(super) fn append(&mut self, entries: Vec<Entry>) -> Result<u64, raft::Error> {
         let mut m = Message { from: self.id, entries, ..Message::default() };
         m.set_msg_type(MessageType::MsgPropose);
@@ -403,7 +411,7 @@ impl Driver {
         self.node.raft.step(m)?;
         Ok(first)
     }
-    /// Quarantine or stop: everything that waits is answered, and nothing is taken in any more.
+    /// Closes the driver on quarantine or shutdown. All pending requests fail, and so do later ones.
     fn close(&mut self, fx: &mut Effects) {
         if self.closed {
             return;
@@ -438,7 +446,7 @@ impl Driver {
         }
     }
 
-    // For the status and the tests.
+    // Accessors for status reports and tests.
 
     pub fn role(&self) -> RoleState {
         self.role
@@ -458,11 +466,11 @@ impl Driver {
     pub fn last_index(&self) -> u64 {
         self.node.raft.raft_log.last_index()
     }
-    /// An append is under way: input waits.
+    /// Returns true while an append is in flight, during which input is queued.
     pub fn is_waiting(&self) -> bool {
         self.waiting.is_some()
     }
-    /// A change of members stands in the log and is not applied.
+    /// Returns true if a membership change is in the log but not yet applied.
     pub fn is_changing(&self) -> bool {
         self.changing.is_some() || self.node.raft.has_pending_conf()
     }
@@ -475,7 +483,7 @@ impl Driver {
     pub(super) fn read_round_ms(&self) -> u64 {
         self.timing.read_round_ms
     }
-    /// Index every member is known to hold; empty unless this node leads.
+    /// Returns each member's match index, or an empty list if this node does not lead.
     pub fn matches(&self) -> Vec<(NodeId, u64)> {
         if self.leading.is_none() {
             return Vec::new();
@@ -484,8 +492,8 @@ impl Driver {
         let members = self.table.current.iter().map(|m| m.node_id);
         members.filter_map(|id| progress.get(id).map(|p| (id, p.matched))).collect()
     }
-    /// The voters that a quorum can do without just now: those that hold least. One that is needed and falls behind is overtaken by
-    /// a spare one, and they change places. Empty unless this node leads.
+    /// Returns the voters that the quorum does not currently need: those with the shortest logs. If a needed
+    /// voter falls behind a spare one, they swap roles. The list is empty if this node does not lead.
     pub fn spare(&self) -> Vec<NodeId> {
         let mut others = self.matches();
         others.retain(|(id, _)| *id != self.id && self.table.voters().any(|voter| voter == *id));
@@ -494,7 +502,8 @@ impl Driver {
     }
 }
 
-/// Only a leader sends these, and it has first put on disk which changes of members are committed.
+/// Returns true if the message carries a leader's commit index. The leader has persisted committed membership
+/// changes before sending it.
 fn says_commit(message: &Message) -> bool {
     matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgHeartbeat)
 }

@@ -1,4 +1,5 @@
-//! The output half of the driver: what raft's `Ready` asks for, in which order, and what has changed by it.
+//! The driver's output half. It turns raft's `Ready` into ordered effects and tracks the resulting role
+//! changes.
 
 use super::{Driver, Waiting};
 use crate::{
@@ -41,7 +42,7 @@ impl Driver {
                 Some(Install { copy, index, vote: (raft.term, raft.vote) })
             }
             (None, None) => None,
-            // Raft dropped a snapshot that it had taken.
+            // Raft dropped a snapshot that it had accepted.
             (None, Some(copy)) => {
                 fx.discard.push(copy);
                 None
@@ -49,7 +50,7 @@ impl Driver {
             (Some(_), None) => unreachable!("a snapshot is stepped with its copy, and by nobody else"),
         };
         if entries.is_empty() && !voted && install.is_none() && !members_change {
-            // At most the commit index moved, and apply's batch carries that: nothing to write here.
+            // At most the commit index changed. Apply's batch stores that, so there is nothing to write.
             fx.messages.append(&mut messages);
             fx.messages.append(&mut after);
             self.advance(ready, fx);
@@ -65,7 +66,7 @@ impl Driver {
             fx.messages.append(&mut messages);
         }
         let last = entries.last().map(|e| (e.term, e.index)).or(snapshot);
-        // Installing writes its own mark, and leaves no tail to be cut.
+        // Installing a snapshot writes its own watermark and leaves no tail to truncate.
         let lower = entries.first().filter(|_| install.is_none()).and_then(|e| self.lowered(e.index));
         if let Some(mark) = lower {
             self.synced_noted = mark;
@@ -79,20 +80,22 @@ impl Driver {
         fx.persist = Some(Persist { sequence, install, lower, hard_state, voted, entries });
     }
 
-    /// Raft's hard state, if the log does not have it so; from here on it counts as saved.
+    /// Returns raft's hard state if it differs from the saved one, and from then on treats it as saved.
     fn unsaved(&mut self) -> Option<HardState> {
         let raft = self.node.raft.hard_state();
         let now = HardState { term: raft.term, vote: raft.vote, commit: raft.commit };
         (std::mem::replace(&mut self.saved, now) != now).then_some(now)
     }
 
-    /// The mark `identity` must carry before a tail beginning at `first` is cut; `None` if it need not change.
+    /// Returns the synced watermark that `identity` must hold before the tail from `first` on is truncated,
+    /// or `None` if it need not change.
     fn lowered(&self, first: u64) -> Option<(u64, u64)> {
         if first > self.log.last_index() {
             return None;
         }
         let before = first.saturating_sub(1);
-        // An unreadable term counts as nothing synced: no log is refused by that mark, and the append will meet the error.
+        // Treat an unreadable term as 0. Such a watermark rejects no log, and the append will hit the error
+        // anyway.
         let term = self.log.term(before).ok().flatten().unwrap_or(0);
         let mark = (term, before);
         (mark < self.synced_noted).then_some(mark)
@@ -116,7 +119,8 @@ impl Driver {
             }
             return self.after_raft(fx);
         };
-        // Log and state are the copy's now: its index is applied, and apply skips what was committed before it.
+        // The snapshot has replaced log and state. Its index counts as applied, so apply skips the earlier
+        // entries.
         self.synced_noted = self.synced;
         self.watermark = self.watermark.max(index);
         fx.watermark = Some(self.watermark);
@@ -161,8 +165,8 @@ impl Driver {
         }
     }
 
-    /// After every call that may move raft: the timeout it draws for itself is replaced, and the end of a
-    /// leadership is noticed before anything else happens.
+    /// Must follow every call that can change raft's state. It overrides raft's own random election timeout,
+    /// and detects a leadership change before anything else is processed.
     pub(in crate::core) fn after_raft(&mut self, fx: &mut Effects) {
         if self.closed {
             return;
@@ -198,7 +202,7 @@ impl Driver {
             fx.role = Some(role);
         }
         self.observe_transfer(fx);
-        // Only once everything of earlier terms has applied: the founding commit may be among it.
+        // Wait until all entries of earlier terms are applied, because the founding commit may be among them.
         if let Some((term, first)) = self.leading
             && !self.founded
             && self.applied >= first
@@ -223,7 +227,7 @@ impl Driver {
         RoleState { term: raft.term, role }
     }
 
-    /// The leader this node knows, itself included.
+    /// Returns the known leader, which may be this node.
     pub fn leader(&self) -> Option<NodeId> {
         Some(self.node.raft.leader_id).filter(|id| *id != 0)
     }
@@ -243,14 +247,15 @@ impl Driver {
     }
 }
 
-/// That a change of members is committed must be on disk before anybody is told. A removed node closes itself when it is
-/// told, and after a crash this node might need that node's vote to find out again.
+/// Returns true for a configuration entry. Its commitment must be persisted before any peer learns of it: a
+/// removed node closes itself on that news, and after a crash this node might need its vote to learn it
+/// again.
 fn changes_members(committed: &Entry) -> bool {
     committed.get_entry_type() != EntryType::EntryNormal
 }
 
-/// Ticks until an election, from `[min, max)`: the same for the same (seed, node, term), different between nodes
-/// with high probability, drawn anew with every term.
+/// Returns the election timeout in ticks, in `[min, max)`. It is a deterministic function of (seed, node,
+/// term), and differs between nodes with high probability.
 pub fn election_timeout(seed: u64, node: NodeId, term: u64, (min, max): (usize, usize)) -> usize {
     let mut key = [0u8; 32];
     key[..8].copy_from_slice(&seed.to_le_bytes());
@@ -259,8 +264,8 @@ pub fn election_timeout(seed: u64, node: NodeId, term: u64, (min, max): (usize, 
     rand_chacha::ChaCha8Rng::from_seed(key).gen_range(min..max)
 }
 
-/// Takes out messages that a later one to the same node supersedes: empty appends (only the commit index) and
-/// confirmations. Raft tolerates lost messages, and two thirds of a busy leader's are of these kinds.
+/// Removes empty appends (commit index updates) and acknowledgements that a later message to the same node
+/// supersedes. Raft tolerates lost messages, and these kinds make up two thirds of a busy leader's traffic.
 pub(super) fn drop_superseded(messages: &mut Vec<Message>) {
     if messages.len() < 2 {
         return;
@@ -283,10 +288,10 @@ pub(super) fn drop_superseded(messages: &mut Vec<Message>) {
         }),
         _ => false,
     };
-    // From the end, so that each message is compared with the later ones that are kept.
+    // Go backwards, so that each message is compared with the later ones that were retained.
     let mut kept: Vec<Message> = Vec::with_capacity(messages.len());
     while let Some(m) = messages.pop() {
-        // The next few are enough: a superseding message follows closely.
+        // Check only the next few, because a superseding message follows closely.
         if !superseded(&m, &kept[kept.len().saturating_sub(8)..]) {
             kept.push(m);
         }

@@ -1,11 +1,12 @@
-//! What a node starts from: term and vote, joined from `identity` and the database, and a log checked for lost entries.
+//! Recovers raft's hard state at startup and checks that the log has lost no synced entries.
 
 use okno_storage::{
     error::StorageError,
     log::{HardState, LogStore},
 };
 
-/// Joins what `identity` and the database say about term and vote, and checks the log against the synced mark.
+/// Merges the term and vote from `identity` and the database, and checks the log against the synced
+/// watermark.
 pub fn recover(
     identity: (u64, u64),
     database: HardState,
