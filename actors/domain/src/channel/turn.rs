@@ -1,5 +1,5 @@
-//! One decision of a channel at work. Its changes lie over the state, so that each verdict of a call sees those
-//! before it, and messages are handed out after all of them. Nothing of the state is copied.
+//! Builds one decision of a channel. Pending changes are overlaid on the state without copying it, so each
+//! verdict of a call sees the earlier ones, and dispatching sees all of them.
 
 use super::{
     Account, Channel, Ended, Event, Inbox, MessageState, Move, Outgoing, RECEIVED_MAX, Reply, Settings,
@@ -17,17 +17,19 @@ use std::{
     sync::Arc,
 };
 
-/// The one timer of a channel.
+/// The name of a channel's only timer.
 pub(super) const ALARM: &str = "alarm";
-/// What a commit may hold of what one decision makes; the rest of its 256 KiB is for the frame, root and rows.
+/// The byte budget for one decision's output in a commit. The rest of the 256 KiB is for framing, the root
+/// and rows.
 const ROOM_BYTES: usize = 224 * 1024;
-/// What a message, an end or a result takes beside its texts.
+/// The estimated size of a message, ending or result in a commit, excluding its texts.
 pub(super) const FRAME_BYTES: usize = 400;
-/// What a reference to a body takes.
+/// The estimated size of a body reference in a commit.
 const REF_BYTES: usize = 160;
-/// What a file takes: a message to it, and its id wherever that stands.
+/// The estimated size per file in a commit: one message to the file, plus every occurrence of its id.
 pub(super) const FILE_BYTES: usize = 500;
-/// What an end may take: the answer names bodies, and its one-line reason stands in the event and in the message.
+/// An upper bound on the size of ending a message. The answer refers to bodies, and its one-line reason
+/// appears in both the event and the answer.
 const END_BYTES: usize = 2 * FRAME_BYTES + (OTHERS_MAX + RECEIVED_MAX) * REF_BYTES + 2 * 4 * LINE_MAX;
 
 pub(super) struct Turn<'a> {
@@ -39,21 +41,21 @@ pub(super) struct Turn<'a> {
     pub sends: Vec<Send>,
     pub account: Account,
     pub recent: Recent,
-    /// Messages as they are now; `None`: gone.
+    /// The new states of the messages changed so far. `None` means removed.
     changed: BTreeMap<u64, Option<Arc<Outgoing>>>,
-    /// Messages out.
+    /// The number of messages in flight.
     out: usize,
     last_sequence: u64,
     last_token: u64,
     last_body: u64,
     last_letter: u64,
-    /// The first moment at which something that was changed expires or is forgotten.
+    /// The earliest time at which a changed message expires or a changed inbound message is removed.
     soonest: Option<i64>,
     chances: u32,
     room: usize,
 }
 
-/// What a hand-out came to.
+/// The result of dispatching: the messages, and when to try again.
 #[derive(Default)]
 pub(super) struct Handed {
     pub messages: Vec<Arc<Outgoing>>,
@@ -61,7 +63,7 @@ pub(super) struct Handed {
 }
 
 impl<'a> Turn<'a> {
-    /// Refused while the channel was never configured.
+    /// Starts a decision. Refuses if the channel was never configured.
     pub fn begin(channel: &'a Channel, context: &'a Context<'a>) -> Result<Self, Refusal> {
         let settings = channel.settings.as_deref();
         let settings = settings.ok_or_else(|| refuse(CHANNEL_UNKNOWN).with("channel", channel.id.clone()))?;
@@ -87,7 +89,7 @@ impl<'a> Turn<'a> {
         })
     }
 
-    /// The message as it is now.
+    /// Returns a message, including this decision's changes.
     pub fn get(&self, sequence: u64) -> Option<&Arc<Outgoing>> {
         match self.changed.get(&sequence) {
             Some(changed) => changed.as_ref(),
@@ -110,15 +112,16 @@ impl<'a> Turn<'a> {
         self.last_letter
     }
 
-    /// Gives a body its number; the runtime writes it (`Entity::kept`).
+    /// Assigns a number to a body, which the runtime then writes (`Entity::kept`).
     pub fn keep(&mut self, content: &Content) -> BodyRef {
         self.last_body += 1;
         self.spend(content.0.len());
         BodyRef::of(&self.channel.this(), self.last_body, content)
     }
 
-    /// The bodies that a message has received, with this one of a failed attempt: kept like an answer (R-I2), equal
-    /// bytes once. When all places are taken it replaces the last; hash and length of that one stay in the journal.
+    /// Returns the message's received bodies plus this response to a failed attempt, which is retained like
+    /// an answer (R-I2). Identical bytes are stored once. If the list is full, the new body replaces the
+    /// last, whose hash and length remain in the journal.
     pub fn receive(&mut self, message: &Outgoing, content: &Content) -> Vec<BodyRef> {
         let mut received = message.received.clone();
         if received.iter().any(|have| have.prove(&content.0).is_ok()) {
@@ -133,35 +136,35 @@ impl<'a> Turn<'a> {
         received
     }
 
-    /// The channel names these files from now on. No office reads them for that.
+    /// Holds these files on behalf of the channel. This grants no office read access.
     pub fn hold(&mut self, files: &[FileId]) {
         self.spend(files.len() * FILE_BYTES);
         self.sends.extend(files.iter().map(|id| file::held(*id, "")));
     }
 
-    /// It names them no longer. A case that is told of them has a week to hold them.
+    /// Releases these files. A case that is given them has at least a week to hold them itself.
     pub fn release(&mut self, files: &[FileId]) {
         self.spend(files.len() * FILE_BYTES);
         self.sends.extend(files.iter().map(|id| file::released(*id)));
     }
 
-    /// A random number, the same on a retry.
+    /// Returns a pseudo-random number that is the same on a retry.
     pub fn chance(&mut self) -> u64 {
         self.chances += 1;
         self.context.chance(self.chances)
     }
 
-    /// Is there room for so many bytes more in the commit?
+    /// Refuses unless the commit has room for `bytes` more.
     pub fn expect_room(&self, bytes: usize) -> Result<(), Refusal> {
         if bytes <= self.room { Ok(()) } else { Err(refuse(CALL_FULL)) }
     }
 
-    /// Is there room to move the message, or to end it, with one line that tells why?
+    /// Returns true if the commit has room to change or end the message, with a one-line reason.
     pub fn has_room_for(&self, message: &Outgoing) -> bool {
         self.expect_room(weight(message) + END_BYTES).is_ok()
     }
 
-    /// So much of the commit is taken.
+    /// Deducts `bytes` from the commit's budget.
     pub fn spend(&mut self, bytes: usize) {
         self.room = self.room.saturating_sub(bytes);
     }
@@ -174,9 +177,10 @@ impl<'a> Turn<'a> {
         message
     }
 
-    /// A dead letter gets a new place. False: there is no room for it in this commit.
+    /// Requeues a dead letter under a new sequence. Returns false if this commit has no room for it.
     pub fn redrive(&mut self, message: Outgoing) -> bool {
-        // It stands in the event and in the part: only what moves shares its bytes.
+        // The message is stored in both the event and the part. Only `Moved` events share their bytes with
+        // the part.
         let bytes = 2 * weight(&message);
         if self.expect_room(bytes).is_err() {
             return false;
@@ -210,7 +214,7 @@ impl<'a> Turn<'a> {
         self.soonest = [self.soonest, at_ms].into_iter().flatten().min();
     }
 
-    /// The message leaves, and whoever asked is answered.
+    /// Removes the message from the backlog and answers its requester.
     pub fn end(
         &mut self,
         message: &Outgoing,
@@ -222,7 +226,7 @@ impl<'a> Turn<'a> {
         self.end_with(message, outcome, summary, (body, &[]), connector);
     }
 
-    /// The same with files that the answer's body names.
+    /// Ends a message like [`Self::end`], and passes on the files that the answer's body refers to.
     pub fn end_with(
         &mut self,
         message: &Outgoing,
@@ -267,7 +271,8 @@ impl<'a> Turn<'a> {
         })));
     }
 
-    /// A message that was withdrawn or has expired ends instead of going back.
+    /// Ends the message if it was withdrawn or has expired, so that it is not requeued. Returns true if it
+    /// ended.
     pub fn ends_instead(&mut self, message: &Outgoing) -> bool {
         let outcome = if message.withdrawn {
             Outcome::Withdrawn
@@ -280,8 +285,9 @@ impl<'a> Turn<'a> {
         true
     }
 
-    /// An attempt failed: the message is tried again later, or becomes a dead letter. `outside`: the failure is the
-    /// other side's, so the breaker counts it; not for withdrawn messages, which prove nothing.
+    /// Records a failed attempt, after which the message is retried later or becomes a dead letter. If
+    /// `outside` is set, the external system is at fault and the circuit breaker counts the failure, unless
+    /// the message was withdrawn.
     pub fn fail(&mut self, message: &Outgoing, reason: &str, not_before_ms: i64, outside: bool) {
         if outside && !message.withdrawn {
             self.account.failed(self.settings.breaker.as_ref(), self.now_ms);
@@ -291,7 +297,7 @@ impl<'a> Turn<'a> {
         if self.ends_instead(&failed) {
             return;
         }
-        // An officer who is asked why no word came finds it in the case.
+        // Report the failure to the case, so that an officer can see why a notice did not arrive.
         if message.source.kind == Kind::Case && crate::notice::number_of(&message.id).is_some() {
             self.spend(FRAME_BYTES + failed.failure.len());
             let told = Message::ChannelProgress { id: message.id.clone(), text: failed.failure.clone() };
@@ -309,7 +315,7 @@ impl<'a> Turn<'a> {
     }
 
     pub fn put_letter(&mut self, letter: Inbox) -> Arc<Inbox> {
-        // In the event, in the part, and in the message to the case.
+        // The data is stored three times: in the event, the part and the message to the case.
         let texts = letter.subject.len() + letter.outside_id.len() + letter.about.len() + letter.kind.len();
         self.spend(3 * (FRAME_BYTES + REF_BYTES + texts));
         self.due(self.channel.index.letter_due(&letter));
@@ -318,7 +324,8 @@ impl<'a> Turn<'a> {
         letter
     }
 
-    /// Hands out what is next, as far as order, pace, breaker and slots let it. A connector's process is its workstation.
+    /// Dispatches the next messages to a connector, as far as ordering, rate limit, circuit breaker and free
+    /// slots allow. The origin's workstation identifies the connector's process.
     pub fn hand_out(&mut self, take: Take, to: &Origin) -> Handed {
         let mut handed = Handed::default();
         if take.messages == 0 || self.channel.root.mode == super::Mode::Paused {
@@ -341,13 +348,13 @@ impl<'a> Turn<'a> {
                 again.push(self.now_ms);
                 break;
             }
-            // The alarm that ends what is late may be on its way.
+            // The timer that ends expired messages may not have fired yet.
             if self.ends_instead(&message) {
                 again.push(self.now_ms);
                 continue;
             }
             bytes += u64::from(message.body.bytes);
-            // Once in the event and once in the reply.
+            // The message is stored twice: in the event and in the reply.
             if (!handed.messages.is_empty() && bytes > u64::from(take.bytes))
                 || 2 * weight(&message) > self.room
             {
@@ -383,7 +390,7 @@ impl<'a> Turn<'a> {
         handed
     }
 
-    /// The next messages that may leave, in the order of their sequence.
+    /// Returns the sequences of the next messages that may be dispatched.
     fn candidates(&self, limit: usize) -> BTreeSet<u64> {
         let index = &self.channel.index;
         let untouched = |sequence: &u64| !self.changed.contains_key(sequence);
@@ -391,7 +398,7 @@ impl<'a> Turn<'a> {
             index.ready.iter().filter(|at| untouched(at)).take(limit).copied().collect();
         let due = index.delayed.range(..=(self.now_ms, u64::MAX)).map(|(_, sequence)| sequence);
         found.extend(due.filter(|at| untouched(at)).take(limit));
-        // The index does not know this decision's changes: what is first in their lanes now?
+        // The index does not reflect this decision's changes, so find the current head of each changed lane.
         for (sequence, message) in &self.changed {
             let lane = self.channel.messages.get(sequence).and_then(|old| index.lane(old));
             let head = match lane.and_then(|lane| index.lanes.get(lane)) {
@@ -413,7 +420,7 @@ impl<'a> Turn<'a> {
         found
     }
 
-    /// When the next message that waits for its next attempt may leave.
+    /// Returns when the next delayed message becomes due for a retry.
     fn first_delayed(&self) -> Option<i64> {
         let after = (self.now_ms.saturating_add(1), 0);
         let base = self.channel.index.delayed.range(after..).next().map(|(at, _)| *at);
@@ -424,7 +431,7 @@ impl<'a> Turn<'a> {
         base.into_iter().chain(changed).min()
     }
 
-    /// The decision. The alarm is pulled forward if something is due before it.
+    /// Returns the decision, moving the timer earlier if something is now due before it.
     pub fn finish(mut self, reply: Reply) -> Decision<Channel> {
         let late = |at: i64| self.account.alarm_ms.is_none_or(|alarm| at < alarm);
         let alarm = self.soonest.filter(|at| late(*at));
@@ -434,7 +441,7 @@ impl<'a> Turn<'a> {
         self.finish_with(alarm, reply)
     }
 
-    /// The decision, with the alarm set to this moment, or left as it is.
+    /// Returns the decision, setting the timer to `alarm` if given.
     pub fn finish_with(mut self, alarm: Option<i64>, reply: Reply) -> Decision<Channel> {
         if self.account != self.channel.root.account {
             self.events.push(Event::Accounted(self.account));
@@ -443,25 +450,25 @@ impl<'a> Turn<'a> {
         Decision { events: self.events, reply, sends: self.sends, timers: timers.into_iter().collect() }
     }
 
-    /// Tells a case.
+    /// Sends a message to a case.
     pub fn tell(&mut self, case: &str, message: Message) {
         self.sends.push(Send { target: EntityRef { kind: Kind::Case, id: case.to_owned() }, message });
     }
 }
 
-/// Does it still stand in its lane?
+/// Returns true if the message is still in its lane, i.e. is not a dead letter.
 fn stands(message: &Outgoing) -> bool {
     !matches!(message.state, MessageState::Dead { .. })
 }
 
-/// The bodies of a request within a request, its answer's, and what that names.
+/// Returns all bodies of a subrequest: its own, its answer's, and those that the answer refers to.
 fn bodies_of(sub: &SubRequest) -> impl Iterator<Item = &BodyRef> {
     let answer = sub.answer.as_ref();
     let others = answer.map_or(&[][..], |answer| answer.others.as_slice());
     std::iter::once(&sub.body).chain(answer.and_then(|answer| answer.body.as_ref())).chain(others)
 }
 
-/// What a message takes in a commit, from above.
+/// Returns an upper bound on a message's size in a commit.
 pub(super) fn weight(message: &Outgoing) -> usize {
     let subs = message.subs.iter().map(|sub| {
         let answer = sub.answer.as_ref();
@@ -481,7 +488,7 @@ pub(super) fn weight(message: &Outgoing) -> usize {
         + message.outside.weight()
 }
 
-/// A text as it is kept with a message: one line.
+/// Truncates a text to the one-line limit used for texts stored with a message.
 pub(super) fn cut(text: &str) -> String {
     text.chars().take(LINE_MAX).collect()
 }

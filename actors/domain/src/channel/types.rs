@@ -1,8 +1,8 @@
-//! What a channel is told, what happened to it, what it answers, and what it is made of.
+//! The commands, events, replies and state of a channel.
 //!
-//! Layout: the root is small and written with every commit; each message of the backlog and each letter from
-//! outside is a part, without its body, which lies in a row of its own. [`Event::Moved`] and [`Part::Message`] share
-//! their place in the encoding, so that the bytes of a message's part stand within the bytes of its event.
+//! The root is small and written with every commit. Each outgoing or inbound message is a part, and its body
+//! is stored in a separate row. [`Event::Moved`] and [`Part::Message`] have the same variant index, so a
+//! message part's bytes are contained in its event's bytes.
 
 use super::{
     notes::{Note, Noted, Outside, Past, Poller, Postponed},
@@ -19,34 +19,34 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{fmt, str::FromStr, sync::Arc};
 
-/// Messages one call may take: a commit writes the part of each.
+/// The maximum number of messages that one call may take. The commit writes the part of each.
 pub const TAKE_MAX: u16 = 64;
-/// Verdicts one call may bring, and letters.
+/// The maximum number of verdicts, notes or inbound messages in one call.
 pub const ITEMS_MAX: usize = 64;
-/// Bytes of all bodies of one call: with everything else they fit the 256 KiB of a commit.
+/// The maximum total size of one call's bodies, so that the whole commit fits in 256 KiB.
 pub const CALL_BYTES_MAX: usize = 192 * 1024;
-/// Messages that one redrive or discard moves; say it again for more.
+/// The maximum number of messages per redrive or discard. Repeat the command for more.
 pub const REDRIVE_MAX: usize = 64;
-/// Reports of progress for one message: each is a commit and a message to the case.
+/// The maximum number of progress reports per delivery. Each costs a commit and a message to the case.
 pub const PROGRESS_MAX: u32 = 32;
-/// Deliveries in a row that nobody acknowledged before they count as a failed attempt.
+/// The number of consecutive unacknowledged deliveries that count as one failed attempt.
 pub const UNHEARD_MAX: u32 = 8;
-/// Different bodies of failed attempts that are kept with one message: as many as the usual settings allow attempts.
+/// The maximum number of distinct failure responses stored per message: the default attempt limit.
 pub const RECEIVED_MAX: usize = 8;
-/// The longest a connector may ask to wait before a message is tried again.
+/// The longest retry delay that a connector may request.
 pub const RETRY_AFTER_MAX_MS: u64 = 24 * 3_600 * 1_000;
-/// For requests within requests that name no time of their own.
+/// The default expiry of a subrequest.
 pub const SUBREQUEST_EXPIRES_MS: i64 = 24 * 3_600 * 1_000;
-/// Messages and letters that one firing of the alarm ends.
+/// The maximum number of outgoing and inbound messages that one firing of the timer removes.
 pub const SWEEP_MAX: usize = 64;
 
-/// A fencing token: of several deliveries of a message only the newest counts.
+/// A fencing token that identifies a delivery. Only a message's latest delivery is valid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Token {
-    /// Of the cluster: higher after a restore.
+    /// The cluster's generation, which increases after a restore.
     pub generation: u64,
     pub term: u64,
-    /// Within the channel: never given twice.
+    /// A counter within the channel. It is never reused.
     pub sequence: u64,
 }
 
@@ -56,7 +56,7 @@ impl fmt::Display for Token {
     }
 }
 
-/// Not a token.
+/// The error returned when a text is not a valid token.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a token looks like 1.7.42")]
 pub struct TokenError;
@@ -75,34 +75,34 @@ impl FromStr for Token {
 pub enum Command {
     /// Creates the channel or changes its policies.
     Configure { settings: Box<Settings> },
-    /// A connector brings verdicts on what it has and takes more: one call, one commit.
+    /// A connector submits verdicts on its messages and takes more, in a single commit.
     Exchange { verdicts: Vec<Verdict>, take: Take },
-    /// The leases of these deliveries ran out. Only nodes may say so. `term`: of the leader that kept the clock.
+    /// A node reports expired delivery leases. `term` is that of the leader that timed them.
     Lapse { lapsed: Vec<Lapsed>, term: u64 },
-    /// A connector brings letters from outside.
+    /// A connector submits inbound messages from the external system.
     Receive { letters: Vec<NewLetter> },
-    /// An operator stops or starts it.
+    /// An operator pauses, resumes or drains the channel.
     Steer { mode: Mode, reason: String },
-    /// Dead letters are tried again: those named, or the oldest.
+    /// Retries the selected dead letters.
     Redrive { which: Which },
-    /// Dead letters are given up: whoever asked is told.
+    /// Discards the selected dead letters and answers their requesters.
     Discard { which: Which, reason: String },
-    /// A parked letter belongs to this case.
+    /// Routes a parked inbound message to this case.
     AssignLetter { letter: u64, case: String },
-    /// A parked letter belongs to nobody.
+    /// Drops a parked inbound message that belongs to no case.
     DropLetter { letter: u64, reason: String },
-    /// A connector says what passes with an outside system that answers later.
+    /// A connector reports on exchanges with an external system that answers asynchronously.
     Note { notes: Vec<Note> },
 }
 
 rows! { Command {
     // An operator must be able to change and to stop a channel at any time.
     Self::Configure { .. } => completes(&["/okno.v1.ChannelService/InstallModule"], KEEPERS),
-    // Handing out empties the backlog.
+    // Dispatching counts as completion, because it empties the backlog.
     Self::Exchange { .. } =>
         completes(&["/okno.v1.Connectors/PullMessages", "/okno.v1.Connectors/SettleMessages"], CONNECTOR),
     Self::Lapse { .. } => completes(&[], NODE),
-    // What comes from outside can come again: its sender keeps it until we have it.
+    // Inbound messages can wait, because their sender retains them until we accept them.
     Self::Receive { .. } => begins(&["/okno.v1.Connectors/BringLetters"], CONNECTOR),
     Self::Steer { mode: Mode::Paused, .. } => completes(&["/okno.v1.ChannelService/PauseChannel"], KEEPERS),
     Self::Steer { mode: Mode::Open, .. } => completes(&["/okno.v1.ChannelService/ResumeChannel"], KEEPERS),
@@ -114,16 +114,16 @@ rows! { Command {
     Self::Note { .. } => completes(&["/okno.v1.Connectors/NoteMessages"], CONNECTOR).since(level::STATE),
 } }
 
-/// How much a connector wants.
+/// The number and size of the messages that a connector wants to take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Take {
-    /// At most so many messages; 0: none.
+    /// The maximum number of messages, which may be 0.
     pub messages: u16,
-    /// At most so many bytes of bodies; the first message comes whatever its size.
+    /// The maximum total size of bodies. The first message is returned regardless of its size.
     pub bytes: u32,
 }
 
-/// What a connector says about a message it holds.
+/// A connector's report on a message that was dispatched to it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     /// Our message id.
@@ -134,19 +134,19 @@ pub struct Verdict {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Said {
-    /// Done; the answer as it came.
+    /// The request succeeded. `body` is the answer as received.
     Complete { summary: String, body: Option<Content> },
-    /// Not now; what came all the same is kept.
+    /// The attempt failed and may be retried. Any response in `body` is stored.
     Fail { reason: String, retry_after_ms: Option<u64>, body: Option<Content> },
-    /// Never.
+    /// The external system rejected the request permanently.
     Reject { reason: String, body: Option<Content> },
-    /// Still at it.
+    /// The connector is still working on the message.
     Progress { text: String },
-    /// Other channels must be asked first: it is handed out again when all of them have answered.
+    /// Sends subrequests to other channels. The message is dispatched again once all are answered.
     Ask { requests: Vec<SubAsk> },
-    /// The outside system has it, and answers later. From [`level::STATE`] on, like the next.
+    /// The external system accepted the message and will answer later. Requires [`level::STATE`].
     Await,
-    /// Not now, however often.
+    /// The message cannot be sent now, but no attempt is used up. Requires [`level::STATE`].
     Postpone(Postponed),
 }
 
@@ -163,7 +163,7 @@ impl Said {
         }
     }
 
-    /// The bodies it brings.
+    /// Returns the bodies that the verdict submits.
     pub fn bodies(&self) -> impl Iterator<Item = &Content> {
         let one = match self {
             Self::Complete { body, .. } | Self::Reject { body, .. } | Self::Fail { body, .. } => {
@@ -180,7 +180,7 @@ impl Said {
     }
 }
 
-/// A request on account of another.
+/// A subrequest that a connector asks to send to another channel.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SubAsk {
     pub channel: String,
@@ -188,11 +188,11 @@ pub struct SubAsk {
     pub key: String,
     pub subject: String,
     pub body: Content,
-    /// From now; `None`: a day. Never longer than the request it is for.
+    /// The expiry from now, a day by default. It never exceeds that of the parent request.
     pub expires_ms: Option<u32>,
 }
 
-/// A delivery whose time is up.
+/// A delivery whose lease has expired.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lapsed {
     pub id: String,
@@ -202,11 +202,11 @@ pub struct Lapsed {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lapse {
-    /// Nobody acknowledged the delivery: it may never have arrived, and counts as no attempt.
+    /// The delivery was not acknowledged. It may never have arrived, so it is not a failed attempt.
     Unheard,
-    /// It was acknowledged and not settled in time.
+    /// The delivery was acknowledged but not settled in time.
     Overdue,
-    /// The connector went away with it.
+    /// The connector disconnected while it held the message.
     Gone,
 }
 
@@ -220,34 +220,34 @@ impl Lapse {
     }
 }
 
-/// A letter as a connector brings it.
+/// An inbound message as submitted by a connector.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewLetter {
-    /// As its sender calls it: by it a letter that comes again is known.
+    /// The id that the sender gave the message, used to detect duplicates.
     pub outside_id: String,
-    /// The case or the message id of ours that it is about; empty: a person must find the case.
+    /// The case id or our message id that it refers to. If empty, a person must find the case.
     pub about: String,
     pub kind: String,
     pub subject: String,
     pub body: Content,
 }
 
-/// Dead letters.
+/// A selection of dead letters: by message id, or the oldest ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Which {
     Named(Vec<String>),
     Oldest(u16),
 }
 
-/// What a channel does.
+/// The operating mode of a channel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Mode {
-    /// Takes requests and hands them out.
+    /// The channel accepts requests and dispatches them.
     #[default]
     Open,
-    /// Takes requests, hands nothing out; what is out may be settled.
+    /// The channel accepts requests but dispatches none. Messages in flight may still be settled.
     Paused,
-    /// Takes no new requests, hands out the rest.
+    /// The channel refuses new requests and dispatches the remaining ones.
     Draining,
 }
 
@@ -261,13 +261,13 @@ impl Mode {
     }
 }
 
-/// A message of the backlog, as its part keeps it.
+/// An outgoing message in the backlog, as stored in its part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outgoing {
-    /// Its place in the order; a new one when it is redriven.
+    /// The message's position in the backlog. A redrive assigns a new one.
     pub sequence: u64,
     pub id: String,
-    /// Who asked and gets the answer.
+    /// The entity that made the request and receives the answer.
     pub source: EntityRef,
     pub case: String,
     pub kind: String,
@@ -277,40 +277,40 @@ pub struct Outgoing {
     pub accepted_ms: i64,
     pub expires_ms: Option<i64>,
     pub depth: u8,
-    /// Failed ones, since it came or was redriven.
+    /// The number of failed attempts since the message was accepted or redriven.
     pub attempts: u32,
-    /// Every time it was handed out.
+    /// The total number of times the message was dispatched.
     pub deliveries: u32,
-    /// The last of those that nobody acknowledged, in a row.
+    /// The number of consecutive deliveries, up to the latest, that were not acknowledged.
     pub unheard: u32,
     pub progress: u32,
-    /// Whoever asked needs it no longer; told to who holds it.
+    /// True if the requester no longer needs it. This is reported to the connector that holds it.
     pub withdrawn: bool,
     pub state: MessageState,
-    /// What was asked of other channels on its account.
+    /// The subrequests sent to other channels for this message.
     pub subs: Vec<SubRequest>,
-    /// Why it failed last; empty: it did not.
+    /// The reason for the latest failure. Empty if there was none.
     pub failure: String,
-    /// What came with failed attempts (R-I2), each body once. Of more than [`RECEIVED_MAX`] the first ones and the newest.
+    /// The distinct failure responses (R-I2). Beyond [`RECEIVED_MAX`], the newest replaces the last.
     pub received: Vec<BodyRef>,
-    /// How an outside system that answers later knows it.
+    /// The message's state with an external system that answers asynchronously.
     #[serde(with = "Since::<7>")]
     pub outside: Outside,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MessageState {
-    /// Waits for its turn.
+    /// The message is waiting to be dispatched.
     Ready,
-    /// Is tried again not before this.
+    /// The message will be retried no earlier than `until_ms`.
     Delayed { until_ms: i64 },
-    /// A connector has it; `instance`: which of its processes, as the process calls itself.
+    /// A connector holds the message. `instance` is the name that its process gives itself.
     Out { token: Token, connector: String, instance: String, since_ms: i64 },
-    /// Other channels have been asked.
+    /// The message is waiting for the answers to its subrequests.
     Asking,
-    /// A dead letter: waits for a person. The reason is the message's `failure`.
+    /// The message is a dead letter and needs a person's attention. The reason is in `failure`.
     Dead { at_ms: i64 },
-    /// The outside system has it and has yet to answer. It keeps its place in its lane, and takes no slot.
+    /// The external system has yet to answer. The message stays in its lane but uses no slot.
     Awaiting { since_ms: i64 },
 }
 
@@ -328,7 +328,7 @@ impl MessageState {
 }
 
 impl Outgoing {
-    /// When it expires, where that may happen now: not while somebody works on it.
+    /// Returns the expiry time, or `None` if there is none or the message is being worked on.
     pub fn may_expire(&self) -> Option<i64> {
         match self.state {
             MessageState::Ready
@@ -340,7 +340,7 @@ impl Outgoing {
     }
 }
 
-/// A request to another channel, and what came of it.
+/// A subrequest sent to another channel, and its answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SubRequest {
     pub id: String,
@@ -358,7 +358,7 @@ pub struct SubAnswer {
     pub others: Vec<BodyRef>,
 }
 
-/// A letter from outside, as its part keeps it.
+/// An inbound message from the external system, as stored in its part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inbox {
     pub number: u64,
@@ -370,20 +370,20 @@ pub struct Inbox {
     pub received_ms: i64,
     pub connector: String,
     pub state: LetterState,
-    /// Files that its body names. The channel holds them until a case has the letter, or it is forgotten.
+    /// The files that the body refers to, held until a case accepts the message or it is removed.
     #[serde(with = "Since::<7>")]
     pub files: Vec<FileId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LetterState {
-    /// On its way to the case.
+    /// The message was sent to the case, which has not answered yet.
     Routing { case: String },
-    /// The case has it, and looks after the body from now on.
+    /// The case has accepted the message and now controls the retention of its body.
     Taken { case: String, at_ms: i64 },
-    /// A person must say whose it is; a reason code.
+    /// A person must identify the message's case. `reason` is a reason code.
     Parked { reason: String, since_ms: i64 },
-    /// Nobody's.
+    /// The message belongs to no case.
     Dropped { reason: String, by: Principal, at_ms: i64 },
 }
 
@@ -398,14 +398,14 @@ impl LetterState {
     }
 }
 
-/// Whether the other side is believed to be there.
+/// The state of the circuit breaker, which tracks whether the external system is available.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Breaker {
-    /// It is; so many failures in a row.
+    /// The system is considered available. `failures` counts consecutive failures.
     Closed { failures: u32 },
-    /// It is not: nothing is handed out before `until_ms`. The `trips`-th time in a row.
+    /// Nothing is dispatched before `until_ms`. `trips` counts consecutive openings.
     Open { until_ms: i64, trips: u32 },
-    /// Some are handed out to see.
+    /// A few messages are dispatched to probe whether the system has recovered.
     HalfOpen { trips: u32 },
 }
 
@@ -425,18 +425,18 @@ impl Default for Breaker {
     }
 }
 
-/// What changes with nearly every call, and is written once a commit.
+/// A channel's flow control state. It changes with nearly every call and is written once per commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Account {
     pub breaker: Breaker,
-    /// The rate limit's memory: when the next message is due if none comes early, microseconds since the epoch.
+    /// The rate limiter's state: when the next message is nominally due, in microseconds since the epoch.
     pub paced_us: i64,
-    /// When the alarm is set for; `None`: it is not.
+    /// The due time of the channel's timer, if it is set.
     pub alarm_ms: Option<i64>,
     pub lapses: Lapses,
 }
 
-/// Deliveries whose lease ran out since the channel began, by reason: each needs another remedy.
+/// The total counts of expired leases, by reason, since each reason needs a different remedy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Lapses {
     pub unheard: u64,
@@ -458,24 +458,24 @@ impl Lapses {
     }
 }
 
-/// Why a message moved, for the journal.
+/// The reason for a change to a message, as recorded in the journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Move {
     Accepted,
     HandedOut,
-    /// Failed; it is tried again.
+    /// An attempt failed, and the message will be retried.
     Failed,
-    /// Nobody acknowledged it.
+    /// The delivery was not acknowledged.
     Unheard,
     Buried,
     Progressed,
     Asked,
-    /// One of the channels asked has answered.
+    /// A subrequest was answered.
     SubAnswered,
     Withdrawn,
-    /// It is about to be sent, under an outside id.
+    /// The message is about to be sent under an external id.
     Leaving,
-    /// It was sent.
+    /// The message was sent and awaits an asynchronous answer.
     Awaiting,
 }
 
@@ -497,7 +497,7 @@ impl Move {
     }
 }
 
-/// What happened. A message or letter stands in it as it is afterwards.
+/// An event of a channel. Events hold the new state of the message that they change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Moved {
@@ -508,7 +508,7 @@ pub enum Event {
         settings: Arc<Settings>,
         version: u32,
     },
-    /// A message has left: whoever asked was answered.
+    /// A message left the backlog, and its requester was answered.
     Ended(Box<Ended>),
     Redriven {
         from: u64,
@@ -517,12 +517,12 @@ pub enum Event {
     LetterMoved {
         letter: Arc<Inbox>,
     },
-    /// Their ids are no longer remembered; of those dropped the bodies go, too.
+    /// Inbound messages were removed. `bodies` lists the deleted bodies of the dropped ones.
     LettersForgotten {
         numbers: Vec<u64>,
         bodies: Vec<u64>,
     },
-    /// The case they were kept for let them go.
+    /// Bodies were deleted, because they are no longer needed.
     BodiesForgotten {
         numbers: Vec<u64>,
     },
@@ -531,7 +531,7 @@ pub enum Event {
         reason: String,
     },
     Accounted(Account),
-    /// The outside ids of a message that has ended are remembered; those of the oldest no longer.
+    /// An ended message's external ids were recorded, and the oldest records were evicted.
     Remembered {
         past: Arc<Past>,
         forgotten: Vec<u64>,
@@ -539,22 +539,22 @@ pub enum Event {
     Polled(Option<Poller>),
 }
 
-/// The end of a message.
+/// The final outcome of an outgoing message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ended {
     pub sequence: u64,
     pub id: String,
     pub outcome: Outcome,
-    /// The answer's.
+    /// The body of the answer.
     pub body: Option<BodyRef>,
     pub attempts: u32,
-    /// As [`Outgoing::received`], the last attempt's included.
+    /// The failure responses, as in [`Outgoing::received`], including the last attempt's.
     pub received: Vec<BodyRef>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// To messages and timers.
+    /// The empty reply to messages and timers.
     None,
     Configured {
         version: u32,
@@ -569,65 +569,65 @@ pub enum Reply {
     Steered {
         mode: Mode,
     },
-    /// How many dead letters moved, and how many are left.
+    /// The numbers of dead letters that were redriven or discarded, and that remain.
     Moved {
         count: u32,
         left: u32,
     },
     Letter(Arc<Inbox>),
-    /// One for each note, in their order.
+    /// One result per note, in order.
     Noted(Vec<Noted>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Exchanged {
-    /// One for each verdict, in their order.
+    /// One result per verdict, in order.
     pub results: Vec<Settled>,
-    /// Handed out now: token and connector stand in the state. Bodies are read from rows by their references.
+    /// The messages dispatched, with token and connector in their state. Bodies are read from rows.
     pub handed: Vec<Arc<Outgoing>>,
-    /// When to ask again if nothing else happens; `None`: only an event brings more messages.
+    /// When to call again if nothing else happens. If `None`, only an event makes more available.
     pub again_ms: Option<i64>,
-    /// The leases of what was handed out: to acknowledge, and then to work.
+    /// The time allowed to acknowledge the dispatched messages. `work_ms` is the time to settle them.
     pub ack_ms: u32,
     pub work_ms: u32,
 }
 
-/// What came of a verdict.
+/// The result of one verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settled {
     pub id: String,
-    /// A reason code; empty: it counts.
+    /// The reason code if the verdict was refused, or empty if it was accepted.
     pub reason: String,
-    /// Whoever asked needs it no longer.
+    /// True if the requester no longer needs the answer.
     pub withdrawn: bool,
 }
 
-/// What came of a letter.
+/// The result of submitting one inbound message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Received {
     pub outside_id: String,
-    /// 0: it was refused.
+    /// The message's number in the channel, or 0 if it was refused.
     pub number: u64,
-    /// It came before.
+    /// True if the message had been received before.
     pub duplicate: bool,
-    /// A reason code: why it was refused.
+    /// The reason code if the message was refused.
     pub reason: String,
 }
 
-/// Figures of a channel, as of its last commit.
+/// A channel's statistics as of its latest commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Counts {
-    /// In the backlog, dead letters left out.
+    /// The number of messages in the backlog, excluding dead letters.
     pub live: u32,
     pub out: u32,
-    /// Waiting for other channels.
+    /// The number of messages waiting for subrequests.
     pub asking: u32,
     pub dead: u32,
     pub letters: u32,
     pub parked: u32,
-    /// When the oldest message came that is neither dead nor awaited; `None`: there is none.
+    /// The acceptance time of the oldest message that is neither dead nor awaiting an answer.
     pub oldest_ms: Option<i64>,
-    /// Waiting for the outside system's answer.
+    /// The number of messages awaiting an asynchronous answer.
     #[serde(with = "Since::<7>")]
     pub awaiting: u32,
 }
@@ -635,30 +635,30 @@ pub struct Counts {
 /// The small part of a channel that every commit writes.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// Of the settings; 0: never configured.
+    /// The version of the settings, or 0 if the channel was never configured.
     pub version: u32,
     pub mode: Mode,
-    /// Why it is not open.
+    /// The reason the channel is paused or draining.
     pub mode_reason: String,
     pub mode_since_ms: i64,
     pub changed_ms: i64,
-    /// The last given of each; never given again.
+    /// The last sequence assigned. Like the three counters below, it is never reused.
     pub last_sequence: u64,
     pub last_token: u64,
     pub last_body: u64,
     pub last_letter: u64,
     pub account: Account,
     pub counts: Counts,
-    /// Since the channel began: for rates over time.
+    /// The total number of dispatches. Like the two totals below, it is used to compute rates.
     pub handed_total: u64,
     pub failed_total: u64,
     pub ended_total: u64,
-    /// Who may empty the outside system's queue of answers.
+    /// The holder of the lease to poll the external system's answer queue.
     #[serde(with = "Since::<7>")]
     pub poller: Option<Poller>,
 }
 
-/// Parts are named `message:<sequence>`, `letter:<number>` and `past:<number>`, all with twenty digits, and `settings`.
+/// A part of a channel: `settings`, or `message:`, `letter:` or `past:` with a twenty-digit number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Message(Arc<Outgoing>),

@@ -1,7 +1,8 @@
-//! Connectors at work: verdicts on what they hold, new messages, and deliveries whose lease ran out.
+//! Decides connectors' calls (verdicts on dispatched messages, and taking new ones) and expired delivery
+//! leases.
 //!
-//! Handing out is a commit; the lease's clock — acknowledged within seconds, settled within the work time — runs in the
-//! leader's memory alone, and what it says comes in as [`Command::Lapse`](super::Command).
+//! Dispatching is a commit. The lease timeouts, seconds to acknowledge and then the work time to settle, run
+//! only in the leader's memory. Expiries enter the channel as [`Command::Lapse`](super::Command).
 
 use super::{
     Breaker, CALL_BYTES_MAX, Channel, Exchanged, ITEMS_MAX, Lapse, Lapsed, MessageState, Move, Outgoing,
@@ -26,13 +27,13 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// What a verdict may take in a commit beside its bodies: twice the longest text, whose characters have up to four bytes,
-/// and for an ask eight requests with their subjects.
+/// An upper bound on a verdict's size in a commit, excluding bodies: twice the longest text at up to four
+/// bytes per character. The bound below covers eight subrequests with their subjects.
 pub(super) const SAID_BYTES: usize = 20 * 1024;
 const ASK_BYTES: usize = 40 * 1024;
 
 impl Channel {
-    /// The caller is one of the connectors the settings name.
+    /// Checks that the caller is one of the connectors listed in the settings.
     pub(super) fn own_connector(&self, context: &Context<'_>) -> Result<(), Refusal> {
         let principal = &context.origin.principal;
         let Some(settings) = &self.settings else { return Ok(()) };
@@ -45,8 +46,9 @@ impl Channel {
         }
     }
 
-    /// One call: verdicts first, so that what they free can be handed out. A verdict that does not count hinders no
-    /// other; a call with one verdict that does not count, and nothing else, is refused.
+    /// Decides a connector's call. Verdicts come first, so that the slots they free can be used for
+    /// dispatching. Refusing one verdict does not affect the others; if the call contains nothing else, the
+    /// call is refused.
     pub(super) fn exchange(
         &self,
         verdicts: &[Verdict],
@@ -78,9 +80,9 @@ impl Channel {
         Ok(turn.finish(Reply::Exchanged(Box::new(reply))))
     }
 
-    /// The leases of these deliveries ran out. One that was settled or handed out again meanwhile does not count.
-    /// Only the deciding leader's clock does: a former leader that was paused has not heard of later acknowledgements
-    /// and reports, and the token does not tell the two apart.
+    /// Decides expired leases, ignoring deliveries that were settled or dispatched again in the meantime.
+    /// Only the current leader's report is accepted: a former leader that was paused has missed later
+    /// acknowledgements and progress reports, and the token does not reveal that.
     pub(super) fn lapse(
         &self,
         lapsed: &[Lapsed],
@@ -102,7 +104,7 @@ impl Channel {
             if !matches!(&message.state, MessageState::Out { token: own, .. } if own == token) {
                 continue;
             }
-            // The leader's clock reports the rest again.
+            // The leader will report the remaining ones again.
             if !turn.has_room_for(&message) {
                 break;
             }
@@ -110,14 +112,16 @@ impl Channel {
             turn.account.lapses.count(*why);
             let unheard = message.unheard + 1;
             match why {
-                // It may never have arrived: it goes back to its place, but only so many times in a row.
+                // The delivery may never have arrived, so requeue the message, up to a limited number of
+                // times in a row.
                 Lapse::Unheard if unheard < UNHEARD_MAX => {
                     let back = Outgoing { state: MessageState::Ready, unheard, ..message.as_ref().clone() };
                     if !turn.ends_instead(&back) {
                         turn.put(back, Move::Unheard);
                     }
                 }
-                // A lapse is the connector's failure. Only a probe that is overdue also counts against the other side.
+                // An expired lease is the connector's failure. Only an overdue probe also counts against the
+                // external system.
                 Lapse::Unheard | Lapse::Overdue | Lapse::Gone => {
                     let outside = probing && *why == Lapse::Overdue;
                     turn.fail(&message, why.name(), turn.now_ms, outside);
@@ -128,7 +132,7 @@ impl Channel {
     }
 }
 
-/// What one call may hold.
+/// Checks the limits on a call's number of items and total body size.
 pub(super) fn expect_call<'c>(
     items: usize,
     bodies: impl IntoIterator<Item = &'c Content>,
@@ -143,7 +147,7 @@ pub(super) fn expect_call<'c>(
     Ok(())
 }
 
-/// A body within its bound.
+/// Checks a body's size limit.
 pub(super) fn expect_body(body: &Content) -> Result<(), Refusal> {
     if body.0.len() <= BODY_BYTES_MAX {
         Ok(())
@@ -153,7 +157,7 @@ pub(super) fn expect_body(body: &Content) -> Result<(), Refusal> {
 }
 
 impl Turn<'_> {
-    /// Does the verdict count? Then: does nobody need the answer any more?
+    /// Validates and applies a verdict. Returns true if the message was withdrawn.
     fn judge(&mut self, verdict: &Verdict) -> Result<bool, Refusal> {
         let Verdict { id, token, said } = verdict;
         let message = self.held(id, token)?;
@@ -174,7 +178,7 @@ impl Turn<'_> {
             Said::Reject { reason, body } => {
                 expect_len("reason", reason, TEXT_MAX)?;
                 let body = body.as_ref().map(|body| self.keep(body));
-                // A side that rejects a message is there.
+                // A rejection shows that the external system is available.
                 self.account.succeeded();
                 self.end(&message, Outcome::Rejected { reason: reason.clone() }, "", body, connector);
             }
@@ -199,7 +203,7 @@ impl Turn<'_> {
         Ok(message.withdrawn)
     }
 
-    /// The message, if the caller has its newest delivery.
+    /// Returns the message if the caller holds its latest delivery.
     pub(super) fn held(&self, id: &str, token: &Token) -> Result<Arc<Outgoing>, Refusal> {
         let message = self.by_id(id).ok_or_else(|| refuse(MESSAGE_UNKNOWN).with("message", id))?;
         let connector = match &message.state {
@@ -238,7 +242,8 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Other channels are asked first. The token ends here: with all answers the message is handed out anew.
+    /// Sends subrequests to other channels. This ends the delivery: the message is dispatched again once all
+    /// are answered.
     fn ask(&mut self, message: &Arc<Outgoing>, requests: &[SubAsk]) -> Result<(), Refusal> {
         if requests.is_empty() {
             return Err(refuse(FIELD_INVALID).with("requests", "at least one"));
@@ -253,7 +258,7 @@ impl Turn<'_> {
             if !is_code(&request.channel) {
                 return Err(refuse(FIELD_INVALID).with("channel", "a channel's code"));
             }
-            // A channel that waits for itself may wait for ever.
+            // A channel that waits for itself could deadlock.
             if request.channel == self.channel.id {
                 return Err(refuse(SUBREQUEST_IMPOSSIBLE).with("channel", "another one"));
             }

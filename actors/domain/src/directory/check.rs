@@ -1,4 +1,4 @@
-//! What an entry of the directory must be like to be taken.
+//! Validates directory entries.
 
 use super::types::{OFFICES_PER_PERSON_MAX, Office, PER_OFFICE_MAX, Person, Window};
 use crate::{
@@ -8,13 +8,13 @@ use crate::{
     validators::{expect_code, expect_len, expect_one_letter},
 };
 
-/// Length of names and addresses, in characters.
+/// The maximum length of names and addresses, in characters.
 const NAME_MAX: usize = 300;
-/// Length of codes and ids.
+/// The maximum length of codes and ids.
 const CODE_MAX: usize = 64;
-/// Length of an office's code: it stands in keys of every case.
+/// The maximum length of an office code, which appears in the index keys of every case.
 const OFFICE_CODE_MAX: usize = 32;
-/// Length of a window's number: it is spoken and shown.
+/// The maximum length of a window number, which is announced and displayed.
 const WINDOW_NUMBER_MAX: usize = 8;
 
 pub(super) fn office(office: &Office) -> Result<(), Refusal> {

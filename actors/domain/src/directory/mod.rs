@@ -1,10 +1,12 @@
-//! The directory: offices, windows and people of the region (R-O5, R-S1). One entity, `directory/region`.
+//! The directory of the region's offices, windows and people (R-O5, R-S1). It is the single entity
+//! `directory/region`.
 //!
 //! Invariants:
-//! - every window is of an office that is there; every office a person names was there when it was put;
-//! - a workstation stands at one window at most;
-//! - settings and special days of a queue are of an office that is there, and go with it;
-//! - the version grows by one with every change; a command that changes nothing makes no event.
+//!
+//! - Every window belongs to an existing office. Every office of a person existed when the person was stored.
+//! - A workstation is assigned to at most one window.
+//! - Queue settings and special days belong to an existing office and are removed with it.
+//! - The version increases by one with every change. A command that changes nothing produces no event.
 
 mod check;
 mod opening;
@@ -42,22 +44,22 @@ use std::{
 };
 use types::{office_part, person_part, settings_part, special_part, window_part};
 
-/// Id of the one directory entity.
+/// The id of the single directory entity.
 pub const ENTITY_ID: &str = "region";
 
-/// The directory as loaded. Entries are shared, so that a clone is cheap.
+/// The loaded directory. Entries are reference-counted, so it is cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Directory {
     root: Root,
     offices: BTreeMap<String, Arc<Office>>,
-    /// By office and number.
+    /// The windows, keyed by office and number.
     windows: BTreeMap<(String, String), Arc<Window>>,
     people: BTreeMap<String, Arc<Person>>,
-    /// By office; an office that is not here has the defaults.
+    /// The queue settings, keyed by office. An office without an entry uses the defaults.
     queue_settings: BTreeMap<String, Arc<QueueSettings>>,
-    /// By office; none is empty.
+    /// The special days, keyed by office. No list is empty.
     special_days: BTreeMap<String, Arc<SpecialDays>>,
-    /// Workstation → window; follows from `windows`.
+    /// Maps a workstation to its window. Derived from `windows`.
     workstations: BTreeMap<String, (String, String)>,
 }
 
@@ -66,7 +68,7 @@ impl Directory {
         self.root.version
     }
 
-    /// Every case has what it got up to this feature level.
+    /// Returns the feature level up to which all cases have been upgraded.
     pub fn cases_level(&self) -> u32 {
         self.root.cases_level
     }
@@ -75,7 +77,7 @@ impl Directory {
         self.offices.get(code).map(Arc::as_ref)
     }
 
-    /// All offices by code.
+    /// Returns all offices, ordered by code.
     pub fn offices(&self) -> impl Iterator<Item = &Office> {
         self.offices.values().map(Arc::as_ref)
     }
@@ -84,7 +86,7 @@ impl Directory {
         self.windows.get(&(office.to_owned(), number.to_owned())).map(Arc::as_ref)
     }
 
-    /// The windows of an office by number.
+    /// Returns an office's windows, ordered by number.
     pub fn windows(&self, office: &str) -> impl Iterator<Item = &Window> {
         let from = (office.to_owned(), String::new());
         self.windows
@@ -93,7 +95,7 @@ impl Directory {
             .map(|(_, window)| window.as_ref())
     }
 
-    /// The window a workstation stands at.
+    /// Returns the window that a workstation is assigned to.
     pub fn window_of(&self, workstation: &str) -> Option<&Window> {
         self.workstations.get(workstation).and_then(|key| self.windows.get(key)).map(Arc::as_ref)
     }
@@ -102,18 +104,18 @@ impl Directory {
         self.people.get(id).map(Arc::as_ref)
     }
 
-    /// What governs an office's queue; the defaults where the office has said nothing.
+    /// Returns an office's queue settings, or the defaults if it has none.
     pub fn queue_settings(&self, office: &str) -> &QueueSettings {
         static DEFAULT: LazyLock<QueueSettings> = LazyLock::new(QueueSettings::default);
         self.queue_settings.get(office).map_or_else(|| &*DEFAULT, Arc::as_ref)
     }
 
-    /// Days on which an office has hours of its own.
+    /// Returns the days on which an office has special hours.
     pub fn special_days(&self, office: &str) -> &[SpecialDay] {
         self.special_days.get(office).map_or(&[], |special| &special.days)
     }
 
-    /// All people by id.
+    /// Returns all people, ordered by id.
     pub fn people(&self) -> impl Iterator<Item = &Person> {
         self.people.values().map(Arc::as_ref)
     }
@@ -182,11 +184,11 @@ impl Directory {
         Ok(events)
     }
 
-    /// A change, if the entry still is what its giver has seen.
+    /// Decides a conditional change, refusing it if the entry differs from what the caller saw.
     fn resting(&self, seen: &Seen, change: &Command, now_ms: i64) -> Result<Vec<Event>, Refusal> {
         let events = self.changed(change, now_ms)?;
         let now = change.parts().iter().filter_map(|name| self.part(name)).collect();
-        // What changes nothing overwrites nobody: a form that is sent again finds its own change.
+        // A change without effect overwrites nothing, so a resubmitted form succeeds.
         if events.is_empty() || *seen == Seen::As(now) {
             return Ok(events);
         }
@@ -299,7 +301,7 @@ impl Entity for Directory {
                 .with("message", message.name())
                 .with("source", source.to_string()));
         }
-        // Counted on over restores, each of which begins a series.
+        // The block count continues across restores, each of which begins a new series.
         let block = self.root.blocks;
         limit("case numbers", usize::try_from(block).unwrap_or(usize::MAX), BLOCKS_MAX as usize, false)?;
         let given = Message::BlockGiven {
@@ -414,7 +416,7 @@ impl Entity for Directory {
         directory
     }
 
-    /// None: readers hold the whole directory in memory.
+    /// The directory has no index rows, because readers hold all of it in memory.
     fn rows(&self, _part: Option<&str>) -> Vec<Row> {
         Vec::new()
     }

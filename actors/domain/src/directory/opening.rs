@@ -1,12 +1,12 @@
-//! When an office is open: its week and its closed days, the production calendar of its region, and days with hours of
-//! their own, which go before the calendar.
+//! Computes an office's opening hours from its weekly hours, its closed days, its region's production
+//! calendar, and its special days, which override the calendar.
 //!
-//! - A day off of the calendar, a holiday or a day moved, is closed, whatever weekday the office works on. A Saturday or
-//!   Sunday that is merely a weekend is the office's own affair.
-//! - A weekend day that the state makes a working day has the hours of the day it works for (order 588н of 2009), unless
-//!   the office is open on that weekday anyhow.
-//! - On a shortened day the office closes an hour earlier (Labour Code 95).
-//! - A year without a calendar has at least the holidays that the law names by date (Labour Code 112).
+//! - The office is closed on holidays and transferred days off, regardless of its weekly hours. Ordinary
+//!   Saturdays and Sundays follow the weekly hours.
+//! - A weekend day that the state makes a working day has the hours of the day it replaces (order 588н of
+//!   2009), unless the office is open on that weekday anyway.
+//! - On a shortened day, the office closes an hour earlier (Labour Code 95).
+//! - A year without a calendar still has the holidays that the law fixes by date (Labour Code 112).
 
 use super::{Directory, queue_settings::QueueSettings, types::SpecialDay};
 use crate::{
@@ -16,12 +16,13 @@ use crate::{
 };
 use jiff::civil::Date;
 
-/// From this level on the calendar counts: below it no office could say that it works on a holiday.
+/// The feature level from which the calendar applies. Below it, an office had no way to declare that it works
+/// on a holiday.
 const CALENDAR_SINCE: u32 = level::CALENDARS;
 /// How much earlier an office closes on a shortened day.
 const SHORTENED_MINUTES: u16 = 60;
 const DAY_MINUTES: u16 = 24 * 60;
-/// Month and day of the holidays of Labour Code 112, part 1.
+/// The month and day of each holiday in Labour Code 112, part 1.
 const HOLIDAYS: [(i8, i8); 14] = [
     (1, 1),
     (1, 2),
@@ -39,32 +40,32 @@ const HOLIDAYS: [(i8, i8); 14] = [
     (11, 4),
 ];
 
-/// When an office is open on a date.
+/// An office's opening hours on one date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Opening {
     Closed,
-    /// From and to, in milliseconds since the epoch.
+    /// The opening and closing times, in milliseconds since the epoch.
     Hours {
         opens_ms: i64,
         closes_ms: i64,
     },
 }
 
-/// From and to, in minutes from local midnight.
+/// Opening and closing times, in minutes from local midnight.
 type Minutes = (u16, u16);
 
-/// An office's hours, day by day.
+/// Computes one office's opening hours for any date.
 #[derive(Debug, Clone, Copy)]
 pub struct Timetable<'a> {
     settings: &'a QueueSettings,
     special: &'a [SpecialDay],
-    /// With the office's region; `None`: the cluster is below the level at which it counts.
+    /// The catalogue and the office's region. `None` below the feature level at which the calendar applies.
     catalogue: Option<(&'a Catalogue, &'a str)>,
     offset_minutes: i32,
 }
 
 impl Directory {
-    /// The hours of an office as a cluster at this feature level goes by them.
+    /// Returns an office's timetable as it applies at this feature level.
     pub fn timetable<'a>(&'a self, office: &str, catalogue: &'a Catalogue, level: u32) -> Timetable<'a> {
         let known = self.office(office);
         let region = known.map_or("", |office| &office.region);
@@ -78,29 +79,30 @@ impl Directory {
 }
 
 impl Timetable<'_> {
-    /// Nobody has ever said when the office is closed.
+    /// Returns true if the office has no weekly hours, closed days or special days configured.
     pub fn is_always_open(&self) -> bool {
         self.settings.hours.is_empty() && self.settings.closed_days.is_empty() && self.special.is_empty()
     }
 
-    /// When visits are booked for.
+    /// Returns the hours for which appointments can be booked on a day.
     pub fn opening(&self, day: Date) -> Opening {
         self.on(day, self.minutes(day))
     }
 
-    /// When visitors who come without an appointment are given tickets. An office that has named no hours turns nobody
-    /// away who stands in its hall, on a holiday neither.
+    /// Returns the hours during which walk-in visitors get tickets on a day. An office without configured
+    /// hours turns nobody away, even on a holiday.
     pub fn receives(&self, day: Date) -> Opening {
         self.on(day, self.receiving(day))
     }
 
-    /// The same from and to, in minutes from local midnight; `None`: on that day nobody is.
+    /// Returns the walk-in hours in minutes from local midnight, or `None` if there are none that day.
     pub fn receiving(&self, day: Date) -> Option<(u16, u16)> {
         let without_hours = self.settings.hours.is_empty() && !self.settings.closed_days.contains(&day);
         self.minutes(day).or(without_hours.then_some((0, DAY_MINUTES)))
     }
 
-    /// When what is left of a day gets its final state: some time after closing, midnight at the latest.
+    /// Returns when a day's remaining tickets are closed: a configured time after closing, and at midnight at
+    /// the latest.
     pub fn day_ends_ms(&self, day: Date) -> i64 {
         let midnight_ms = self.midnight_ms(day);
         match self.receives(day) {
@@ -111,7 +113,7 @@ impl Timetable<'_> {
         }
     }
 
-    /// The end of a day.
+    /// Returns the local midnight at the end of a day.
     pub fn midnight_ms(&self, day: Date) -> i64 {
         local_hour_ms(plus_days(day, 1), 0, self.offset_minutes)
     }
@@ -124,7 +126,7 @@ impl Timetable<'_> {
         })
     }
 
-    /// `None`: closed.
+    /// Returns a day's opening hours, or `None` if the office is closed.
     fn minutes(&self, day: Date) -> Option<Minutes> {
         if self.settings.closed_days.contains(&day) {
             return None;
@@ -154,8 +156,8 @@ impl Timetable<'_> {
         Some((hours.opens_minute, hours.closes_minute))
     }
 
-    /// What the production calendar says of a day, and which day's work is done on it; `None`: a day like any other of its
-    /// weekday. The region's calendar goes before the country's.
+    /// Returns the day's type in the production calendar, and the day whose work was transferred to it.
+    /// Returns `None` for an ordinary day. The regional calendar overrides the national one.
     fn said_of(&self, day: Date) -> Option<(DayType, Option<Date>)> {
         let (catalogue, region) = self.catalogue?;
         let country = catalogue.calendar(day.year(), "");

@@ -1,6 +1,8 @@
-//! What governs an office's queue: groups and letters, priority and fairness, booking, hours, breaks, times.
+//! The settings of an office's queue: service groups and ticket prefixes, priority and fairness, booking,
+//! hours, breaks and timeouts.
 //!
-//! An office without settings of its own has [`QueueSettings::default`]; every default has its reason beside it.
+//! An office without its own settings uses [`QueueSettings::default`], where the reasons for the defaults are
+//! given.
 
 use super::types::{PER_OFFICE_MAX, SpecialDay};
 use crate::{
@@ -14,16 +16,16 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
-/// Services with slots of their own, and services of one group.
+/// The maximum number of services with their own slot length, and of services in one group.
 pub const SERVICES_MAX: usize = 500;
-/// Outside queue systems of one office, and connectors that speak for one of them.
+/// The maximum number of external queue systems per office. The constant below limits the connectors of each.
 pub const OUTSIDE_SYSTEMS_MAX: usize = 8;
 pub const OUTSIDE_CONNECTORS_MAX: usize = 8;
-/// Days on which an office is closed though the week says it is open, and days with hours of their own.
+/// The maximum number of an office's extra closed days, and of its special days.
 pub const CLOSED_DAYS_MAX: usize = 64;
-/// Minutes of a day.
+/// The number of minutes in a day.
 const DAY_MINUTES: u16 = 24 * 60;
-/// What the numbers may be.
+/// The permitted range of `fairness_minutes`. The ranges of the other numeric settings follow.
 const FAIRNESS_MINUTES: RangeInclusive<u16> = 0..=240;
 const NORM_MINUTES: RangeInclusive<u16> = 1..=240;
 const CALLS: RangeInclusive<u8> = 1..=10;
@@ -39,66 +41,68 @@ const EARLY_MINUTES: RangeInclusive<u16> = 0..=480;
 const LATE_MINUTES: RangeInclusive<u16> = 0..=240;
 const WEIGHT: RangeInclusive<u8> = 1..=100;
 
-/// Services whose tickets carry one letter and wait together.
+/// A group of services whose tickets share a prefix and wait in the same queue.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ServiceGroup {
     pub letter: String,
     pub name: String,
-    /// Codes of services; others keep the letter of the catalogue.
+    /// The codes of the group's services. Services in no group use the catalogue's prefix.
     pub services: Vec<String>,
 }
 
-/// Citizens called with a head start (R-Q12).
+/// A category of citizens whose tickets get a head start in the queue (R-Q12).
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PriorityCategory {
     pub code: String,
-    /// Percent of the fairness bound that the head start is, 1 to 100.
+    /// The head start as a percentage of the fairness bound, 1 to 100.
     pub weight: u8,
 }
 
 /// When an office is open on a weekday.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DayHours {
-    /// 1 is Monday, 7 is Sunday.
+    /// The weekday, from 1 (Monday) to 7 (Sunday).
     pub weekday: u8,
-    /// Minutes from local midnight.
+    /// The opening time, in minutes from local midnight.
     pub opens_minute: u16,
     pub closes_minute: u16,
 }
 
-/// Slots of one service.
+/// The booking slot length of one service.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ServiceSlots {
     pub service: String,
     pub step_minutes: u16,
 }
 
-/// An outside queue system that may act in the office's queue (R-Q13), and who speaks for it.
+/// An external queue system that may act in the office's queue (R-Q13).
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct OutsideSystem {
     pub system: String,
-    /// Ids of connectors.
+    /// The ids of the connectors that may act for the system.
     pub connectors: Vec<String>,
 }
 
-/// Appointments. One visitor a slot: a slot is a service and a moment on its grid, which begins when the office opens.
+/// The settings for appointments. A slot holds one visitor and is identified by a service and a time. Slots
+/// follow a fixed grid that starts when the office opens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BookingSettings {
     pub enabled: bool,
-    /// Of services that are not listed.
+    /// The slot length for services not listed in `services`.
     pub step_minutes: u16,
     pub services: Vec<ServiceSlots>,
     /// How far ahead one can book.
     pub horizon_days: u16,
     /// How long before the slot a visitor may check in.
     pub early_minutes: u16,
-    /// How long after the slot's beginning it is kept for its visitor.
+    /// How long after its start a slot is held for its visitor.
     pub late_minutes: u16,
-    /// Who comes later than that gets an ordinary ticket; otherwise is refused.
+    /// If true, a visitor who arrives after `late_minutes` gets an ordinary ticket. Otherwise they are
+    /// refused.
     pub late_joins_queue: bool,
-    /// Head start of a visitor with a booking, as a category's weight; 0: none.
+    /// The head start of a visitor with a booking, expressed like a category's weight. 0 gives none.
     pub weight: u8,
-    /// How long before the slot one can still cancel.
+    /// How long before the slot a booking can still be cancelled.
     pub cancel_minutes: u16,
 }
 
@@ -106,52 +110,53 @@ impl Default for BookingSettings {
     fn default() -> Self {
         Self {
             enabled: true,
-            // The norm of waiting; a visit takes about as long.
+            // This equals the waiting time norm, and a visit takes about as long.
             step_minutes: 15,
             services: Vec::new(),
-            // Two weeks: longer horizons are seen to raise the share of those who do not come.
+            // Horizons longer than two weeks have been seen to increase no-shows.
             horizon_days: 14,
             early_minutes: 30,
             late_minutes: 10,
-            // Nobody is sent home who has come.
+            // Nobody who has come to the office is sent home.
             late_joins_queue: true,
-            // Some regions promise a booked visitor five minutes.
+            // Some regions promise a booked visitor a wait of at most five minutes.
             weight: 100,
             cancel_minutes: 0,
         }
     }
 }
 
-/// All of it. In the directory under `queue-settings:<office>`.
+/// All settings of an office's queue, stored in the directory as `queue-settings:<office>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QueueSettings {
     pub office: String,
     pub groups: Vec<ServiceGroup>,
-    /// Besides those the office itself names, which have the weight 100.
+    /// Priority categories in addition to those in the office's own record, which have weight 100.
     pub categories: Vec<PriorityCategory>,
-    /// Nobody is called before a visitor who came so much earlier, whatever the weights (ADR 0013).
+    /// The fairness bound: regardless of weights, nobody is called before a visitor who arrived this much
+    /// earlier (ADR 0013).
     pub fairness_minutes: u16,
-    /// What waiting is measured against.
+    /// The target waiting time that actual waits are measured against.
     pub norm_minutes: u16,
-    /// Calls before a visitor may be marked as not come.
+    /// The number of calls required before a visitor may be marked as a no-show.
     pub calls_before_no_show: u8,
     pub put_off_minutes_max: u16,
-    /// Times one visitor may be put off.
+    /// The maximum number of times one visitor may be deferred.
     pub put_offs_max: u8,
-    /// How long a called visitor stands before a window that nobody attends, before going back to the head.
+    /// How long a called visitor waits at an unattended window before returning to the head of the queue.
     pub unattended_grace_seconds: u32,
     pub break_minutes_max: u16,
-    /// Weekdays that are not listed are closed; none listed: open at any time.
+    /// The weekly hours. The office is closed on unlisted weekdays, or always open if the list is empty.
     pub hours: Vec<DayHours>,
     pub closed_days: Vec<Date>,
-    /// How long after closing time what is left is closed.
+    /// How long after closing time the day's remaining tickets are closed.
     pub close_after_minutes: u16,
     pub booking: BookingSettings,
-    /// Windows that are free are given their next visitor without asking (by load).
+    /// If true, free windows are automatically given their next visitor, by workload.
     pub auto_call: bool,
-    /// A kiosk that asks for the same ticket again within this time is refused; 0: never.
+    /// A kiosk that requests the same kind of ticket again within this time is refused. 0 disables the check.
     pub kiosk_pause_seconds: u16,
-    /// None: nobody outside acts in the queue.
+    /// The external queue systems that may act in this queue. If empty, none may.
     pub outside: Vec<OutsideSystem>,
 }
 
@@ -161,11 +166,12 @@ impl Default for QueueSettings {
             office: String::new(),
             groups: Vec::new(),
             categories: Vec::new(),
-            // Twice the norm: out of turn in an office that keeps the norm, and a limit in one that does not.
+            // Twice the norm: priority visitors skip the queue in an office that meets the norm, but only so
+            // far in one that does not.
             fairness_minutes: 30,
-            // Decree 601, rules 1376.
+            // Set by Decree 601 and Rules 1376.
             norm_minutes: 15,
-            // As it was before there were settings; an office with a display that blinks says 3.
+            // One call is enough by default. An office whose display blinks would set 3.
             calls_before_no_show: 1,
             put_off_minutes_max: 60,
             put_offs_max: 3,
@@ -176,40 +182,41 @@ impl Default for QueueSettings {
             close_after_minutes: 120,
             booking: BookingSettings::default(),
             auto_call: false,
-            // The request id already tells a repetition from a second visitor.
+            // The request id already distinguishes a retry from a second visitor.
             kiosk_pause_seconds: 0,
-            // Who may call visitors is for the office to say.
+            // The office must explicitly choose who may call its visitors.
             outside: Vec::new(),
         }
     }
 }
 
 impl QueueSettings {
-    /// The head start that a weight gives.
+    /// Returns the head start that a weight gives.
     pub fn head_start_ms(&self, weight: u8) -> i64 {
         i64::from(self.fairness_minutes) * MINUTE_MS * i64::from(weight.min(100)) / 100
     }
 
-    /// The letter of a service's group, where the office has one of its own.
+    /// Returns the ticket prefix of a service's group, if the office defines one.
     pub fn letter(&self, service: &str) -> Option<char> {
         let group = self.groups.iter().find(|group| group.services.iter().any(|known| known == service))?;
         group.letter.chars().next()
     }
 
-    /// A connector speaks for an outside queue system here.
+    /// Returns true if the connector may report events of this external queue system.
     pub fn may_tell(&self, system: &str, connector: &str) -> bool {
         let mut systems = self.outside.iter().filter(|outside| outside.system == system);
         systems.any(|outside| outside.connectors.iter().any(|known| known == connector))
     }
 
-    /// Minutes between two slots of a service.
+    /// Returns the minutes between two slots of a service.
     pub fn step_minutes(&self, service: &str) -> u16 {
         let own = self.booking.services.iter().find(|slots| slots.service == service);
         own.map_or(self.booking.step_minutes, |slots| slots.step_minutes)
     }
 }
 
-/// `before`: what stands. Groups that have the letter of a purpose since before that was refused may keep it.
+/// Validates queue settings. `before` holds the current ones: a group that already has a prefix reserved for
+/// a purpose may retain it.
 pub(super) fn check(settings: &QueueSettings, before: Option<&QueueSettings>) -> Result<(), Refusal> {
     let at_most = |field: &str, have: usize, max: usize| {
         if have > max {
@@ -277,7 +284,7 @@ pub(super) fn check(settings: &QueueSettings, before: Option<&QueueSettings>) ->
     booking(&settings.booking, at_most)
 }
 
-/// Days with hours of their own. One that is closed as well is closed.
+/// Validates special days. A special day that is also a closed day is closed.
 pub(super) fn check_special(days: &[SpecialDay]) -> Result<(), Refusal> {
     const FIELD: &str = "settings.special_days";
     if days.len() > CLOSED_DAYS_MAX {

@@ -1,27 +1,30 @@
-//! Offices, windows and people as people type them, in whichever case and alphabet; and commands that name them so.
+//! Looks up offices, windows and people regardless of the case and alphabet in which they were typed, and
+//! normalises the commands that refer to them.
 
 use super::{Command, Directory, Office, Person, Window, zone};
 use crate::{entity::Refusal, typed::place_key};
 
 impl Directory {
-    /// The office of this code; else the only one whose code differs by nothing but case and alphabet.
+    /// Returns the office with this code, or else the only one whose code differs just in case or alphabet.
     pub fn office_typed(&self, code: &str) -> Option<&Office> {
         self.office(code).or_else(|| only(self.offices(), |office| &office.code, code))
     }
 
-    /// The same for a window of an office.
+    /// Returns the office's window with this number, or else the only one that differs just in case or
+    /// alphabet.
     pub fn window_typed(&self, office: &str, number: &str) -> Option<&Window> {
         let alike = || only(self.windows(office), |window| &window.number, number);
         self.window(office, number).or_else(alike)
     }
 
-    /// The same for the id of a person.
+    /// Returns the person with this id, or else the only one whose id differs just in case or alphabet.
     pub fn person_typed(&self, id: &str) -> Option<&Person> {
         self.person(id).or_else(|| only(self.people(), |person| &person.id, id))
     }
 
-    /// A command as this directory means it: places under the names they have here, and an office with the offset of its zone.
-    /// A node does it before it hands the command on, because the leader may run an older program.
+    /// Normalises a command: replaces typed codes with the directory's own, and derives an office's offset
+    /// from its time zone. A node does this before forwarding the command, because the leader may run an
+    /// older binary.
     pub fn settled(&self, mut command: Command, now_ms: i64) -> Result<Command, Refusal> {
         let office = |code: &mut String| {
             if let Some(known) = self.office_typed(code) {
@@ -35,7 +38,7 @@ impl Directory {
             }
         };
         match &mut command {
-            // Its code is what is put: one that looks like another office's is a new one all the same.
+            // The code is stored as given. One that only looks like another office's creates a new office.
             Command::PutOffice(put) => *put = zone::settled(put, self.office(&put.code), now_ms)?,
             Command::PutWindow(put) => window(&mut put.office, &mut put.number),
             Command::PutPerson(put) => put.offices.iter_mut().for_each(office),
@@ -55,7 +58,7 @@ impl Directory {
     }
 }
 
-/// The entry whose name is alike, if there is only one.
+/// Returns the entry whose name matches `typed` apart from case and alphabet, if there is exactly one.
 fn only<'a, T>(all: impl Iterator<Item = &'a T>, name: fn(&T) -> &str, typed: &str) -> Option<&'a T> {
     let key = place_key(typed);
     let mut alike = all.filter(|one| place_key(name(one)) == key);
