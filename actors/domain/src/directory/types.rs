@@ -1,4 +1,4 @@
-//! What the directory holds, is told and answers.
+//! The entries, commands, events and replies of the directory.
 
 use super::queue_settings::QueueSettings;
 use crate::{
@@ -11,52 +11,54 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Offices of one region: the largest have a few hundred.
+/// The maximum number of offices in a region. The largest regions have a few hundred.
 pub const OFFICES_MAX: usize = 2_000;
-/// Windows of one office.
+/// The maximum number of windows per office.
 pub const WINDOWS_PER_OFFICE_MAX: usize = 200;
-/// People of one region: keeps the directory, which every node holds in memory, below some 20 MB.
+/// The maximum number of people in a region. It keeps the directory, which every node holds in memory, below
+/// about 20 MB.
 pub const PEOPLE_MAX: usize = 50_000;
-/// Offices one person may work in.
+/// The maximum number of offices that one person may work in.
 pub const OFFICES_PER_PERSON_MAX: usize = 64;
-/// Kiosks, boards and priority categories of one office, each.
+/// The maximum length of each per-office list, such as kiosks or priority categories.
 pub const PER_OFFICE_MAX: usize = 64;
 
 /// A public service centre (МФЦ).
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Office {
-    /// Id in keys: `[A-Za-z0-9._-]+`, at most 32.
+    /// The office's id in keys: 1 to 32 characters of `[A-Za-z0-9._-]`.
     pub code: String,
     pub name: String,
     pub address: String,
-    /// Code of the region whose holidays count with the country's; empty: none.
+    /// The code of the region whose holidays apply in addition to the national ones. May be empty.
     pub region: String,
-    /// IANA name; empty: the offset alone is known. What older releases took may contradict it.
+    /// The IANA time zone name, or empty if only the offset is known. In entries written by older releases,
+    /// it may contradict the offset.
     pub time_zone: String,
-    /// What counts.
+    /// The UTC offset. All calculations use this rather than `time_zone`.
     pub utc_offset_minutes: i32,
-    /// Ids of the kiosks that give out tickets here.
+    /// The ids of the kiosks that issue this office's tickets.
     pub kiosks: Vec<String>,
-    /// Categories of citizens called first here (R-Q12): regional, so data.
+    /// The categories of citizens who are called first (R-Q12). They vary by region, so they are configured.
     pub priority_categories: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Window {
     pub office: String,
-    /// As spoken and shown: "5", "12А".
+    /// The window's number as announced and displayed, e.g. "5" or "12А".
     pub number: String,
-    /// Letters of the ticket groups it serves; empty: all.
+    /// The prefixes of the ticket groups that the window serves. If empty, it serves all.
     pub ticket_groups: Vec<String>,
-    /// Id of the workstation that stands here; empty: none.
+    /// The id of the window's workstation. Empty if it has none.
     pub workstation: String,
 }
 
-/// A day on which an office has hours of its own, whatever its week and the production calendar say.
+/// A day on which an office has special hours that override its weekly hours and the production calendar.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpecialDay {
     pub day: Date,
-    /// Minutes from local midnight.
+    /// The opening time, in minutes from local midnight.
     pub opens_minute: u16,
     pub closes_minute: u16,
 }
@@ -64,20 +66,20 @@ pub struct SpecialDay {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpecialDays {
     pub office: String,
-    /// Empty: there are none any more.
+    /// The office's special days. An empty list removes them all.
     pub days: Vec<SpecialDay>,
 }
 
-/// What a person may do (R-S1); `crate::access` says what exactly.
+/// A person's role (R-S1). `crate::access` defines what each role may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Role {
     /// Works on cases and the queue of their offices.
     Officer,
     /// An officer who heads an office.
     Head,
-    /// Keeps directory and catalogue; no cases.
+    /// Manages the directory and catalogue, but not cases.
     Administrator,
-    /// Reads.
+    /// Has read-only access.
     Auditor,
 }
 
@@ -98,14 +100,14 @@ impl Role {
     }
 }
 
-/// Somebody who works with the system.
+/// A staff member who uses the system.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Person {
     /// The id in the person's operator certificate.
     pub id: String,
     pub name: String,
     pub role: Role,
-    /// Codes of the offices the person works in.
+    /// The codes of the offices that the person works in.
     pub offices: Vec<String>,
 }
 
@@ -114,7 +116,7 @@ pub enum Command {
     PutOffice(Office),
     PutWindow(Window),
     PutPerson(Person),
-    /// Refused while windows or people name it.
+    /// Removes an office. Refused while windows or people refer to it.
     RemoveOffice {
         code: String,
     },
@@ -125,35 +127,36 @@ pub enum Command {
     RemovePerson {
         id: String,
     },
-    /// What governs an office's queue.
+    /// Sets an office's queue settings.
     PutQueueSettings(Box<QueueSettings>),
-    /// A node has gone through all cases: each has what it got with this feature level.
+    /// A node reports that it has upgraded all cases to this feature level.
     CasesUpToDate {
         level: u32,
     },
-    /// A change that rests on what its giver has read: refused when the entry is another one by now.
+    /// A conditional change, which is refused if the entry has changed since the caller read it.
     Resting {
         seen: Seen,
         change: Box<Self>,
     },
-    /// The same as [`Command::PutQueueSettings`], with the office's special days, which that leaves as they are.
+    /// Sets an office's queue settings and special days. [`Command::PutQueueSettings`] leaves the special
+    /// days unchanged.
     PutTimetable {
         settings: Box<QueueSettings>,
         days: Vec<SpecialDay>,
     },
 }
 
-/// How an entry was when somebody read it who now changes it.
+/// The state in which the caller of a conditional change saw the entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Seen {
-    /// Its parts; none: it was not there.
+    /// The entry's parts as seen. Empty if it did not exist.
     As(Vec<Part>),
-    /// It has changed since, whatever it was.
+    /// The entry is already known to have changed since the caller read it.
     Outdated,
 }
 
 impl Command {
-    /// The parts of the directory that it puts or removes.
+    /// Returns the names of the parts that the command stores or removes.
     pub fn parts(&self) -> Vec<PartName> {
         vec![match self {
             Self::PutOffice(office) => office_part(&office.code),
@@ -192,24 +195,24 @@ pub(super) fn special_part(code: &str) -> PartName {
     format!("special-days:{code}")
 }
 
-// Who works where, and by which rules, must be put right at any time. While nothing new begins, the last visitors and the
-// accepted cases still need a window that is open and an officer who is there; and somebody who left is locked out now.
-// These records are small.
+// These records are small and must be correctable at any time, so they count as completion. While new work is
+// blocked, the last visitors and accepted cases still need an open window and an officer, and a leaver must
+// be locked out at once.
 rows! { Command {
-    // An office's kiosks and its offset to UTC.
+    // Needed to correct an office's kiosks or UTC offset.
     Self::PutOffice(_) => completes(&["/okno.v1.DirectoryService/PutOffice"], KEEPERS),
-    // Another window takes over a group whose own has failed; a workstation is replaced.
+    // Needed to move a group away from a failed window, or to replace a workstation.
     Self::PutWindow(_) => completes(&["/okno.v1.DirectoryService/PutWindow"], KEEPERS),
-    // An officer steps in for one who is ill.
+    // Needed when an officer stands in for one who is ill.
     Self::PutPerson(_) => completes(&["/okno.v1.DirectoryService/PutPerson"], KEEPERS),
-    // What is removed ends, and takes no more room.
+    // A removal ends work and takes no more space.
     Self::RemoveOffice { .. } => completes(&["/okno.v1.DirectoryService/RemoveOffice"], KEEPERS),
     Self::RemoveWindow { .. } => completes(&["/okno.v1.DirectoryService/RemoveWindow"], KEEPERS),
     Self::RemovePerson { .. } => completes(&["/okno.v1.DirectoryService/RemovePerson"], KEEPERS),
-    // Closing earlier, or taking no more bookings, is the remedy.
+    // Needed to reduce load by closing earlier or stopping bookings.
     Self::PutQueueSettings(_) => completes(&["/okno.v1.DirectoryService/PutQueueSettings"], KEEPERS),
     Self::CasesUpToDate { .. } => completes(&[], NODE).since(level::NUMBERS),
-    // Comes by the methods of what it holds.
+    // This arrives through the methods of the command that it wraps.
     Self::Resting { .. } => completes(&[], KEEPERS).since(level::CALENDARS),
     Self::PutTimetable { .. } =>
         completes(&["/okno.v1.DirectoryService/PutQueueSettings"], KEEPERS).since(level::CALENDARS),
@@ -231,21 +234,22 @@ pub enum Event {
         id: String,
     },
     QueueSettingsPut(Arc<QueueSettings>),
-    /// An office was given case numbers; the block is counted from 0.
+    /// An office was allocated a block of case numbers. Blocks are numbered from 0.
     NumbersGiven {
         office: String,
         block: u64,
     },
-    /// Every case has what it got with this feature level.
+    /// All cases have been upgraded to this feature level.
     CasesUpToDate {
         level: u32,
     },
-    /// All special days of an office, as they are now.
+    /// An office's special days were replaced with this list.
     SpecialDaysPut(Arc<SpecialDays>),
 }
 
 impl Event {
-    /// Does it make a new version? What nobody waits for does not.
+    /// Returns true if the event increases the directory's version. Internal bookkeeping events, which no
+    /// reader waits for, do not.
     pub const fn counts(&self) -> bool {
         !matches!(self, Self::NumbersGiven { .. } | Self::CasesUpToDate { .. })
     }
@@ -254,24 +258,24 @@ impl Event {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     None,
-    /// The directory's version after the command; the same as before when nothing changed.
+    /// The directory's version after the command. It is unchanged if the command changed nothing.
     Version(u64),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// Counts changes.
+    /// The number of changes made to the directory.
     pub version: u64,
-    /// Blocks of case numbers that were given out.
+    /// The number of case number blocks allocated so far.
     #[serde(with = "Since::<4>")]
     pub blocks: u64,
-    /// Every case has what it got up to this feature level; 0: that was not looked after yet.
+    /// The feature level up to which all cases have been upgraded, or 0 if no upgrade has finished yet.
     #[serde(with = "Since::<4>")]
     pub cases_level: u32,
 }
 
-/// Parts are named `office:<code>`, `window:<office>:<number>`, `person:<id>`, `queue-settings:<office>` and
-/// `special-days:<office>`.
+/// A directory entry, stored as a part named `office:<code>`, `window:<office>:<number>`, `person:<id>`,
+/// `queue-settings:<office>` or `special-days:<office>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Office(Arc<Office>),

@@ -1,7 +1,7 @@
-//! The time of an office: its zone as people write it, and the offset that follows from it.
+//! Resolves an office's time zone, as people write it, to an IANA name and a UTC offset.
 //!
-//! A zone is looked up when a command is decided, in the database within the program. The event has zone and offset, so that
-//! nodes with another edition of the database come to the same.
+//! The zone is looked up at decision time in the time zone database built into the binary. The event holds
+//! both zone and offset, so nodes with another version of the database reach the same state.
 
 use super::types::Office;
 use crate::{
@@ -11,8 +11,8 @@ use crate::{
 };
 use jiff::{Timestamp, tz::TimeZone};
 
-/// Russia's zones from Kaliningrad eastwards, each an hour further. Their names in law are МСК−1 to МСК+9 (Federal Law
-/// 107-FZ of 2011, article 5).
+/// Russia's time zones from Kaliningrad eastwards, one hour apart. Their legal names are МСК−1 to МСК+9
+/// (Federal Law 107-FZ of 2011, article 5).
 const BY_LAW: [&str; 11] = [
     "Europe/Kaliningrad",
     "Europe/Moscow",
@@ -26,12 +26,12 @@ const BY_LAW: [&str; 11] = [
     "Asia/Magadan",
     "Asia/Kamchatka",
 ];
-/// Minutes that the first of them is ahead of UTC.
+/// The UTC offset of Kaliningrad, the first zone in [`BY_LAW`], in minutes.
 const FIRST_MINUTES: i32 = 120;
 const MOSCOW: &str = "Europe/Moscow";
 const MOSCOW_MINUTES: i32 = 180;
 
-/// The places after which the database names zones, in Russian.
+/// Maps Russian place names to the IANA zones named after them.
 const PLACES: &[(&str, &str)] = &[
     ("анадырь", "Asia/Anadyr"),
     ("астрахань", "Europe/Astrakhan"),
@@ -59,20 +59,20 @@ const PLACES: &[(&str, &str)] = &[
     ("якутск", "Asia/Yakutsk"),
 ];
 
-/// The office with its zone as the database writes it and the offset that the zone has now. `there`: the office so far.
+/// Returns the office with its zone's IANA name and current offset. `there` is the office's existing entry.
 ///
-/// An offset without a zone counts as it is; so does what only comes back as it was read, since an office's days must not
-/// move because its name was changed.
+/// An offset without a zone is used as given. So are a zone and offset resubmitted unchanged, because an
+/// office's dates must not shift when only its name is edited.
 pub(super) fn settled(office: &Office, there: Option<&Office>, now_ms: i64) -> Result<Office, Refusal> {
     let time = |office: &Office| (office.time_zone.clone(), office.utc_offset_minutes);
-    // UTC beside a zone is what a release before kept of a caller that sent no offset: nobody works by it.
+    // Older releases stored a zero offset with the zone if the caller sent none. No office really uses it.
     let as_read = there.is_some_and(|there| time(there) == time(office)) && office.utc_offset_minutes != 0;
     if office.time_zone.trim().is_empty() || as_read {
         return Ok(office.clone());
     }
     let (mut time_zone, mut offset) = look_up(&office.time_zone, now_ms)?;
     let given = office.utc_offset_minutes;
-    // `oknoctl` of version 0.1.0 sends Moscow's for whichever of the two was not named.
+    // `oknoctl` 0.1.0 sends Moscow's value for whichever of zone and offset was not specified.
     if given == MOSCOW_MINUTES {
         return Ok(Office { time_zone, utc_offset_minutes: offset, ..office.clone() });
     }
@@ -80,7 +80,7 @@ pub(super) fn settled(office: &Office, there: Option<&Office>, now_ms: i64) -> R
         let sign = if given < 0 { '-' } else { '+' };
         let minutes = given.unsigned_abs();
         let named = look_up(&format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60), now_ms);
-        // No zone of Russia has it: it counts alone.
+        // If no Russian zone has this offset, use the offset alone.
         (time_zone, offset) = named.unwrap_or_else(|_| (String::new(), given));
     }
     if given != 0 && given != offset {
@@ -119,7 +119,8 @@ fn look_up(text: &str, now_ms: i64) -> Result<(String, i32), Refusal> {
     Ok((name.to_owned(), zone.to_offset(now).seconds() / 60))
 }
 
-/// Minutes ahead of UTC of `МСК+4`, `UTC+7` or `+07:00`. `None`: it is the name of a zone.
+/// Parses `МСК+4`, `UTC+7` or `+07:00` into minutes ahead of UTC. Returns `None` for other text, such as a
+/// zone name.
 fn hours_of(text: &str) -> Option<i32> {
     let text: String = text.to_uppercase().chars().filter(|letter| *letter != ' ').collect();
     let from = |names: &[&str]| names.iter().find_map(|name| text.strip_prefix(name));

@@ -1,8 +1,12 @@
-//! What an officer has typed and not sent yet: one entity for each form, `draft/<office>:<name>`, where the name is a digest
-//! of what pages call it. Only pages know what the text means.
+//! A form that an officer has typed but not yet submitted. Each is an entity `draft/<office>:<name>`, where
+//! the name is a digest of the name that the web pages use. Only the pages interpret the text.
 //!
-//! Invariants: the text stands beside the state and in no event, since it holds personal data that may never become part of a
-//! case; there is one text at most; it goes when it was not changed for [`KEPT_DAYS`].
+//! Invariants:
+//!
+//! - The text is stored as a body and never appears in an event, since it holds personal data that may never
+//!   become part of a case.
+//! - A draft has at most one text.
+//! - The text is deleted after [`KEPT_DAYS`] without a change.
 
 mod retell;
 
@@ -22,11 +26,13 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// Somebody may be ill or on leave when a visitor comes back with the missing paper.
+/// How long an unchanged draft is retained. Its officer may be ill or on leave when the visitor returns with
+/// a missing document.
 pub const KEPT_DAYS: i64 = 30;
 const TIMER: &str = "old";
 
-/// The id of a draft: the office in clear, for the check of access, and a digest of the name, which may be in any alphabet.
+/// Returns a draft's id: the office code, which is needed for access checks, and a digest of the name, which
+/// may be in any alphabet.
 pub fn draft_id(office: &str, name: &str) -> String {
     let digest: String = sha256(name.as_bytes())[..16].iter().map(|byte| format!("{byte:02x}")).collect();
     format!("{office}:{digest}")
@@ -40,11 +46,11 @@ pub struct Draft {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// Counts its changes, removal included.
+    /// The number of changes to the draft, including removals.
     pub revision: u64,
     pub text: Option<BodyRef>,
     pub changed_ms: i64,
-    /// Id in the directory.
+    /// The directory id of the person who last changed the draft.
     pub changed_by: String,
 }
 
@@ -52,13 +58,13 @@ pub struct Root {
 pub enum Command {
     Put {
         text: Content,
-        /// What it is based on; 0: whatever is there.
+        /// The expected current revision, or 0 to skip that check.
         revision: u64,
     },
     Remove,
 }
 
-// What was typed is work that was begun.
+// Saving a draft counts as completion, because typed text is work in progress.
 rows! { Command {
     Self::Put { .. } => completes(&["/okno.v1.DraftService/PutDraft"], OPERATOR).since(level::NUMBERS),
     Self::Remove => completes(&["/okno.v1.DraftService/RemoveDraft"], OPERATOR).since(level::NUMBERS),
@@ -76,7 +82,7 @@ pub enum Reply {
     Revision(u64),
 }
 
-/// It has none.
+/// A draft has no parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {}
 

@@ -1,4 +1,5 @@
-//! What was typed in an office that worked alone: of two texts the later one stays. Nobody is asked, since a draft is nobody's paper.
+//! Replays the drafts saved at an office while it was offline. If both sides changed a draft, the later text
+//! wins. No task is created, since a draft is not an official document.
 
 use super::{Command, Draft};
 use crate::{
@@ -25,7 +26,7 @@ impl Draft {
             Some(Command::Put { text, .. }) => Command::Put { text: text.clone(), revision: 0 },
             Some(Command::Remove) | None => Command::Remove,
         };
-        // The timer that removes an old text is nobody's later word.
+        // A removal by the expiry timer does not count as a later edit.
         let overtaken = told.entry.footing != self.rests_on()
             && self.root.changed_ms > context.now_ms
             && context.directory.person(&self.root.changed_by).is_some();

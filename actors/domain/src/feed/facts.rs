@@ -1,5 +1,6 @@
-//! Facts for the monitoring of centres (R-I12). Each is an event of the journal with that event's time, and names the fact before
-//! it in its visit or its case. What nobody recorded is left out, never supplied. No fact holds personal data.
+//! Builds the facts for the state's monitoring of service centres (R-I12). Each fact corresponds to a journal
+//! event, has that event's time, and refers to the previous fact of its visit or case. Unrecorded values are
+//! omitted, never invented. No fact contains personal data.
 
 use super::{
     Item, Visit,
@@ -27,19 +28,21 @@ impl Fact {
         Self { what, at_ms, details: BTreeMap::new() }
     }
 
-    /// An empty value is not known, and is left out.
+    /// Adds a detail, omitting it if the value is empty and therefore unknown.
     fn with(mut self, name: &'static str, value: impl ToString) -> Self {
         self.details.extend(Some((name, value.to_string())).filter(|(_, value)| !value.is_empty()));
         self
     }
 
-    /// The `place`-th of an entity's commit. With the time in it, a restored cluster gives no id again.
+    /// Returns the id of the `place`-th fact of an entity's commit. It includes the time, so a restored
+    /// cluster never reuses an id.
     fn id(&self, entity: &str, index: u64, place: usize) -> Uuid {
         named(&format!("{entity}/{index}/{place}/{}", self.at_ms))
     }
 }
 
-/// A case's id opens its applicant's page, so it never leaves; this does instead.
+/// Derives an opaque UUID from a name. It is sent instead of a case id, which gives access to the applicant's
+/// page and must stay secret.
 fn named(name: &str) -> Uuid {
     let digest = sha256(format!("okno/fact/1/{name}").as_bytes());
     uuid::Builder::from_custom_bytes(std::array::from_fn(|at| digest[at])).into_uuid()
@@ -54,7 +57,8 @@ impl<J: Journal> Gathering<'_, J> {
         self.batch.visits.get(name).map_or_else(|| self.journal.visit(name), |visit| Ok(*visit))
     }
 
-    /// `line` orders it: a visit with the cases opened from it, or a case alone.
+    /// Adds a fact to the batch. `line` is its ordering key: a visit together with the cases opened from it,
+    /// or a single case.
     fn tell(&mut self, fact: Fact, (id, previous): (Uuid, Option<Uuid>), office: &str, line: &str) {
         let mut body = serde_json::json!({
             "id": id.to_string(),
@@ -82,7 +86,7 @@ pub(super) fn of_queue<J: Journal>(
     (index, time_ms): (u64, i64),
     events: &[AnyEvent],
 ) -> Result<(), J::Error> {
-    // Entered only when all could be read.
+    // Changes to visits are added to the batch only after every read has succeeded.
     let mut visits = BTreeMap::<String, Option<Visit>>::new();
     let mut place = 0;
     for event in events {
@@ -121,7 +125,7 @@ pub(super) fn of_queue<J: Journal>(
 
 fn of_move(moved: &Moved, time_ms: i64, received: &mut bool) -> Vec<Fact> {
     let ticket = &moved.ticket;
-    // An outside queue system says when it happened there.
+    // Use the ticket's own times, since an external queue system reports when things happened there.
     let at_ms = match (moved.what, &ticket.state) {
         (Move::Taken, _) => ticket.taken_ms,
         (Move::Called, TicketState::Called { called_ms, .. }) => *called_ms,
@@ -143,27 +147,28 @@ fn of_move(moved: &Moved, time_ms: i64, received: &mut bool) -> Vec<Fact> {
         Move::Begun => vec![at_window("attendance").with("came", true), at_window("reception-started")],
         Move::DidNotCome => vec![at_window("attendance").with("came", false)],
         Move::Finished => vec![at_window("reception-ended").with("how", moved.what.name())],
-        // Nobody said when that reception ended.
+        // The time at which that reception ended was never recorded.
         Move::DayOver => Vec::new(),
         _ if was_received && !*received => vec![at_window("reception-ended").with("how", moved.what.name())],
         _ => Vec::new(),
     }
 }
 
-/// What a case's events have said so far.
+/// The state accumulated from a case's events so far.
 #[derive(Default)]
 struct Course<'a> {
     opening: Option<&'a Opening>,
-    /// The last day on which the result should lie in the office, and the day on which it did.
+    /// The deadline for the result to reach the office. `ready` is the day on which it did.
     due: Option<Date>,
     ready: Option<Date>,
-    /// Numbers of the requests that have gone to channels.
+    /// The numbers of the requests that were sent to channels.
     sent: BTreeSet<u32>,
-    /// The ask by which its set went through a channel, unless that has failed: its request was the fact.
+    /// The request group that sent the set through a channel, unless it failed. Its request was already
+    /// reported as a fact.
     set_sent: Option<u32>,
 }
 
-/// Tells the facts of a case's commit at `index`. Its whole history is gone through, for the fact before them.
+/// Adds the facts of a case's commit at `index`. It folds the case's whole history to find the previous fact.
 pub(super) fn of_case<J: Journal>(
     gathering: &mut Gathering<'_, J>,
     case: &str,
@@ -219,7 +224,7 @@ impl<'a> Course<'a> {
                     facts.push(Fact::new("request-sent", stepped.record.stamp.at_ms).with("way", way));
                 }
             }
-            // A request that waits for its turn has its step already, and may never leave.
+            // A planned request already has its step but may never be sent, so report only sent ones.
             case::Event::Asked(dealt) | case::Event::Exchanged(dealt) => {
                 for exchange in dealt.exchanges.iter().filter(|exchange| !except.contains(&exchange.kind)) {
                     if let ExchangeState::Sent { at_ms } = exchange.state
@@ -235,7 +240,7 @@ impl<'a> Course<'a> {
                         );
                     }
                 }
-                // By the ask, not by its requests: of several channels one may be enough.
+                // Check the group rather than its requests, since one of several channels may be enough.
                 if let Some(asking) = &dealt.asking
                     && matches!(asking.state, AskingState::Failed { .. })
                 {
@@ -269,7 +274,7 @@ impl<'a> Course<'a> {
                 self.ready = Some(today);
                 Vec::new()
             }
-            // A draft never began, and what was unclaimed has ended before.
+            // A draft never started, and an unclaimed case was already reported as ended.
             (_, StepKind::Issue | StepKind::Withdraw | StepKind::MarkUnclaimed)
                 if !matches!(step.from, State::Draft | State::Unclaimed) =>
             {

@@ -1,4 +1,4 @@
-//! `[[feed]]` in a module's file.
+//! Parses the `[[feed]]` tables of a module file.
 
 use super::{Settings, Source};
 use crate::{channel::settings::is_code, kinds::KindsModule};
@@ -16,7 +16,8 @@ pub(crate) struct FeedV1 {
     except: Vec<String>,
 }
 
-/// The feeds of a file. `wrong` is told the key, what was expected and what was found.
+/// Returns the feeds of a file. For each error, `wrong` is called with the key, the expected value and the
+/// value found.
 pub(crate) fn read(
     feeds: Vec<FeedV1>,
     module: Option<&KindsModule>,

@@ -1,4 +1,4 @@
-//! From entries of the journal to a batch. The same entries give the same messages on whichever node leads.
+//! Builds a feed's batch from journal entries. The same entries produce the same messages on any leader.
 
 use super::{BATCH_MAX, Batch, Root, Source, Visit, facts, statuses};
 use crate::{
@@ -9,33 +9,34 @@ use crate::{
     time::MINUTE_MS,
 };
 
-/// Visits that one batch changes before gathering stops; the end of a day closes some hundreds in one entry.
+/// The number of changed visits at which gathering stops. The end of a day closes several hundred in one
+/// entry.
 const VISITS_ENOUGH: usize = 256;
-/// Bytes of bodies after which gathering stops: a commit has 256 KiB.
+/// The total body size at which gathering stops, well below a commit's 256 KiB.
 const BYTES_ENOUGH: usize = 48 * 1024;
 
-/// What a feed reads besides the entry in hand, all from one snapshot.
+/// The data that a feed reads in addition to the current entry, all from one snapshot.
 pub trait Journal {
     type Error;
-    /// A case's events up to this index and with it, each commit's under its index.
+    /// Returns a case's events up to and including index `through`, grouped by commit index.
     fn history(&self, case: &str, through: u64) -> Result<Vec<(u64, Vec<AnyEvent>)>, Self::Error>;
-    /// A case as it is now.
+    /// Returns a case's current state.
     fn case(&self, id: &str) -> Result<Option<Case>, Self::Error>;
-    /// A visit as the feed of facts has it at its cursor.
+    /// Returns a visit's state in the facts feed, as of that feed's cursor.
     fn visit(&self, name: &str) -> Result<Option<Visit>, Self::Error>;
 }
 
-/// Why an entry cannot be taken now. Nothing of it is in the batch.
+/// The reason a journal entry cannot be added now. The batch then contains nothing of it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Stall<E> {
     #[error("the journal cannot be read: {0}")]
     Unreadable(#[from] E),
-    /// It comes by message from the office's queue, as a rule long before the acceptance.
+    /// The case has no number yet. It normally arrives from the office's queue long before acceptance.
     #[error("case {0} has no number yet")]
     NoNumber(String),
 }
 
-/// A batch in the making.
+/// Builds one batch of a feed.
 pub struct Gathering<'a, J> {
     source: Source,
     pub(super) root: &'a Root,
@@ -45,13 +46,13 @@ pub struct Gathering<'a, J> {
 }
 
 impl<'a, J: Journal> Gathering<'a, J> {
-    /// Begins at the feed's cursor.
+    /// Starts a batch at the feed's cursor.
     pub fn new(source: Source, root: &'a Root, journal: &'a J, directory: &'a Directory) -> Self {
         let batch = Batch { after: root.cursor, through: root.cursor, ..Batch::default() };
         Self { source, root, journal, directory, batch }
     }
 
-    /// No further entry may be added.
+    /// Returns true if no further entry may be added.
     pub fn is_full(&self) -> bool {
         let Batch { items, visits, .. } = &self.batch;
         items.len() >= BATCH_MAX / 2
@@ -59,7 +60,8 @@ impl<'a, J: Journal> Gathering<'a, J> {
             || items.iter().map(|item| item.body.0.len()).sum::<usize>() >= BYTES_ENOUGH
     }
 
-    /// Adds the next entry that concerns the feed. `time_ms`: when it was decided, which an office may tell days later.
+    /// Adds the next journal entry that concerns the feed. `time_ms` is when it was decided, which may be
+    /// days before an office synced it.
     pub fn add(
         &mut self,
         index: u64,
@@ -88,7 +90,7 @@ impl<'a, J: Journal> Gathering<'a, J> {
         added
     }
 
-    /// Nothing else up to this index concerns the feed.
+    /// Advances the batch to `through`, when no other entry up to that index concerns the feed.
     pub fn pass(&mut self, through: u64) {
         self.batch.through = self.batch.through.max(through);
     }
@@ -101,7 +103,7 @@ impl<'a, J: Journal> Gathering<'a, J> {
         self.directory.office(office).map_or(0, |office| office.utc_offset_minutes)
     }
 
-    /// As on the office's clock: `2026-12-01T10:00:00.000+03:00`.
+    /// Formats a time in the office's local time, e.g. `2026-12-01T10:00:00.000+03:00`.
     pub(super) fn moment(&self, at_ms: i64, office: &str) -> String {
         let minutes = self.offset_minutes(office);
         let local =
@@ -123,7 +125,7 @@ pub(super) fn case_events(events: &[AnyEvent]) -> impl Iterator<Item = &case::Ev
     })
 }
 
-/// The steps that an event records.
+/// Returns the steps that an event records.
 pub(super) fn steps(event: &case::Event) -> &[std::sync::Arc<StepRecord>] {
     match event {
         case::Event::Stepped(stepped) => std::slice::from_ref(&stepped.record),

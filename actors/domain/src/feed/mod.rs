@@ -1,14 +1,20 @@
-//! A feed tells an outside system what happens, through a channel (R-I9, R-I12; `docs/administrator/feeds.md`): `feed/statuses`, `feed/facts`.
+//! A feed reports events to an external system through a channel (R-I9, R-I12;
+//! `docs/administrator/feeds.md`). There are two: `feed/statuses` and `feed/facts`.
 //!
-//! Cases and queues know nothing of it. The leader reads the journal behind the feed's cursor, makes messages of what it finds,
-//! and gives them here; one commit takes them and moves the cursor. What the feed has no room for stays in the journal.
+//! Cases and queues know nothing about feeds. The leader reads the journal after the feed's cursor, turns the
+//! entries into messages, and submits them as a batch. One commit stores the batch and advances the cursor.
+//! Entries that the feed has no room for wait in the journal.
 //!
 //! Invariants:
-//! - every journal entry up to the cursor has made its messages exactly once, and no later one has made any;
-//! - of the messages with one key only the oldest is at the channel, so they keep their order whatever the channel refuses;
-//! - a message leaves the feed only when it was answered, rejected, or given up by a person.
 //!
-//! `types`: what is stored · `gather`: from the journal to a batch · `facts`, `statuses`: what each feed says · `files`: `[[feed]]`
+//! - Every journal entry up to the cursor has produced its messages exactly once, and no later entry has
+//!   produced any.
+//! - Only the oldest message of each key is at the channel, so their order is preserved even if the channel
+//!   refuses some.
+//! - A message leaves the feed only when it is answered, rejected, or discarded by a person.
+//!
+//! `types` has the state, `gather` builds batches from the journal, `facts` and `statuses` build each feed's
+//! messages, and `files` parses `[[feed]]`.
 
 mod facts;
 pub(crate) mod files;
@@ -35,17 +41,20 @@ use std::{
     sync::Arc,
 };
 
-/// Messages that a feed holds, at the channel or waiting for their turn.
+/// The maximum number of messages that a feed holds, whether at the channel or waiting.
 pub const HELD_MAX: usize = 2_048;
-/// Messages of one batch. Gathering stops at half of it, and no journal entry makes as many again.
+/// The maximum number of messages in a batch. Gathering stops at half of this, and no single journal entry
+/// produces the other half.
 pub const BATCH_MAX: usize = 128;
-/// Messages of one feed at the channel. Two feeds leave room for the cases in what may wait for one entity.
+/// The maximum number of a feed's messages at the channel. With two feeds, it leaves room for cases within
+/// the limit on messages pending for one entity.
 pub const OUT_MAX: usize = 384;
-/// Messages that one commit sends, and bodies that one asks a channel to forget.
+/// The maximum number of messages that one commit sends, and the number of bodies batched into one deletion
+/// request.
 const AT_ONCE: usize = 64;
-/// After the channel has refused a message or let it expire, none is sent for so long.
+/// How long sending pauses after the channel refuses a message or lets it expire.
 pub const REST_MS: i64 = 5_000;
-/// Answers of a quiet feed are forgotten so much later.
+/// The delay after which answer bodies are deleted even if they do not fill a batch.
 const SWEEP_MS: i64 = 60_000;
 const REST: &str = "rest";
 const SWEEP: &str = "sweep";
@@ -58,7 +67,7 @@ pub struct Feed {
     visits: BTreeMap<String, Visit>,
 }
 
-/// The name of the part that says what was last told of a visit.
+/// Returns the name of the part that records the last fact reported for a visit.
 pub fn visit_part(visit: &str) -> PartName {
     format!("visit:{visit}")
 }
@@ -76,7 +85,7 @@ fn decided(events: Vec<Event>, reply: Reply) -> Decision<Feed> {
 }
 
 impl Root {
-    /// Is it on, and has it room for another batch?
+    /// Returns true if the feed is enabled and has room for another batch.
     pub fn takes(&self) -> bool {
         self.settings.as_ref().is_some_and(|settings| settings.on)
             && self.held as usize + BATCH_MAX <= HELD_MAX
@@ -92,7 +101,8 @@ impl Feed {
         if batch.items.len() > BATCH_MAX {
             return Err(refuse(CALL_TOO_LARGE).with("messages", format!("at most {BATCH_MAX}")));
         }
-        // A former leader's batch, or one that was taken and whose answer was lost.
+        // This includes a former leader's batch, and a retry of one that was accepted but whose reply was
+        // lost.
         if !self.root.takes() || batch.after != self.root.cursor || batch.through <= batch.after {
             return Ok(decided(Vec::new(), Reply::Taken(false)));
         }
@@ -116,7 +126,8 @@ impl Feed {
         Ok(decision)
     }
 
-    /// Sends those of `held` whose turn it is. The answers to them bring the turn of the rest.
+    /// Sends the messages of `held` that are next for their key, up to the limits. Their answers trigger
+    /// sending the rest.
     fn send<'a>(&self, held: impl Iterator<Item = &'a Arc<Held>> + Clone, decision: &mut Decision<Self>) {
         let Some(settings) = &self.root.settings else { return };
         let room = OUT_MAX.saturating_sub(held.clone().filter(|one| one.out).count()).min(AT_ONCE);
@@ -143,13 +154,13 @@ impl Feed {
         }
     }
 
-    /// The number of a message that is at the channel.
+    /// Returns the number of the message with this id, if it is at the channel.
     fn out(&self, id: &str) -> Option<u64> {
         let number = id.strip_prefix(&self.id)?.strip_prefix('-')?.parse().ok()?;
         self.held.get(&number).filter(|held| held.out).map(|held| held.number)
     }
 
-    /// The channel has not done it, and may later.
+    /// Takes back a message that the channel did not deliver, and schedules a retry.
     fn again(&self, number: u64, reason: &str, context: &Context<'_>) -> Decision<Self> {
         let mut decision = decided(vec![Event::Returned { number, reason: line(reason) }], Reply::None);
         if !self.root.resting {
@@ -178,7 +189,8 @@ impl Feed {
         decision
     }
 
-    /// Nobody reads the bodies that came with an answer: their channel is told to forget them, many at a time.
+    /// Queues an answer's bodies for deletion, since nobody reads them. The channel is asked to delete them
+    /// in batches.
     fn spend(&self, answer: &ChannelAnswer, context: &Context<'_>, decision: &mut Decision<Self>) {
         let bodies =
             answer.body.iter().chain(&answer.others).filter(|body| body.holder.kind == Kind::Channel);
@@ -286,7 +298,7 @@ impl Entity for Feed {
             }
             SWEEP => {
                 sweep(self.root.spent.iter(), &mut decision);
-                // It is gone with this commit.
+                // The timer has just fired, so it needs no clearing.
                 decision.timers.clear();
             }
             _ => return Err(refuse(TIMER_UNKNOWN).with("timer", timer)),

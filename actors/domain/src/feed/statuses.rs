@@ -1,4 +1,5 @@
-//! Statuses for the portal (R-I9): one whenever an application that was accepted comes into another state.
+//! Builds the status messages for the state portal (R-I9): one for each state change of an accepted
+//! application.
 
 use super::{
     Item,
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 fn statuses(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
     let is_news = |step: &&StepRecord| match (step.from, step.to) {
         (from, to) if from == to => false,
-        // The portal never heard of a draft, and an archive is the centre's own business.
+        // The portal never knew about a draft, and archiving is internal to the centre.
         (State::Draft, State::Withdrawn) | (_, State::Archived) => false,
         _ => true,
     };
@@ -66,7 +67,7 @@ pub(super) fn add<J: Journal>(
     Ok(())
 }
 
-/// What the portal finds its user by, and no more. `None`: the case has nothing of the kind.
+/// Returns the minimum data by which the portal can identify its user, or `None` if the applicant has none.
 fn known_as(applicant: &Applicant) -> Option<Value> {
     let person = |name: &PersonName,
                   (snils, inn): (&str, &str),

@@ -1,4 +1,4 @@
-//! What a feed is told, and what it keeps.
+//! The commands, events and state of a feed.
 
 use crate::{
     command::{KEEPERS, NODE, begins, rows},
@@ -10,20 +10,20 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 use uuid::Uuid;
 
-/// The feeds that there are.
+/// Identifies one of the feeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Source {
-    /// How applications stand, for the portal (R-I9).
+    /// The statuses of applications, for the state portal (R-I9).
     Statuses,
-    /// What happens in halls and cases, for the monitoring of centres (R-I12).
+    /// The events in halls and cases, for the monitoring of service centres (R-I12).
     Facts,
 }
 
 impl Source {
     pub const ALL: [Self; 2] = [Self::Statuses, Self::Facts];
 
-    /// Also its entity's id.
+    /// Returns the feed's name, which is also its entity id.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Statuses => "statuses",
@@ -35,7 +35,7 @@ impl Source {
         EntityRef { kind: Kind::Feed, id: self.name().to_owned() }
     }
 
-    /// Do the events of such entities concern it?
+    /// Returns true if the feed reads the events of this entity kind.
     pub const fn follows(self, kind: Kind) -> bool {
         matches!((self, kind), (_, Kind::Case) | (Self::Facts, Kind::Queue))
     }
@@ -43,12 +43,12 @@ impl Source {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// While it is off, the cursor stands.
+    /// True if the feed is enabled. While it is disabled, the cursor does not advance.
     pub on: bool,
     pub channel: String,
-    /// Of its messages in the channel.
+    /// The request kind of the feed's messages in the channel.
     pub kind: String,
-    /// Kinds of a case's requests that reach no authority, and so are no facts.
+    /// The kinds of case requests that reach no authority, and so are not reported as facts.
     pub except: Vec<String>,
 }
 
@@ -56,63 +56,63 @@ pub struct Settings {
 pub enum Command {
     Configure {
         settings: Settings,
-        /// If this switches it on for the first time, it tells what comes after this index of the journal.
+        /// The journal index after which the feed starts, if this enables it for the first time.
         from: u64,
     },
-    /// Given by the leader.
+    /// Submits a batch. Issued by the leader.
     Take(Box<Batch>),
 }
 
-// Both can wait: the journal keeps what happened.
+// Both count as new work and can wait, because the journal retains the events.
 rows! { Command {
     Self::Configure { .. } => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS).since(level::STATE),
     Self::Take(_) => begins(&[], NODE).since(level::STATE),
 } }
 
-/// What a stretch of the journal comes to.
+/// The messages produced from a range of the journal.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Batch {
-    /// The feed's cursor. With another one the batch is not taken.
+    /// The cursor that the batch starts from. The batch is ignored if the feed's cursor differs.
     pub after: u64,
     pub through: u64,
     pub items: Vec<Item>,
-    /// Visits as they stand after it; `None`: over.
+    /// The new states of the visits that changed. `None` means the visit has ended.
     pub visits: BTreeMap<String, Option<Visit>>,
 }
 
-/// A message as it is made.
+/// A new feed message with its body.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Item {
-    /// Those with one key keep their order.
+    /// The ordering key. Messages with the same key are delivered in order.
     pub key: String,
-    /// The case whose personal data it holds; empty: it holds none.
+    /// The case whose personal data the message contains. Empty if it contains none.
     pub case: String,
-    /// For operators; without personal data.
+    /// A description for operators, without personal data.
     pub subject: String,
-    /// When it happened.
+    /// The time of the reported event.
     pub at_ms: i64,
     pub body: Content,
 }
 
-/// A message that has not ended. Its body lies beside the state, under its number.
+/// A feed message that has not been delivered or given up yet. Its body is stored under its number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Held {
-    /// From 1. Its id in the channel is `<feed>-<number>`.
+    /// The message's number, from 1. Its id in the channel is `<feed>-<number>`.
     pub number: u64,
     pub key: String,
     pub case: String,
     pub subject: String,
     pub at_ms: i64,
     pub body: BodyRef,
-    /// It is at the channel.
+    /// True if the message is at the channel.
     pub out: bool,
 }
 
-/// What was last told of a visitor who is in the hall.
+/// The reporting state of a visitor in the hall, with the id of the last fact reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Visit {
     pub last: Uuid,
-    /// A reception has begun and not ended.
+    /// True if the visitor is being served.
     pub received: bool,
 }
 
@@ -130,22 +130,23 @@ pub enum Event {
     Sent {
         numbers: Vec<u64>,
     },
-    /// The channel has refused it or let it expire: the feed rests, and sends it again.
+    /// The channel refused a message or let it expire. The feed pauses and then sends it again.
     Returned {
         number: u64,
         reason: String,
     },
     Rested,
-    /// With a reason: the other side has rejected it, or a person has discarded it.
+    /// A message left the feed. `given_up` holds the reason if the external system rejected it or a person
+    /// discarded it.
     Ended {
         number: u64,
         given_up: Option<String>,
     },
-    /// Bodies that channels may forget, by channel and number.
+    /// Answer bodies were queued for deletion, each as (channel, number).
     Spent {
         bodies: Vec<(String, u64)>,
     },
-    /// The channels were told so.
+    /// The channels were asked to delete the queued bodies.
     Swept,
 }
 
@@ -157,25 +158,25 @@ pub enum Reply {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// `None`: it was never on.
+    /// The settings, or `None` if the feed was never enabled.
     pub settings: Option<Settings>,
-    /// Nothing up to this index of the journal was ever told.
+    /// The journal index at which the feed started. Nothing up to it was reported.
     pub from: u64,
-    /// Everything after `from` and up to this index was taken.
+    /// The journal index up to which all entries after `from` have been processed.
     pub cursor: u64,
-    /// The last number given to a message.
+    /// The last message number assigned.
     pub last: u64,
     pub held: u32,
-    /// When the oldest that is held happened.
+    /// The event time of the oldest message held.
     pub oldest_ms: Option<i64>,
     pub delivered: u64,
     pub given_up: u64,
     pub resting: bool,
-    /// Fewer than 64.
+    /// The answer bodies queued for deletion, as (channel, number). There are fewer than 64.
     pub spent: Vec<(String, u64)>,
 }
 
-/// `held:<number>` with twenty digits, and `visit:<office>/<day>/<ticket>`.
+/// A part of a feed, named `held:<number>` with twenty digits, or `visit:<office>/<day>/<ticket>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Held(Arc<Held>),

@@ -1,10 +1,13 @@
-//! What the cluster knows of a file whose bytes lie beside the log: one entity for each, `file/<SHA-256>`.
+//! The replicated metadata of a file, whose bytes are stored outside the Raft log. Each file is an entity
+//! `file/<SHA-256>`.
 //!
 //! Invariants:
-//! - [`Command::Stored`] is given only when the bytes are on the disks of a quorum, and names these members;
-//! - `references` counts the [`held`] that were not [`released`]; neither is ever refused;
-//! - a file goes by a commit alone, [`KEPT_DAYS`] or more after it was last stored or released, and never while it is held;
-//! - who may read it only grows until then.
+//!
+//! - [`Command::Stored`] is issued only once the bytes are on the disks of a quorum, and lists those members.
+//! - `references` counts the [`held`] messages not yet matched by [`released`]. Neither is ever refused.
+//! - A file is removed only by a commit, at least [`KEPT_DAYS`] after it was last stored or released, and
+//!   never while it is held.
+//! - Until then, its set of readers only grows.
 
 mod reference;
 
@@ -25,9 +28,11 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// How long a file stays that nothing names: a mistake can be put right, and a reception that was broken off can go on.
+/// How long an unreferenced file is retained, so that a mistake can be undone or an interrupted reception
+/// continued.
 pub const KEPT_DAYS: i64 = 7;
-/// The same once offices may work alone: one that names a file on the day after its upload may tell so ten days later.
+/// How long an unreferenced file is retained once offices can work offline. An office that uses a file the
+/// day after its upload may sync ten days later.
 pub const KEPT_DAYS_WITH_OFFICES: i64 = 14;
 const TIMER: &str = "unheld";
 
@@ -39,37 +44,37 @@ pub struct File {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// `None`: never stored, or removed.
+    /// The file's metadata, or `None` if it was never stored or has been removed.
     pub kept: Option<Facts>,
-    /// When it was stored or removed last; 0: neither.
+    /// When the file was last stored or removed, or 0 if neither has happened.
     pub changed_ms: i64,
     pub references: u64,
-    /// When it goes; `None`: it is held, or gone.
+    /// When the file will be removed. `None` if it is held or already removed.
     pub until_ms: Option<i64>,
-    /// For whom it was stored last.
+    /// The reader for whom the file was last uploaded.
     pub brought_by: Option<Reader>,
-    /// What it was when it was removed. A hold that comes too late, as after a restore, makes it a file that is missed: nodes
-    /// then say so, and backups can bring it back.
+    /// The metadata of a removed file. A hold that arrives too late, e.g. after a restore, revives it as a
+    /// missing file, which nodes then report and backups can restore.
     pub removed: Option<Facts>,
 }
 
-/// What a node found when the last byte had come.
+/// The metadata that a node determined when the upload finished.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
-    /// Bytes.
+    /// The size in bytes.
     pub size: u64,
     pub media: Media,
     pub pages: u32,
-    /// The members that had it on their disks before the commit.
+    /// The cluster members that had the file on disk before the commit.
     pub holders: Vec<u64>,
 }
 
-/// Who may read a file.
+/// A party that may read a file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Reader {
     /// The officers of an office.
     Office(String),
-    /// A portal or a connector: kind and id of its certificate.
+    /// A portal or connector, identified by the kind and id of its certificate.
     System(String, String),
 }
 
@@ -78,7 +83,7 @@ impl Reader {
         Self::System(principal.kind.clone(), principal.id.clone())
     }
 
-    /// Its name among the file's parts and in rows.
+    /// Returns the reader's name, as used for the file's parts and in index rows.
     pub fn part(&self) -> PartName {
         match self {
             Self::Office(office) => format!("office:{office}"),
@@ -89,11 +94,11 @@ impl Reader {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Also for a file that is there already: its days begin anew.
+    /// Records that a file was stored. For an existing file, it restarts the retention period.
     Stored { facts: Facts, reader: Reader },
 }
 
-// Whether there is room was asked before the first byte was taken.
+// This counts as completion, because free space was checked before the upload began.
 rows! { Command {
     Self::Stored { .. } => completes(&[], NODE).since(level::PAPERS),
 } }
@@ -120,7 +125,7 @@ impl File {
         self.readers.iter()
     }
 
-    /// The file under a name. `None`: it is not kept.
+    /// Returns a reference to the file under a display name, or `None` if the file is not stored.
     pub fn named(&self, id: FileId, name: &str) -> Option<FileRef> {
         let Facts { size, media, pages, .. } = self.root.kept.as_ref()?;
         Some(FileRef { id, size: *size, media: *media, pages: *pages, name: plain_name(name) })
@@ -136,7 +141,7 @@ fn decision(event: Event, until_ms: Option<i64>, sends: Vec<Send>) -> Decision<F
     Decision { events: vec![event], reply: Reply::None, sends, timers: vec![timer] }
 }
 
-/// When a file with so many references goes.
+/// Returns when a file with this many references is removed: never, unless it has none.
 fn until(references: u64, context: &Context<'_>) -> Option<i64> {
     let days = if level::allows(context.level, level::OFFICES) { KEPT_DAYS_WITH_OFFICES } else { KEPT_DAYS };
     (references == 0).then_some(context.now_ms + days * DAY_MS)
@@ -160,7 +165,7 @@ impl Entity for File {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let Command::Stored { mut facts, reader } = command.clone();
-        // A printed form stays one when somebody uploads its bytes.
+        // A printed form stays one even if somebody uploads the same bytes.
         if let Some(kept) = self.root.kept.as_ref().filter(|kept| kept.media == Media::Html) {
             (facts.media, facts.pages) = (kept.media, kept.pages);
         }

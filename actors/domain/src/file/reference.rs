@@ -1,4 +1,4 @@
-//! How a file is named in commands, events and parts, and what its holders tell it.
+//! References to files in commands, events and parts, and the messages that hold and release a file.
 
 use crate::{
     entity::{EntityRef, Kind, Send},
@@ -8,22 +8,22 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Characters of a file's name; a longer one is cut.
+/// The maximum length of a file name, in characters. Longer names are truncated.
 pub const NAME_MAX: usize = 120;
 
-/// The SHA-256 of a file's bytes. As text it is 64 hexadecimal digits.
+/// A file's id: the SHA-256 of its bytes, written as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileId(pub [u8; 32]);
 
 impl FileId {
-    /// Takes either letter case, and spaces around it. `None`: not 64 hexadecimal digits.
+    /// Parses 64 hexadecimal digits in either case, ignoring surrounding spaces.
     pub fn parse(text: &str) -> Option<Self> {
         let digits: Vec<u32> = text.trim().chars().take(65).map(|c| c.to_digit(16)).collect::<Option<_>>()?;
         let digits: [u32; 64] = digits.try_into().ok()?;
         Some(Self(std::array::from_fn(|at| (digits[2 * at] * 16 + digits[2 * at + 1]) as u8)))
     }
 
-    /// The entity that knows this file.
+    /// Returns the entity that holds this file's metadata.
     pub fn entity(self) -> EntityRef {
         EntityRef { kind: Kind::File, id: self.to_string() }
     }
@@ -41,7 +41,7 @@ impl fmt::Debug for FileId {
     }
 }
 
-/// What a file is by its content, whatever its name says.
+/// A file's type, determined from its content rather than its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Media {
     Pdf,
@@ -50,14 +50,14 @@ pub enum Media {
     Tiff,
     /// A detached CMS signature (`.sig`, `.p7s`).
     Signature,
-    /// A form that a node printed. Nothing that is uploaded counts as this.
+    /// A form that a node rendered. An uploaded file never gets this type.
     Html,
     Xml,
     Other,
 }
 
 impl Media {
-    /// The media type, as in HTTP.
+    /// Returns the MIME type.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Pdf => "application/pdf",
@@ -71,39 +71,40 @@ impl Media {
         }
     }
 
-    /// It has pages that can be drawn.
+    /// Returns true if files of this type have pages that can be rendered.
     pub const fn has_pages(self) -> bool {
         matches!(self, Self::Pdf | Self::Jpeg | Self::Png | Self::Tiff)
     }
 }
 
-/// A file that the cluster keeps, under the name that somebody gave it.
+/// A reference to a stored file, with the display name that somebody gave it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileRef {
     pub id: FileId,
-    /// Bytes.
+    /// The size in bytes.
     pub size: u64,
     pub media: Media,
-    /// 0 for what has no pages.
+    /// The number of pages, or 0 for a type without pages.
     pub pages: u32,
-    /// For people; see [`plain_name`].
+    /// The display name; see [`plain_name`].
     pub name: String,
 }
 
-/// A name as browsers and scanners give it, without its folders and without signs that steer a terminal or turn the
-/// direction of writing. At most [`NAME_MAX`] characters.
+/// Sanitises a file name from a browser or scanner. It strips directories, control characters and text
+/// direction controls, and truncates to [`NAME_MAX`] characters.
 pub fn plain_name(name: &str) -> String {
     let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
     let steers = |c: &char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     last.trim().chars().filter(|c| !steers(c)).take(NAME_MAX).collect()
 }
 
-/// The sender names the file from now on, and the officers of `office` may read it. Answered by [`Message::FileNoted`].
+/// Returns the message that adds a reference to a file and lets the officers of `office` read it. Answered by
+/// [`Message::FileNoted`].
 pub fn held(id: FileId, office: &str) -> Send {
     Send { target: id.entity(), message: Message::FileHeld { office: office.to_owned() } }
 }
 
-/// Takes back one [`held`]. Answered by [`Message::FileNoted`].
+/// Returns the message that removes one reference added by [`held`]. Answered by [`Message::FileNoted`].
 pub fn released(id: FileId) -> Send {
     Send { target: id.entity(), message: Message::FileReleased }
 }

@@ -1,4 +1,4 @@
-//! The part of a module's file that describes kinds of data, and what it must satisfy. All problems are told at once.
+//! Parses and validates the data kinds in a module file. All problems are reported at once.
 
 use super::{
     Choice, DataKind, EXTRAS, FIELDS_MAX, Field, Holds, KINDS_MAX, KindsModule, MODULES_MAX, PAGE, Proposal,
@@ -16,9 +16,9 @@ use crate::{
 use serde::{Deserialize, de::IgnoredAny};
 use std::fmt::Display;
 
-/// Characters of a text field that names no bound.
+/// The default maximum length of a text field, in characters.
 const TEXT_USUAL: u16 = 200;
-/// A year: no answer is waited for longer.
+/// The maximum time to wait for an answer: a year.
 const EXPIRES_MAX_MS: i64 = 366 * 86_400_000;
 
 #[derive(Deserialize)]
@@ -127,7 +127,8 @@ struct ChoiceV1 {
     when: String,
 }
 
-/// `channel`: that of the same file, for a module that names none.
+/// Builds a module from its parsed tables. `channel` is the file's own channel, used if the module names
+/// none.
 pub(crate) fn module(head: ModuleV1, kinds: Vec<KindV1>, channel: &str) -> KindsModule {
     KindsModule {
         code: head.code,
@@ -322,8 +323,8 @@ impl Finder {
 }
 
 impl KindsModule {
-    /// What is wrong with it by itself, and beside the other modules of a catalogue. It may name services that the region
-    /// does not have: a module is written for all regions.
+    /// Returns the module's problems, both by itself and in combination with the catalogue's other modules.
+    /// It may name services that the region lacks, because a module is written for all regions.
     pub fn problems(&self, catalogue: &Catalogue) -> Vec<Problem> {
         let mut found = Finder::default();
         found.code("module.code", &self.code);

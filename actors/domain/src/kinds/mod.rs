@@ -1,10 +1,11 @@
-//! Kinds of data: what an officer can ask of authorities, as modules describe it (R-C5, R-I4; `docs/administrator/requests.md`).
+//! Data kinds: the types of data that an officer can request from authorities, as defined by modules (R-C5,
+//! R-I4; `docs/administrator/requests.md`).
 //!
-//! The catalogue keeps them, module by module. A kind's code belongs to one module. What a request looks like outside is the
-//! connector's business: here it is a JSON object of checked fields.
+//! The catalogue stores them by module, and each kind's code belongs to one module. Here, a request is a JSON
+//! object of validated fields; the connector converts it to the external format.
 //!
-//! - here: the model · `files`: a module's file · `fill`: what a case knows, and what is proposed
-//! - `values`: from what was typed to a request · `payers`: ids of payers in GIS GMP
+//! This file has the model. `files` parses module files, `fill` prefills fields from a case and proposes
+//! requests, `values` turns typed input into a request, and `payers` handles payer ids in GIS GMP.
 
 pub(crate) mod files;
 mod fill;
@@ -18,92 +19,92 @@ pub use values::{Faults, Request};
 use crate::catalogue::{Catalogue, ReceiverKind, Text};
 use serde::{Deserialize, Serialize};
 
-/// Kinds of one module.
+/// The maximum number of data kinds per module.
 pub const KINDS_MAX: usize = 64;
-/// Modules of a region: readers hold them all in memory.
+/// The maximum number of modules in a region. Readers hold all of them in memory.
 pub const MODULES_MAX: usize = 200;
-/// Fields of one kind.
+/// The maximum number of fields per data kind.
 pub const FIELDS_MAX: usize = 40;
-/// Characters of what is typed into one field.
+/// The maximum length of a field's typed value, in characters.
 pub const VALUE_MAX: usize = 2_000;
-/// The key of a request that says which page of the answer is wanted; no field has this name.
+/// The request key that selects a page of the answer. No field may have this name.
 pub const PAGE: &str = "page";
-/// The key under which a request names the files that go with it; no field has this name either.
+/// The request key that lists the attached files. No field may have this name.
 pub const EXTRAS: &str = "smev";
 
-/// The kinds of data that one module brings.
+/// The data kinds that one module provides.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KindsModule {
     pub code: String,
     pub title: Text,
-    /// Code of the channel through which all of them travel.
+    /// The code of the channel that carries the module's requests.
     pub channel: String,
     pub kinds: Vec<DataKind>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataKind {
-    /// Also the kind of its messages in the channel.
+    /// The kind's code, which is also the request kind in the channel.
     pub code: String,
     pub title: Text,
-    /// In which cases it can be asked.
+    /// The cases in which this kind can be requested.
     pub scope: Scope,
-    /// False: only the system sends or gets it.
+    /// True if officers can request it at the desk. Otherwise only the system sends or receives it.
     pub desk: bool,
-    /// An accepted case waits for the answer.
+    /// True if an accepted case must wait for the answer.
     pub blocking: bool,
-    /// Its answer may have further pages.
+    /// True if the answer may have further pages.
     pub paged: bool,
-    /// How long an answer is of use, milliseconds; `None`: as the channel's settings say.
+    /// How long an answer is useful, in milliseconds. If `None`, the channel's setting applies.
     pub expires_ms: Option<i64>,
     pub fields: Vec<Field>,
-    /// Names of fields of which exactly one is sent; empty: no such rule.
+    /// The names of fields of which exactly one must be sent. If empty, there is no such rule.
     pub one_of: Vec<String>,
     pub proposals: Vec<Proposal>,
 }
 
-/// Cases of these services with applicants of these kinds. An empty list stands for all.
+/// A filter on cases by service and kind of applicant. An empty list matches all.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Scope {
     pub services: Vec<String>,
     pub receivers: Vec<ReceiverKind>,
 }
 
-/// When a request is needed, and why.
+/// A rule that proposes a request for certain cases, with the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
     pub scope: Scope,
-    /// Codes of documents: the service has an authority give one of them, and the applicant has not brought it. Empty: no such
-    /// condition.
+    /// Document codes, one of which must be an interagency document of the service that the applicant has not
+    /// supplied. If empty, there is no such condition.
     pub documents: Vec<String>,
     pub reason: Text,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Field {
-    /// Its key in the request.
+    /// The field's key in the request.
     pub name: String,
     pub label: Text,
-    /// Both empty: none.
+    /// A hint for the officer. Empty in both languages if there is none.
     pub hint: Text,
     pub holds: Holds,
     pub required: bool,
-    /// What fills it in, as the file names it; empty: nothing.
+    /// The name of the source that prefills the field, as in the module file. Empty if there is none.
     pub fill: String,
-    /// Stands in it where `fill` gives nothing.
+    /// The value used when `fill` yields nothing.
     pub default: String,
-    /// Nobody can type anything else.
+    /// If true, the prefilled value cannot be edited.
     pub fixed: bool,
 }
 
-/// What a field takes. A `length` of 0 allows every length that such a number has.
+/// The type of a field's value. A `length` of 0 allows every length that is valid for the identifier.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Holds {
-    /// One line of at most so many characters.
+    /// One line of at most `max` characters.
     Text {
         max: u16,
     },
-    /// Not before the day in the named field, if one is named.
+    /// A date that is not before the one in the field `not_before`, if that is set.
     Day {
         not_before: String,
     },
@@ -122,7 +123,7 @@ pub enum Holds {
     Email,
     Choice(Vec<Choice>),
     Payers,
-    /// The number of a document of the case; its files are sent.
+    /// The number of one of the case's documents, whose files are sent.
     Document,
 }
 
@@ -130,12 +131,12 @@ pub enum Holds {
 pub struct Choice {
     pub value: String,
     pub label: Text,
-    /// It is taken when the field's `fill` gives this; empty: only when it gives `value`.
+    /// The `fill` result that selects this choice. If empty, only a result equal to `value` does.
     pub when: String,
 }
 
 impl Holds {
-    /// As files and the contract name it.
+    /// Returns the type's name in module files and in the API.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Text { .. } => "text",
@@ -162,7 +163,7 @@ impl Scope {
 }
 
 impl Catalogue {
-    /// All kinds of data, module by module.
+    /// Returns all data kinds, ordered by module.
     pub fn data_kinds(&self) -> impl Iterator<Item = (&KindsModule, &DataKind)> {
         self.kinds_modules().flat_map(|module| module.kinds.iter().map(move |kind| (module, kind)))
     }
