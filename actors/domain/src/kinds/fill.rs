@@ -1,4 +1,4 @@
-//! What a case knows that a request needs, and which requests it needs (R-C5).
+//! Prefills data requests from a case, and determines which requests the case needs (R-C5).
 
 use super::{DataKind, KindsModule, Proposal, payers};
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
 use jiff::civil::Date;
 use std::collections::BTreeMap;
 
-/// The source that only an administrator gives a value to.
+/// The fill source for the officer's СНИЛС, which only an administrator can set.
 pub(super) const OFFICER_SNILS: &str = "officer.snils";
 
 const SOURCES: [&str; 31] = [
@@ -59,34 +59,34 @@ fn days_ago(fill: &str) -> Option<u16> {
     }
 }
 
-/// What fields are filled in from.
+/// The context from which a request's fields are prefilled.
 #[derive(Debug, Clone, Copy)]
 pub struct Filling<'a> {
     pub case: &'a Case,
     pub case_id: &'a str,
-    /// Whom the request is about: the place among the case's applicants, from 0.
+    /// The index of the applicant that the request is about, from 0.
     pub applicant: usize,
-    /// Id of who asks.
+    /// The id of the requesting officer.
     pub officer: &'a str,
-    /// Their СНИЛС as an administrator has entered it; empty: none is.
+    /// The officer's СНИЛС as entered by an administrator. Empty if there is none.
     pub officer_snils: &'a str,
     pub now_ms: i64,
     pub catalogue: &'a Catalogue,
     pub directory: &'a Directory,
 }
 
-/// A request that a case can make.
+/// A data request that a case can make.
 #[derive(Debug, Clone)]
 pub struct Offer<'a> {
     pub module: &'a KindsModule,
     pub kind: &'a DataKind,
-    /// As in [`Filling`].
+    /// The index of the applicant that the request is about, from 0.
     pub applicant: usize,
-    /// Why it is needed; `None`: it is only possible.
+    /// The reason the request is needed, or `None` if it is merely available.
     pub reason: Option<&'a Text>,
 }
 
-/// What applicants of any kind may have.
+/// The data of an applicant of any kind, flattened for prefilling.
 #[derive(Default)]
 struct Known<'a> {
     name: Option<&'a PersonName>,
@@ -207,8 +207,8 @@ impl<'a> Filling<'a> {
         })
     }
 
-    /// All that the case can ask, the needed first. A kind that takes nothing from an applicant is offered once, any other
-    /// for each applicant whom it suits.
+    /// Returns all requests that the case can make, the needed ones first. A kind that uses no applicant data
+    /// is offered once, and any other once per matching applicant.
     pub fn offers(&self) -> Vec<Offer<'a>> {
         let (case, service) = (self.case, &self.case.head().service);
         let wanted: Vec<_> = wanted(case, self.catalogue).collect();
@@ -243,7 +243,7 @@ impl<'a> Filling<'a> {
     }
 }
 
-/// Documents that an authority gives for the case's service, and that the applicant has not brought.
+/// Returns the service's interagency documents that the applicant has not supplied.
 fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = &'a DocumentKind> {
     let all = catalogue
         .service(&case.head().service)
@@ -252,7 +252,8 @@ fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = 
     all.filter(|paper| case.documents().all(|brought| brought.kind != paper.code))
 }
 
-/// Those documents that are wanted and that none of the offers gives: an officer asks for them by other ways.
+/// Returns the missing interagency documents that none of the offers provides. An officer must request them
+/// by other means.
 pub fn ungiven<'a>(case: &'a Case, catalogue: &'a Catalogue, offers: &[Offer<'_>]) -> Vec<&'a DocumentKind> {
     let proposals =
         || offers.iter().filter(|offer| offer.reason.is_some()).flat_map(|offer| &offer.kind.proposals);
@@ -262,8 +263,8 @@ pub fn ungiven<'a>(case: &'a Case, catalogue: &'a Catalogue, offers: &[Offer<'_>
 }
 
 impl DataKind {
-    /// The fields that the case fills in, as people write them. What a field would not take is left out, such as a person's
-    /// ИНН where a company's is wanted.
+    /// Returns the prefilled field values, formatted for display. Values that a field would reject are
+    /// omitted, such as a person's ИНН where a company's is required.
     pub fn filled(&self, filling: &Filling<'_>) -> BTreeMap<String, String> {
         let mut filled = BTreeMap::new();
         for field in &self.fields {

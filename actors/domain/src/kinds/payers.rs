@@ -1,6 +1,8 @@
-//! Ids of payers in GIS GMP. A person may be charged under each of their documents, so all are asked for at once.
+//! Payer ids in GIS GMP, the state payments system. A person may be charged under each of their documents, so
+//! all are queried at once.
 //!
-//! People do not know these ids. They name the documents: `паспорт 4500 123456, СНИЛС 112-233-445 95, ИНН 7700000009/770001001`.
+//! People do not know these ids, so they enter the documents instead: `паспорт 4500 123456, СНИЛС 112-233-445
+//! 95, ИНН 7700000009/770001001`.
 
 use super::text;
 use crate::{
@@ -9,12 +11,12 @@ use crate::{
     typed, validators,
 };
 
-/// Ids of one request, as the schema has it.
+/// The maximum number of payer ids per request, as set by the schema.
 const PAYERS_MAX: usize = 100;
-/// Places of a document's number in the id of a person.
+/// The width of the document number in a person's payer id.
 const NUMBER_PLACES: usize = 19;
 
-/// Documents of a person: their code in an id, what officers call them, and their kind among proofs of identity.
+/// A person's document types, as (code in a payer id, name that officers type, identity document kind).
 const DOCUMENTS: [(&str, &str, &str); 7] = [
     ("01", "паспорт", "passport"),
     ("02", "свидетельство", "birth_certificate"),
@@ -26,7 +28,7 @@ const DOCUMENTS: [(&str, &str, &str); 7] = [
 ];
 const TRADER: &str = "ИП";
 
-/// The documents under which an applicant may be charged, as [`read`] takes them.
+/// Returns the documents under which an applicant may be charged, in the format that [`read`] parses.
 pub(super) fn of(applicant: &Applicant) -> String {
     let named = |word: &str, number: &str| (!number.is_empty()).then(|| format!("{word} {number}"));
     let paper = |identity: &Option<IdentityDocument>| {
@@ -44,11 +46,12 @@ pub(super) fn of(applicant: &Applicant) -> String {
         Applicant::LegalEntity(one) => vec![named("ИНН", &format!("{}/{}", one.inn, one.kpp))],
         Applicant::ForeignEntityRepresentative(_) | Applicant::AuthorisedRepresentative(_) => Vec::new(),
     };
-    // What came from outside may have a wrong check digit; it must not hinder the others.
+    // Data from an external system may have a wrong check digit. Skip it so that it does not block the
+    // others.
     all.into_iter().flatten().filter(|one| id(one).is_some()).collect::<Vec<_>>().join(", ")
 }
 
-/// The ids for what was typed, each once.
+/// Parses a typed list of documents into payer ids, without duplicates.
 pub(super) fn read(typed: &str) -> Result<Vec<String>, Text> {
     let mut ids = Vec::new();
     for one in typed.split([',', ';', '\n']).map(typed::line).filter(|one| !one.is_empty()) {
@@ -81,7 +84,7 @@ fn id(typed: &str) -> Option<String> {
     if let Some((inn, kpp)) = upper.trim_start_matches("ИНН").split_once('/') {
         let (inn, kpp) = (bare(inn), bare(kpp));
         validators::inn_of_entity(&inn).and(validators::kpp(&kpp)).ok()?;
-        // Foreign organisations have an ИНН of the inspectorate 9909.
+        // Foreign organisations have an ИНН issued by inspectorate 9909.
         return Some(format!("{}00{inn}{kpp}", if inn.starts_with("9909") { 3 } else { 2 }));
     }
     let named =
@@ -103,7 +106,7 @@ fn id(typed: &str) -> Option<String> {
     Some(format!("1{code}{number:0>NUMBER_PLACES$}"))
 }
 
-/// An id as the document that it is made of; one of another make stays as it is.
+/// Formats a payer id as the document that it encodes. An id of an unknown form is returned unchanged.
 pub fn shown(id: &str) -> String {
     let part = |from: usize, count: usize| id.chars().skip(from).take(count).collect::<String>();
     let document = DOCUMENTS.iter().find(|(code, ..)| *code == part(1, 2));

@@ -1,4 +1,4 @@
-//! From what an officer typed to a request, and from a request back to words.
+//! Converts an officer's typed input into a data request, and a request back into text.
 
 use super::{DataKind, EXTRAS, Field, Filling, Holds, PAGE, VALUE_MAX, fill::OFFICER_SNILS, payers, text};
 use crate::{
@@ -13,14 +13,14 @@ use crate::{
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Values that the subject of a request names.
+/// The number of field values included in a request's subject.
 const SUBJECT_VALUES: usize = 3;
 
-/// Checked fields by name, as a connector gets them.
+/// A data request: validated field values by name, as a connector receives them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Request(Map<String, Value>);
 
-/// What is wrong with fields, in their order: name, label, fault.
+/// The validation errors of a request's fields, in field order, as (name, label, message).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Faults(pub Vec<(String, Text, Text)>);
 
@@ -29,7 +29,7 @@ impl Faults {
         self.0.push((field.name.clone(), field.label.clone(), fault));
     }
 
-    /// Its words name the first, its details all.
+    /// Returns a refusal whose message describes the first error and whose details list all.
     pub fn refusal(&self) -> Refusal {
         let mut refusal = self.0.iter().fold(refuse(FIELD_INVALID), |refusal, (name, _, fault)| {
             refusal.with(name.clone(), fault.en.clone())
@@ -42,10 +42,10 @@ impl Faults {
     }
 }
 
-/// A length that a number may have, and the check of such a one.
+/// A permitted length of an identifier, and the validator for that length.
 type Form = (u8, fn(&str) -> validators::Check);
 
-/// A number of one of two lengths with its check digits.
+/// Validates an identifier that has one of two lengths and check digits.
 fn checked(typed: &str, name: &str, only: u8, checks: [Form; 2]) -> Result<Value, Text> {
     let digits = typed::digits(typed);
     let allowed: Vec<_> = checks.into_iter().filter(|(length, _)| only == 0 || *length == only).collect();
@@ -78,7 +78,7 @@ fn no_document() -> Text {
     )
 }
 
-/// The files of a document, as a message names what its connector may fetch.
+/// Returns a document's files as JSON references that the connector may fetch.
 fn files_of(case: &Case, number: &Value) -> Result<Value, Text> {
     let scan = number.as_u64().and_then(|number| case.scan(u32::try_from(number).ok()?));
     let scan = scan.filter(|scan| !scan.files.is_empty()).ok_or_else(no_document)?;
@@ -91,7 +91,7 @@ fn files_of(case: &Case, number: &Value) -> Result<Value, Text> {
 }
 
 impl Holds {
-    /// What is sent for a text that is not empty.
+    /// Validates a non-empty typed text and returns the value to send.
     pub(super) fn read(&self, typed: &str) -> Result<Value, Text> {
         let long = |max: usize| {
             text(
@@ -171,7 +171,8 @@ impl Holds {
         }
     }
 
-    /// A value as people write it; [`Self::read`] takes it back. A choice stays its value.
+    /// Formats a value as people type it, so that [`Self::read`] can parse it back. A choice is formatted as
+    /// its value, not its label.
     pub(super) fn written(&self, value: &Value) -> String {
         match (self, value) {
             (Self::Document, Value::Array(files)) => {
@@ -195,14 +196,15 @@ fn no_snils() -> Text {
 }
 
 impl Field {
-    /// It holds the СНИЛС of whoever sends, and no other.
+    /// Returns true if the field must hold the sending officer's own СНИЛС.
     fn is_officers(&self) -> bool {
         self.fixed && self.fill == OFFICER_SNILS
     }
 }
 
 impl DataKind {
-    /// An earlier request as the filling's officer sends it: under their own СНИЛС, whoever sent it first.
+    /// Prepares an earlier request for resending by the current officer, replacing the original sender's
+    /// СНИЛС with theirs.
     pub fn again(&self, mut earlier: Request, filling: &Filling<'_>) -> Result<Request, Faults> {
         let mut faults = Faults::default();
         for field in self.fields.iter().filter(|field| field.is_officers()) {
@@ -217,7 +219,7 @@ impl DataKind {
         if faults.0.is_empty() { Ok(earlier) } else { Err(faults) }
     }
 
-    /// Do two requests ask the same, whoever sends them?
+    /// Returns true if two requests are equal apart from the sender's СНИЛС.
     pub fn asks_the_same(&self, one: &Request, other: &Request) -> bool {
         let mut names = one.0.keys().chain(other.0.keys());
         names.all(|name| {
@@ -229,7 +231,8 @@ impl DataKind {
         self.fields.iter().find(|field| field.name == name)
     }
 
-    /// A request of what was typed. A field that `typed` does not name is filled in; one that it names empty stays empty.
+    /// Builds a request from typed input. A field missing from `typed` is prefilled, while one that is
+    /// present but empty stays empty.
     pub fn request(
         &self,
         typed: &BTreeMap<String, String>,
@@ -269,7 +272,7 @@ impl DataKind {
         for field in &self.fields {
             let Holds::Day { not_before } = &field.holds else { continue };
             let day = |name: &str| request.get(name).and_then(Value::as_str);
-            // Days of years with four digits sort as their texts do.
+            // ISO dates with four-digit years sort correctly as text.
             if let (Some(own), Some(other), Some(first)) =
                 (day(&field.name), day(not_before), self.field(not_before))
                 && own < other
@@ -294,7 +297,7 @@ impl DataKind {
         if faults.0.is_empty() { Ok(Request(request)) } else { Err(faults) }
     }
 
-    /// The fields of a request that have a value, each in the words of people.
+    /// Returns the request's fields that have a value, each with the value as display text.
     pub fn told<'a>(
         &'a self,
         request: &'a Request,
@@ -309,13 +312,14 @@ impl DataKind {
         })
     }
 
-    /// The fields of a request as they would be typed again.
+    /// Returns a request's field values as they would be typed again.
     pub fn written(&self, request: &Request) -> BTreeMap<String, String> {
         let written = |field: &Field| request.0.get(&field.name).map(|value| field.holds.written(value));
         self.fields.iter().map(|field| (field.name.clone(), written(field).unwrap_or_default())).collect()
     }
 
-    /// What a case sends and keeps. The subject is Russian, as all that stands in a case's history.
+    /// Returns the body that a case sends and stores. The subject is in Russian, like everything in a case's
+    /// history.
     pub fn body(&self, request: &Request) -> AskBody {
         let own = self.told(request, false).filter(|(field, _)| !field.fixed);
         let values: Vec<_> = own.take(SUBJECT_VALUES).map(|(_, value)| value).collect();
@@ -335,12 +339,12 @@ impl DataKind {
 }
 
 impl Request {
-    /// One that was sent before; `None`: these bytes are none.
+    /// Parses the body of an earlier request. Returns `None` if it is not a JSON object.
     pub fn of(body: &[u8]) -> Option<Self> {
         serde_json::from_slice(body).ok().map(Self)
     }
 
-    /// From 1.
+    /// Returns the requested page of the answer, from 1.
     pub fn page(&self) -> u64 {
         self.0.get(PAGE).and_then(Value::as_u64).unwrap_or(1)
     }

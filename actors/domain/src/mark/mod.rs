@@ -1,13 +1,16 @@
-//! The quality mark of a case (R-I11, `docs/administrator/ratings.md`). One entity for each case that was rated, `mark/<case id>`: apart from
-//! the case, so that nothing that officers read of it, its history included, changes by a mark.
+//! An applicant's quality rating of a case (R-I11, `docs/administrator/ratings.md`). Each rated case has an
+//! entity `mark/<case id>`. It is separate from the case, so that a rating changes nothing that officers can
+//! read, including the case's history.
 //!
-//! - [`rules`]: the region's file, which the catalogue keeps · `pass`: the way to the monitoring system
+//! [`rules`] has the region's rules file, which the catalogue stores. `pass` forwards ratings to the state
+//! monitoring system.
 //!
 //! Invariants:
-//! - a mark is given once and never changes;
-//! - giving it sends nothing: it only sets the timer, so no channel holds it up or refuses it;
-//! - what a channel refuses or lets expire is offered again, without end;
-//! - nothing that leaves names the case.
+//!
+//! - A rating is given once and never changes.
+//! - Giving a rating only sets a timer and sends nothing, so a channel cannot delay or refuse it.
+//! - A request that a channel refuses or lets expire is retried indefinitely.
+//! - No outgoing data identifies the case.
 
 mod pass;
 pub mod rules;
@@ -34,26 +37,26 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The criteria of decree 1284, in the order of [`Marks`].
+/// The rating criteria of Decree 1284, in the order of [`Marks`].
 pub const CRITERIA: [&str; 5] = ["time", "queue", "staff", "comfort", "information"];
 
-/// For each of [`CRITERIA`] 1 to 5; 0: a region's own system has not asked for it.
+/// A score from 1 to 5 for each of [`CRITERIA`], or 0 if a region's own rating system did not ask about it.
 pub type Marks = [u8; 5];
 
-/// What is rated. The node that takes a mark reads it from the case.
+/// The details of the rated case. The node that receives a rating reads them from the case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct About {
     pub office: String,
     pub service: String,
-    /// Who worked on the case; empty: not known.
+    /// The officer who worked on the case. Empty if unknown.
     pub officer: String,
     pub accepted_ms: i64,
-    /// When the result was handed over; `None`: it was not.
+    /// When the result was handed out, if it was.
     pub issued_ms: Option<i64>,
 }
 
 impl About {
-    /// `None`: the case was never accepted.
+    /// Reads the details from a case. Returns `None` if it was never accepted.
     pub fn of(case: &Case) -> Option<Self> {
         let head = case.head();
         Some(Self {
@@ -70,10 +73,10 @@ impl About {
 pub struct Given {
     pub about: About,
     pub marks: Marks,
-    /// For the state's survey, as `+79000000000`; empty: not wanted.
+    /// The telephone number for the state's survey, as `+79000000000`. Empty if the applicant declined.
     pub phone: String,
     pub at_ms: i64,
-    /// By the office's clock.
+    /// The date of the rating in the office's local time.
     pub on: Date,
     pub by: Principal,
 }
@@ -87,19 +90,19 @@ pub struct Mark {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
     pub given: Option<Box<Given>>,
-    /// What goes to the monitoring system; none: the mark is not for it.
+    /// The messages for the monitoring system. Empty if the rating is not forwarded.
     pub parcels: Vec<Parcel>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// `phone` as it was typed.
+    /// Gives a rating. `phone` is the number as typed.
     Give { about: Box<About>, marks: Marks, phone: String },
-    /// In the words of the region's own system: question and answer.
+    /// Imports a rating from the region's own system. `answers` maps its questions to its answers.
     Bring { about: Box<About>, answers: BTreeMap<String, String>, phone: String },
 }
 
-// No kind of certificate that an officer has stands here.
+// No certificate kind used by officers is allowed here.
 rows! { Command {
     Self::Give { .. } => begins(&["/okno.v1.MarkService/GiveMark"], &["kiosk", "web"]).since(level::STATE),
     Self::Bring { .. } => begins(&["/okno.v1.MarkService/BringMark"], &["connector"]).since(level::STATE),
@@ -109,20 +112,22 @@ rows! { Command {
 pub enum Event {
     Given(Box<Given>),
     Passed(Passed),
-    /// The year is over (R-I2): bodies and telephone number go.
+    /// The retention year is over (R-I2), so the bodies and telephone number were deleted.
     Forgotten,
 }
 
-/// The parcels as they are now.
+/// The new state of a rating's messages for the monitoring system.
 #[derive(Debug, Clone, Eq, Default, Serialize, Deserialize)]
 pub struct Passed {
     pub parcels: Vec<Parcel>,
-    /// Bodies by their numbers, on their way from the decision to rows of their own. No journal has them.
+    /// Bodies to write, by number. They only pass from the decision to their own rows and are never
+    /// journaled.
     #[serde(skip)]
     pub bodies: Vec<(u64, Content)>,
 }
 
-/// The parcels name their bodies by SHA-256: the event is the same with the bytes and without them.
+/// Equality ignores `bodies`. The parcels identify their bodies by SHA-256, so the event is the same with or
+/// without the bytes.
 impl PartialEq for Passed {
     fn eq(&self, other: &Self) -> bool {
         self.parcels == other.parcels
@@ -134,11 +139,11 @@ pub enum Reply {
     None,
 }
 
-/// It has none.
+/// A rating has no parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {}
 
-/// How a mark stands with the monitoring system. The numbers are part of stored keys.
+/// The status of forwarding a rating to the monitoring system. The numbers are part of stored keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
     KeptOnly = 0,
@@ -147,7 +152,7 @@ pub enum Standing {
     Failed = 3,
 }
 
-/// What a row of [`Table::MarkByDay`] says: enough for a summary, which so loads no entity.
+/// The data in a [`Table::MarkByDay`] key. It is enough to build a summary without loading entities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Listed<'a> {
     pub marks: Marks,
@@ -156,12 +161,12 @@ pub struct Listed<'a> {
 }
 
 impl<'a> Listed<'a> {
-    /// The keys of an office's marks of one day begin so.
+    /// Returns the key prefix of an office's ratings of one day.
     pub fn prefix(office: &str, on: Date) -> Vec<u8> {
         crate::rows::complaint_prefix(office, on)
     }
 
-    /// `None`: not such a key of this office.
+    /// Decodes a key of this office. Returns `None` if it is malformed.
     pub fn read(office: &str, key: &'a [u8]) -> Option<Self> {
         let (marks, rest) = key.get(office.len() + 5..)?.split_first_chunk()?;
         let (standing, service) = rest.split_first()?;
@@ -179,7 +184,7 @@ impl Mark {
         &self.root
     }
 
-    /// May it be given now? `rules`: the region's, if it has any.
+    /// Checks that the case may be rated now. `rules` are the region's rules, if it has any.
     pub fn check(&self, about: &About, rules: Option<&Rules>) -> Result<(), Refusal> {
         if self.exists() {
             return Err(refuse(MARK_GIVEN));
@@ -204,7 +209,7 @@ impl Mark {
     }
 }
 
-/// The number as the survey takes it.
+/// Normalises a telephone number for the survey, which requires a Russian mobile number.
 fn survey_phone(typed: &str) -> Result<String, Refusal> {
     if typed.trim().is_empty() {
         return Ok(String::new());
@@ -250,7 +255,7 @@ impl Entity for Mark {
         let given = Given {
             about: about.as_ref().clone(),
             marks,
-            // A number that would go nowhere is not kept.
+            // Do not store a number that would never be used.
             phone: if passes { phone } else { String::new() },
             at_ms: context.now_ms,
             on: local_date(context.now_ms, pass::offset(&about.office, context)),
@@ -347,7 +352,7 @@ impl Entity for Mark {
             Command::Give { about, .. } if kind == "kiosk" => {
                 access::kiosk_of(context, &about.office).map_err(|_| refuse(MARK_OFFICE_FOREIGN))
             }
-            // The node has seen the receipt's code.
+            // The node has already verified the receipt's code.
             Command::Give { .. } => Ok(()),
             Command::Bring { .. } => match context.catalogue.mark_rules() {
                 Some(rules) if rules.connectors.contains(id) => Ok(()),

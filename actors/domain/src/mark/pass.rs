@@ -1,4 +1,5 @@
-//! The way of a mark to the monitoring system: its parcels, the timer that offers them to the channel, and what the channel says.
+//! Forwards a rating to the state monitoring system. Each message is a parcel, which a timer sends to the
+//! channel until the channel reports a final outcome.
 
 use super::{CRITERIA, Event, Given, Mark, Passed, Reply, Rules};
 use crate::{
@@ -14,22 +15,23 @@ use serde_json::{Value, json};
 
 pub(super) const TIMER: &str = "pass";
 pub(super) const FORGET: &str = "forget";
-/// The pause before a parcel is offered again is as long as the mark is old, within these bounds: a channel that is missing
-/// for a month is asked four times a day for each mark.
+/// The bounds of the retry delay, which otherwise equals the rating's age. A channel that is missing for a
+/// month is tried four times a day per rating.
 const PAUSE_MS: (i64, i64) = (MINUTE_MS / 12, 6 * HOUR_MS);
-/// Answers and failed attempts of one parcel that are remembered, to be forgotten after their year.
+/// The maximum number of response bodies tracked per parcel, so that they can be deleted after the retention
+/// year.
 const RECEIVED_MAX: usize = 64;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Sort {
-    /// The marks.
+    /// The scores.
     Rates,
-    /// The telephone number, to which the state sends its own survey.
+    /// The applicant's telephone number, to which the state sends its own survey.
     Survey,
 }
 
 impl Sort {
-    /// The kind of the request that the channel gets.
+    /// Returns the request kind used in the channel.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Rates => "mkgu.rates",
@@ -37,7 +39,7 @@ impl Sort {
         }
     }
 
-    /// Of its body, and within its message id.
+    /// Returns the number used for the parcel's body and in its message id.
     const fn number(self) -> u64 {
         self as u64 + 1
     }
@@ -45,12 +47,12 @@ impl Sort {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fate {
-    /// To be offered; why it has not left: a reason code of the channel, or what the rules lack.
+    /// The parcel is waiting to be sent. Holds the reason: a channel's reason code, or what the rules lack.
     Waiting(String),
-    /// With this channel.
+    /// The parcel is at the channel with this code.
     Sending(String),
     Passed,
-    /// Rejected by the other side, or given up by an administrator.
+    /// The monitoring system rejected the parcel, or an administrator discarded it.
     Failed(String),
 }
 
@@ -64,9 +66,9 @@ impl Fate {
 pub struct Parcel {
     pub sort: Sort,
     pub fate: Fate,
-    /// Written when it is first offered; kept by the mark.
+    /// The request body, which the rating entity stores when it is first sent.
     pub body: Option<BodyRef>,
-    /// What came back; kept by the channel.
+    /// The response bodies, which the channel stores.
     pub received: Vec<BodyRef>,
 }
 
@@ -82,19 +84,19 @@ pub(super) fn wake(due_ms: i64) -> TimerChange {
     TimerChange::Set { name: TIMER.to_owned(), due_ms }
 }
 
-/// Minutes that an office's clock is ahead of UTC.
+/// Returns an office's UTC offset in minutes.
 pub(super) fn offset(office: &str, context: &Context<'_>) -> i32 {
     context.directory.office(office).map_or(0, |office| office.utc_offset_minutes)
 }
 
 impl Mark {
-    /// By which the outside knows a parcel. The case's id does not follow from it: that would give away the receipt's code.
+    /// Returns a parcel's external id. It is a hash, because the case id would reveal the receipt's code.
     fn outside_id(&self, sort: Sort) -> String {
         let digest = hex(&sha256(format!("okno/mark/1/{}", self.id).as_bytes()));
         format!("m{}-{}", &digest[..24], sort.number())
     }
 
-    /// `None`: the rules lack the office or the service.
+    /// Builds a parcel's body. Returns `None` if the rules lack the office or the service.
     fn body(&self, sort: Sort, given: &Given, rules: &Rules, offset: i32) -> Option<Content> {
         let (office, service) =
             (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
@@ -126,7 +128,7 @@ impl Mark {
         Some(Content(body.to_string().into_bytes()))
     }
 
-    /// Offers what waits to the channel that the rules name now.
+    /// Sends the waiting parcels to the channel that the current rules name.
     pub(super) fn round(&self, given: &Given, context: &Context<'_>) -> Decision<Self> {
         let mut passed = Passed { parcels: self.root.parcels.clone(), bodies: Vec::new() };
         let mut sends = Vec::new();
@@ -160,7 +162,7 @@ impl Mark {
         Decision { sends, ..Self::settled(passed, given, context) }
     }
 
-    /// The parcels as they are now, and the timer that follows from them.
+    /// Returns the decision that stores the parcels' new state and sets the next timer.
     fn settled(passed: Passed, given: &Given, context: &Context<'_>) -> Decision<Self> {
         let now_ms = context.now_ms;
         let timer = if passed.parcels.iter().any(|parcel| matches!(parcel.fate, Fate::Waiting(_))) {

@@ -1,6 +1,6 @@
-//! A region's rules for quality marks: when a case may be rated, by which ids the monitoring system knows criteria, offices and
-//! services, and what the answers of the region's own system mean. One TOML file (`ops/marks/rules.toml` is the shipped one),
-//! kept by the catalogue as it was written.
+//! A region's rules for quality ratings: when a case may be rated, the monitoring system's ids for criteria,
+//! offices and services, and how answers from the region's own rating system map to scores. They are one TOML
+//! file, which the catalogue stores as written. `ops/marks/rules.toml` is the shipped one.
 
 use super::{CRITERIA, Marks};
 use crate::{
@@ -12,31 +12,31 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Bytes of the file. It stands in a commit twice: as written and as read.
+/// The maximum size of the file. A commit holds it twice: as source and parsed.
 pub const FILE_BYTES_MAX: usize = 64 * 1024;
-/// Questions of a region's own system.
+/// The maximum number of questions in a region's own rating system.
 pub const QUESTIONS_MAX: usize = 16;
-/// Digits of an id of the federal registry of services.
+/// The maximum number of digits in an id from the federal registry of services.
 const ID_DIGITS_MAX: usize = 20;
-/// Faults that one refusal names.
+/// The maximum number of errors listed in one refusal.
 const FAULTS_MAX: usize = 32;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rules {
-    /// The file as it was written, with its comments.
+    /// The file's source text, including comments.
     pub source: String,
-    /// A case is rated only once its result was handed over.
+    /// If true, a case may be rated only after its result was handed out.
     pub only_issued: bool,
-    /// Empty: marks stay in the region.
+    /// The channel to the monitoring system. If empty, ratings are not forwarded.
     pub channel: String,
-    /// The region's id at the monitoring system.
+    /// The region's id in the monitoring system.
     pub vendor: String,
-    /// By criterion.
+    /// The monitoring system's indicators, keyed by criterion.
     pub indicators: BTreeMap<String, Indicator>,
-    /// By code.
+    /// The monitoring system's ids of the offices, keyed by office code.
     pub offices: BTreeMap<String, OfficeIds>,
     pub services: BTreeMap<String, ServiceIds>,
-    /// Ids of the connectors that bring marks of the region's own system.
+    /// The ids of the connectors that may import ratings from the region's own system.
     pub connectors: Vec<String>,
     pub questions: BTreeMap<String, Question>,
 }
@@ -45,7 +45,7 @@ pub struct Rules {
 #[serde(deny_unknown_fields)]
 pub struct Indicator {
     pub id: u32,
-    /// For the marks 1 to 5.
+    /// The monitoring system's value ids for the scores 1 to 5.
     pub values: [u32; 5],
 }
 
@@ -60,18 +60,18 @@ pub struct OfficeIds {
 #[serde(deny_unknown_fields)]
 pub struct ServiceIds {
     pub service: String,
-    /// Empty: none.
+    /// The id of the service's procedure. Empty if it has none.
     #[serde(default)]
     pub procedure: String,
 }
 
-/// A question of the region's own system.
+/// A question in the region's own rating system.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
-    /// Those that its answer counts for.
+    /// The criteria that the question's answer applies to.
     pub criteria: Vec<String>,
-    /// Answer → mark.
+    /// Maps each answer to a score.
     pub answers: BTreeMap<String, u8>,
 }
 
@@ -107,7 +107,7 @@ struct RegionalV1 {
 }
 
 impl Rules {
-    /// Reads a file; the refusal's details name the keys that are wrong.
+    /// Parses and validates a rules file. The refusal's details list the invalid keys.
     pub fn read(source: &str) -> Result<Self, Refusal> {
         let invalid = |key: &str, expected: String| refuse(MARK_RULES_INVALID).with(key, expected);
         if source.len() > FILE_BYTES_MAX {
@@ -135,12 +135,12 @@ impl Rules {
         })
     }
 
-    /// Do marks of this service go to the monitoring system?
+    /// Returns true if ratings of this service are forwarded to the monitoring system.
     pub fn passes(&self, service: &str) -> bool {
         !self.channel.is_empty() && self.services.contains_key(service)
     }
 
-    /// What answers of the region's own system come to. A criterion that none of them counts for stays 0.
+    /// Converts answers from the region's own system to scores. A criterion that no answer covers is 0.
     pub fn mapped(&self, answers: &BTreeMap<String, String>) -> Result<Marks, Refusal> {
         let one_of = |field: &str, known: Vec<&str>| {
             let known = known.join(", ");
@@ -163,7 +163,7 @@ impl Rules {
     }
 }
 
-/// Key of the file → what was expected there.
+/// Validates the file. Returns a map from each invalid key to what was expected.
 fn faults(file: &FileV1) -> BTreeMap<String, String> {
     let mut faults = BTreeMap::new();
     let mut expect = |holds: bool, key: String, expected: &str| {

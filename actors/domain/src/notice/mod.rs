@@ -1,8 +1,11 @@
-//! Word to the applicant (R-C18, `docs/administrator/notices.md`): what a region says when, and the order that a connector gets for it.
+//! Notices to applicants (R-C18, `docs/administrator/notices.md`): their occasions and delivery methods, and
+//! the order that a connector receives for each.
 //!
-//! - [`rules`]: the region's file, which the catalogue keeps · `crate::case::notices`: how a case acts on it
+//! [`rules`] has the region's rules file, which the catalogue stores. `crate::case::notices` applies the
+//! rules to a case.
 //!
-//! The domain fills no template: an [`Order`] carries the template and the facts, and the connector tells what it sent.
+//! The domain does not render templates. An [`Order`] carries the template and its values, and the connector
+//! reports what it sent.
 
 pub mod rules;
 
@@ -12,19 +15,19 @@ use crate::exchange::Content;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// How word gets to the applicant.
+/// The method by which a notice is delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Way {
     Mail,
     Sms,
-    /// From [`crate::level::STATE`] on (R-I13).
+    /// A voice call (R-I13). Requires [`crate::level::STATE`].
     Call,
 }
 
 impl Way {
     pub const ALL: [Self; 3] = [Self::Mail, Self::Sms, Self::Call];
 
-    /// Also the kind of the request that a channel gets.
+    /// Returns the method's name, which is also the request kind in the channel.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Mail => "mail",
@@ -33,8 +36,9 @@ impl Way {
         }
     }
 
-    /// The facts that its templates may name. A text message passes operators in clear and shows on a locked screen: it
-    /// cannot say who asked for what, nor why it was refused. Nor can a call, which anybody in the house may take.
+    /// Returns the names of the values that this method's templates may use. Only e-mail may say who applied
+    /// for what, or why it was refused: an SMS passes through operators unencrypted and shows on a locked
+    /// screen, and anybody in the house may answer a call.
     pub fn facts(self) -> impl Iterator<Item = &'static str> {
         let open = ["number", "office", "address", "deadline", "until"];
         let personal = ["name", "service", "reason", "refusal"];
@@ -42,23 +46,23 @@ impl Way {
     }
 }
 
-/// What there is to tell.
+/// An occasion on which an applicant may be notified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Occasion {
     Accepted,
     Suspended,
     Resumed,
-    /// By the authority.
+    /// The authority refused the service.
     Refused,
-    /// The result, or the notice of refusal, lies in the office.
+    /// The result or the notice of refusal is ready for collection at the office.
     Ready,
     StorageEnding,
     Unclaimed,
     Issued,
     Withdrawn,
-    /// An application that came electronically lacks papers.
+    /// An electronic application needs more documents.
     PapersWanted,
-    /// The office does not take an application that came electronically.
+    /// The office refused to accept an electronic application.
     Declined,
 }
 
@@ -94,38 +98,39 @@ impl Occasion {
     }
 }
 
-/// The body of a notice's request to its channel, as JSON. Connectors of others read it: fields are only added.
+/// The JSON body of a notice's request to its channel. Third-party connectors read it, so fields may only be
+/// added.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Order<'a> {
-    /// An e-mail address, or a telephone number as `+79000000000`.
+    /// The recipient: an e-mail address, or a telephone number as `+79000000000`.
     pub to: &'a str,
     pub occasion: &'static str,
-    /// Templates; a text message has an empty subject, a call has neither.
+    /// The subject template, which is empty for an SMS. For a call, `text` is empty too.
     pub subject: &'a str,
     pub text: &'a str,
-    /// All of [`Way::facts`]; what is not known is empty.
+    /// The values for all names in [`Way::facts`]. Unknown values are empty.
     pub facts: BTreeMap<&'static str, String>,
 }
 
 impl Order<'_> {
     pub fn content(&self) -> Content {
-        // Texts under texts: there is nothing that JSON could not write.
+        // Serializing strings and maps of strings to JSON cannot fail.
         Content(serde_json::to_vec(self).unwrap_or_default())
     }
 }
 
-/// The message id of a case's notice: the same however often it is handed to the channel.
+/// Returns the message id of a case's notice. It is the same every time the notice is sent to the channel.
 pub fn message_id(case: &str, number: u32) -> String {
     format!("{case}.n{number}")
 }
 
-/// The number of the notice that a message id names; `None`: it is another kind of request.
+/// Returns the notice number in a message id, or `None` if the id belongs to another kind of request.
 pub fn number_of(id: &str) -> Option<u32> {
     id.split_once('.')?.1.strip_prefix('n')?.parse().ok()
 }
 
-/// A number that takes text messages, in the international form; `None`: it is none. Russian numbers come as people write
-/// them, with 8, 7 or nothing before the code; those of others need their plus.
+/// Normalises a mobile number for SMS to international form, or returns `None` if it is not one. Russian
+/// numbers may start with 8, 7 or the code itself. Foreign numbers need their plus.
 pub fn mobile(typed: &str) -> Option<String> {
     let text = crate::typed::phone(typed);
     if crate::validators::phone(&text).is_err() || text.contains(crate::typed::EXTENSION) {
@@ -133,11 +138,11 @@ pub fn mobile(typed: &str) -> Option<String> {
     }
     let digits: String = text.chars().filter(char::is_ascii_digit).collect();
     let national = match (text.starts_with('+'), digits.as_bytes()) {
-        // Kazakhstan shares the 7.
+        // Kazakhstan shares the country code 7.
         (true, [b'7', b'7', rest @ ..]) if rest.len() == 9 => return Some(format!("+{digits}")),
         (true, [b'7', ..]) | (false, [b'7' | b'8', ..]) => &digits[1..],
         (true, [b'0', ..]) => return None,
-        // "+8 900 …" is a slip: no country's mobile numbers begin so and are that short.
+        // "+8 900 …" is a typo: no country's mobile numbers start like this and are this short.
         (true, [b'8', b'9', ..]) => return None,
         (true, _) => return Some(format!("+{digits}")),
         (false, _) => &digits,
@@ -145,8 +150,9 @@ pub fn mobile(typed: &str) -> Option<String> {
     (national.len() == 10 && national.starts_with('9')).then(|| format!("+7{national}"))
 }
 
-/// A number that the centre may call, in the international form; `None`: it is none. Only Russian ones with their area code:
-/// nobody is to run up the region's bill by naming a number abroad or one of the paid 80x.
+/// Normalises a number that the centre may call to international form, or returns `None`. Only Russian
+/// numbers with an area code are allowed, so that nobody can run up the region's bill with a foreign or
+/// premium 80x number.
 pub fn callable(typed: &str) -> Option<String> {
     let text = crate::typed::phone(typed);
     if crate::validators::phone(&text).is_err() || text.contains(crate::typed::EXTENSION) {

@@ -1,5 +1,5 @@
-//! A region's rules for notices: on which occasions, in which words, through which channels, and when not. One TOML file
-//! (`ops/notices/rules.toml` is the shipped one), kept by the catalogue as it was written.
+//! A region's rules for notices: the occasions, templates, channels and quiet hours. They are one TOML file,
+//! which the catalogue stores as written. `ops/notices/rules.toml` is the shipped one.
 
 use super::{Occasion, Way};
 use crate::{
@@ -11,40 +11,43 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-/// Bytes of the file. It stands in a commit twice: as written and as read.
+/// The maximum size of the file. A commit holds it twice: as source and parsed.
 pub const FILE_BYTES_MAX: usize = 64 * 1024;
-/// Characters of the templates of a subject, of a mail and of a text message.
+/// The maximum length of a subject template, in characters. The limits for e-mail and SMS templates follow.
 const SUBJECT_MAX: usize = 300;
 const MAIL_MAX: usize = 4_000;
 const SMS_MAX: usize = 600;
-/// Days for which a notice is tried. Each brings a round of attempts, whose answers the case names.
+/// The permitted number of days for retrying a notice. Each day adds a round of attempts, whose responses the
+/// case must track.
 const TRY_DAYS: RangeInclusive<u8> = 1..=7;
-/// Days before the last day of storage.
+/// The permitted number of days between the reminder and the last day of storage.
 const REMIND_DAYS: RangeInclusive<u8> = 1..=60;
-/// Quiet hours leave at least this much of a day.
+/// The minimum number of minutes per day outside quiet hours.
 const LOUD_MINUTES_MIN: i64 = 60;
 const DAY_MINUTES: i64 = 24 * 60;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rules {
-    /// The file as it was written, with its comments.
+    /// The file's source text, including comments.
     pub source: String,
     pub routes: BTreeMap<Way, Route>,
     pub templates: Vec<Template>,
-    /// A notice that could not be sent within so many days has failed.
+    /// The number of days after which an unsent notice fails.
     pub try_days: u8,
-    /// [`Occasion::StorageEnding`] comes so many calendar days before the last day.
+    /// The number of calendar days before the last day of storage at which [`Occasion::StorageEnding`]
+    /// occurs.
     pub remind_days: u8,
 }
 
-/// Where the notices of one way go.
+/// The channel and quiet hours for one notice method.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Route {
     pub channel: String,
     pub quiet: Option<Quiet>,
 }
 
-/// Hours in which nobody is disturbed, in minutes from an office's midnight; `until` may be of the next day.
+/// Quiet hours, during which no notices are sent, in minutes from the office's midnight. `until` may be on
+/// the next day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quiet {
     pub from: u16,
@@ -55,25 +58,25 @@ pub struct Quiet {
 pub struct Template {
     pub occasion: Occasion,
     pub way: Way,
-    /// Empty for a text message.
+    /// The subject template. Empty for an SMS or a call.
     pub subject: String,
     pub text: String,
 }
 
 impl Quiet {
-    /// The first moment from `at_ms` on at which a notice may leave.
+    /// Returns the earliest time from `at_ms` on at which a notice may be sent.
     pub fn over_ms(self, at_ms: i64, offset_minutes: i32) -> i64 {
         let [from, until] = [self.from, self.until].map(|minute| next(minute, at_ms, offset_minutes));
         if until < from { until } else { at_ms }
     }
 
-    /// When they next begin, after `at_ms`.
+    /// Returns when quiet hours next begin after `at_ms`.
     pub fn begins_ms(self, at_ms: i64, offset_minutes: i32) -> i64 {
         next(self.from, at_ms, offset_minutes)
     }
 }
 
-/// The first moment after `at_ms` at which an office's clock shows this minute.
+/// Returns the first time after `at_ms` at which the office's local time is this minute of the day.
 fn next(minute: u16, at_ms: i64, offset_minutes: i32) -> i64 {
     let since_ms = (at_ms + (i64::from(offset_minutes) - i64::from(minute)) * MINUTE_MS).rem_euclid(DAY_MS);
     at_ms - since_ms + DAY_MS
@@ -105,16 +108,18 @@ struct TextsV1 {
     subject: Option<String>,
     mail: Option<String>,
     sms: Option<String>,
-    /// What is said is the exchange's: it has a recording for each occasion.
+    /// Enables a call. It needs no template, because the telephone exchange has a recording for each
+    /// occasion.
     #[serde(default)]
     call: bool,
 }
 
-/// Key of the file → what was expected there.
+/// Maps each invalid key of the file to what was expected.
 type Faults = BTreeMap<String, String>;
 
 impl Rules {
-    /// Reads a file; the refusal's details name every key that is wrong. Whether templates can be filled is not known here.
+    /// Parses and validates a rules file. The refusal's details list every invalid key. It does not check
+    /// that the templates can be rendered.
     pub fn read(source: &str) -> Result<Self, Refusal> {
         let invalid = |key: &str, expected: String| refuse(NOTICE_RULES_INVALID).with(key, expected);
         if source.len() > FILE_BYTES_MAX {
@@ -148,18 +153,19 @@ impl Rules {
         }
     }
 
-    /// Where and in which words an occasion is told this way; `None`: it is not.
+    /// Returns the route and template for an occasion and method, or `None` if that combination is not
+    /// enabled.
     pub fn of(&self, occasion: Occasion, way: Way) -> Option<(&Route, &Template)> {
         let template = self.templates.iter().find(|one| one.occasion == occasion && one.way == way);
         self.routes.get(&way).zip(template)
     }
 
-    /// The feature level from which on they may be kept.
+    /// Returns the lowest feature level at which these rules may be stored.
     pub fn level(&self) -> u32 {
         if self.routes.contains_key(&Way::Call) { crate::level::STATE } else { crate::level::PAPERS }
     }
 
-    /// The ways by which anything is told.
+    /// Returns the methods that have a route and at least one template.
     pub fn ways(&self) -> impl Iterator<Item = Way> {
         self.routes.keys().copied().filter(|way| self.templates.iter().any(|one| one.way == *way))
     }

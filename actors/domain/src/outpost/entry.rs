@@ -1,7 +1,7 @@
-//! An entry of an office's journal, and what the cluster makes of it.
+//! The entries of an office's offline journal, and the results of replaying them in the cluster.
 //!
-//! An entry holds the outcome beside the command, because a visitor may hold that outcome on paper. Its types are closed and
-//! none holds itself: they are read from a machine that stands outside the data centre.
+//! An entry holds the outcome as well as the command, because a visitor may hold a receipt of that outcome.
+//! Its types are closed and not recursive, because they are decoded from a server outside the data centre.
 
 use crate::{
     account, case, draft,
@@ -17,67 +17,70 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 use uuid::Uuid;
 
-/// Largest encoded entry, in bytes: it travels in a commit, and may come back in a task.
+/// The maximum size of an encoded entry. It must fit in a commit, and may come back in a task.
 pub const ENTRY_BYTES_MAX: usize = 160 * 1024;
 
-/// One decision with events that an office made alone.
+/// A journal entry: one decision with events that an office made offline.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
-    /// Within the machine's generation: from 1, without gaps.
+    /// The entry's number within the server's generation, from 1 and without gaps.
     pub sequence: u64,
-    /// When it was decided, milliseconds since the Unix epoch; never before the entry before it.
+    /// The decision time in milliseconds since the Unix epoch. It is never before the previous entry's.
     pub at_ms: i64,
-    /// Id of the entity; the deed names its kind.
+    /// The id of the entity. Its kind is given by `deed`.
     pub entity: String,
     pub origin: Origin,
-    /// `None`: a timer or a message led to it.
+    /// The request that caused the decision, or `None` for a timer or message.
     pub request: Option<Request>,
     pub footing: Footing,
     pub deed: Deed,
-    /// What it sent to entities that the office does not have. Messages between its cases and its queue were delivered there,
-    /// and have entries of their own.
+    /// The messages to entities that the office does not have. Messages between its cases and its queue were
+    /// delivered locally and have their own entries.
     pub sends: Vec<(EntityRef, Far)>,
-    /// Name and when it is due; `None`: cleared.
+    /// The timer changes as (name, due time), where `None` clears the timer.
     pub timers: Vec<(String, Option<i64>)>,
 }
 
-// No float stands in a deed.
+// Offline actions contain no floats, so equality is total.
 impl Eq for Entry {}
 
-/// The request that an entry answers.
+/// The client request that caused a journal entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
     pub id: Uuid,
-    /// Of method and body.
+    /// The hash of the request's method and body.
     pub hash: [u8; 32],
-    /// Its id was made before the line broke, so the cluster may have carried it out: behind this index of the log.
+    /// Set if the request id was created before the link failed. The cluster may then have executed it too,
+    /// after this log index.
     pub perhaps_after: Option<u64>,
 }
 
-/// What a decision rested on, as far as the cluster may have changed it meanwhile. Each kind says what it puts here.
+/// The precondition of an offline decision: a summary of the state it depended on that the cluster may have
+/// changed since. Each entity kind defines its contents.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Footing {
-    /// Of content, without times: one request carried out on both sides leaves the same.
+    /// A digest of the state without timestamps, so a request executed on both sides leaves the same digest.
     pub digest: [u8; 16],
-    /// When the numbered thing that the command names (a document, a print) was made; by that it is found under another
-    /// number. 0: it names none.
+    /// The creation time of the numbered item that the command refers to, such as a document or print, or 0
+    /// if there is none. Replay uses it to find the item under another number.
     pub named_ms: i64,
-    /// Digest of that thing's content, and how many with the same come before it: for where its time does not tell.
+    /// The digest of that item's content. With `twins_before`, the count of identical earlier items, it
+    /// identifies the item when the time does not.
     pub named: [u8; 8],
     pub twins_before: u32,
 }
 
-/// A command with what followed from it.
+/// A command together with its events and reply.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Done<C, V, R> {
-    /// `None`: a timer or a message led to it.
+    /// The command, or `None` for a timer or message.
     pub command: Option<C>,
-    /// Never empty.
+    /// The resulting events, of which there is at least one.
     pub events: Vec<V>,
     pub reply: Option<R>,
 }
 
-/// The kinds that an office decides alone.
+/// An offline action, for one of the entity kinds that an office can decide offline.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Deed {
     Case(Done<case::Command, case::Event, case::Reply>),
@@ -87,7 +90,8 @@ pub enum Deed {
 }
 
 impl Deed {
-    /// `None`: not of a kind that is told, or not all of that kind.
+    /// Converts from the `Any…` unions. Returns `None` if the kind is not synced or any value belongs to
+    /// another kind.
     pub fn of(kind: Kind, done: Done<AnyCommand, AnyEvent, AnyReply>) -> Option<Self> {
         fn typed<E: Registered>(
             done: Done<AnyCommand, AnyEvent, AnyReply>,
@@ -124,7 +128,7 @@ impl Deed {
     }
 }
 
-/// The messages that may wait in an office for its line.
+/// A message to a cluster entity that an offline office may defer until the link is back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Far {
     ChannelRequest(Box<ChannelRequest>),
@@ -137,7 +141,7 @@ pub enum Far {
 }
 
 impl Far {
-    /// `None`: no office sends it.
+    /// Converts a message. Returns `None` if it is of a type that offices never send.
     pub fn of(message: Message) -> Option<Self> {
         Some(match message {
             Message::ChannelRequest(request) => Self::ChannelRequest(request),
@@ -169,7 +173,8 @@ impl Entry {
         EntityRef { kind: self.deed.kind(), id: self.entity.clone() }
     }
 
-    /// For a task about an entry that is in force. Bodies would stand in one commit twice, and might not fit.
+    /// Returns a copy without bodies, for a task about an entry that was applied. Bodies would otherwise
+    /// appear twice in one commit, and might not fit.
     pub fn without_bodies(&self) -> Arc<Self> {
         use case::Command::{Ask, AskKinds, AskSigned, SendSet};
         let mut entry = Self { sends: Vec::new(), ..self.clone() };
@@ -185,7 +190,7 @@ impl Entry {
         Arc::new(entry)
     }
 
-    /// The number that it gives its case.
+    /// Returns the case number that the entry assigns, if any.
     pub fn number(&self) -> Option<CaseNumber> {
         let Deed::Case(done) = &self.deed else { return None };
         done.events
@@ -193,7 +198,7 @@ impl Entry {
             .find_map(|event| if let case::Event::NumberGiven(number) = event { Some(*number) } else { None })
     }
 
-    /// Its messages as a decision has them.
+    /// Returns the entry's messages in the form used by a decision.
     pub fn sends(&self) -> Vec<Send> {
         self.sends
             .iter()
@@ -201,7 +206,7 @@ impl Entry {
             .collect()
     }
 
-    /// Its timers as a decision has them.
+    /// Returns the entry's timer changes in the form used by a decision.
     pub fn timers(&self) -> Vec<TimerChange> {
         let change = |(name, due_ms): &(String, Option<i64>)| match due_ms {
             Some(due_ms) => TimerChange::Set { name: name.clone(), due_ms: *due_ms },
@@ -211,63 +216,64 @@ impl Entry {
     }
 }
 
-/// An entry as its entity gets it.
+/// A synced journal entry, as passed to its entity for replay.
 #[derive(Debug, Clone, Copy)]
 pub struct Told<'a> {
-    /// Code of the office that tells: an entity takes nothing from another one than its own.
+    /// The code of the syncing office. An entity accepts entries only from its own office.
     pub office: &'a str,
     pub entry: &'a Entry,
-    /// The cluster has carried the same request out, and its answer did not reach the office.
+    /// True if the cluster had already executed the same request, but its reply did not reach the office.
     pub repeated: bool,
-    /// The cluster's time, milliseconds since the Unix epoch.
+    /// The cluster's current time, in milliseconds since the Unix epoch.
     pub now_ms: i64,
 }
 
-/// What an entity makes of an entry.
+/// The result of replaying a journal entry on an entity.
 #[derive(Debug, Clone)]
 pub struct Retelling<E: Entity> {
-    /// Committed with the entry's time and origin. Its reply is remembered under the entry's request.
+    /// The decision, which is committed with the entry's time and origin. Its reply is remembered under the
+    /// entry's request.
     pub decision: Decision<E>,
-    /// The command whose bodies the events name (`Entity::kept`).
+    /// The command that holds the bodies which the events refer to (`Entity::kept`).
     pub command: Option<E::Command>,
-    /// A person has to look.
+    /// A warning, if a person must review the entry.
     pub doubt: Option<Doubt>,
 }
 
-/// Why a person has to look at an entry.
+/// The reason a person must review a synced entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Why {
     /// The service was ended or removed before the office accepted the case.
     ServiceEnded,
-    /// The catalogue or a calendar of now gives another deadline than the receipt.
+    /// The current catalogue or calendar gives a different deadline from the receipt.
     TermChanged,
-    /// The case was moved on in the cluster too.
+    /// The case was also changed in the cluster.
     CaseMoved,
     /// Two visitors have a booking for one slot.
     SlotTaken,
-    /// The visitor came with a booking that had been cancelled in the cluster.
+    /// The visitor checked in with a booking that had been cancelled in the cluster.
     BookingCancelled,
-    /// Two tickets or two bookings have one name, or a case has got two numbers.
+    /// Two tickets or two bookings have the same name, or a case has two numbers.
     NameTwice,
-    /// Whoever did it had lost the right to.
+    /// The person who acted had lost the permission to do so.
     PersonBarred,
-    /// A rule of the cluster refuses it.
+    /// A rule of the cluster refuses the action.
     Refused,
-    /// The office's clock gave a time that cannot be.
+    /// The office's clock gave an impossible time.
     ClockWrong,
-    /// Entries before this one are lost, as after a restore of the cluster from an old backup.
+    /// Earlier entries are lost, e.g. after the cluster was restored from an old backup.
     EntriesMissing,
 }
 
-/// The cluster's side of a task.
+/// A warning about a synced entry: the cluster's side of a conflict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Doubt {
     pub why: Why,
-    /// What the office did is in force in the cluster. Otherwise only the task keeps it.
+    /// True if the office's action was applied in the cluster. Otherwise only the task retains it.
     pub stands: bool,
-    /// What the cluster's rules say to it.
+    /// The refusal that the cluster's rules gave, if any.
     pub refusal: Option<Refusal>,
-    /// What the cluster had, by name: `state`, `deadline`, `booking`.
+    /// The cluster's conflicting values by name, e.g. `state`, `deadline` or `booking`.
     pub there: BTreeMap<String, String>,
 }
 
@@ -276,7 +282,7 @@ impl Doubt {
         Self { why, stands, refusal: None, there: BTreeMap::new() }
     }
 
-    /// Of what was not taken over.
+    /// Returns the warning for an entry that was refused and not applied.
     pub fn refused(refusal: Refusal) -> Self {
         Self { refusal: Some(refusal), ..Self::new(Why::Refused, false) }
     }
@@ -288,7 +294,7 @@ impl Doubt {
     }
 }
 
-/// Both sides of a disagreement.
+/// A sync conflict: the office's journal entry and the cluster's warning about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     pub entry: Arc<Entry>,

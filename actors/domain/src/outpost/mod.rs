@@ -1,14 +1,20 @@
-//! What the cluster knows of an office's own machine (R-R8, R-R10; ADR 0021). One entity per office: `outpost/<office code>`.
+//! The office sync state: the cluster's record of an office's own server, which can work offline and later
+//! syncs its journal (R-R8, R-R10; ADR 0021). Each office has an entity `outpost/<office code>`. Each server
+//! installed for the office is a numbered generation.
 //!
-//! - `types`: commands, events, state · `entry`: the office's journal · `retelling`: what entities make of it
-//! - `machines`: generations and fencing · `telling`: taking the journal in, who keeps the hall, case numbers, tasks
+//! - `types`: commands, events and state. `entry`: journal entries. `retelling`: helpers for replaying them.
+//! - `machines`: generations and fencing. `telling`: syncing the journal, ownership of the hall, case numbers
+//!   and tasks.
 //!
 //! Invariants:
-//! - one generation at most is invited or in charge, the last;
-//! - an entry is passed on once, in the order of its journal: one commit moves the cursor and sends the message;
-//! - an entry that is not in force is kept whole in a task; of a machine that was given up only cases and bookings are taken;
-//! - a block of case numbers belongs to one generation, and is never given again;
-//! - the queue hears that the office is alone before its first entry, and that it is back after its last.
+//!
+//! - At most one generation is invited or in charge, and it is the latest.
+//! - Each entry is forwarded to its entity once, in journal order: one commit advances the cursor and sends
+//!   the message.
+//! - An entry that is not applied is retained whole in a task. From an abandoned server, only cases and
+//!   bookings are accepted.
+//! - A block of case numbers belongs to one generation and is never reallocated.
+//! - The queue learns that the office is offline before its first entry, and that it is back after its last.
 
 mod entry;
 mod machines;
@@ -38,11 +44,11 @@ use crate::{
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// How long an office decides without having heard from the cluster.
+/// The longest an office may keep deciding without contact with the cluster.
 pub const ALONE_MAX_MS: i64 = 10 * DAY_MS;
 
-/// Whether an office's machine has this account, and may call for its holder. The directory ties no board to an office; a board
-/// sees no personal data.
+/// Returns true if an office's server has this account and may call on behalf of its holder. All boards
+/// qualify, because the directory does not tie boards to offices and they see no personal data.
 pub fn has_account(directory: &Directory, office: &str, account: &str) -> bool {
     let Some((holder, id)) = account.split_once(':') else { return false };
     match Holder::parse(holder) {
@@ -61,7 +67,7 @@ pub fn has_account(directory: &Directory, office: &str, account: &str) -> bool {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outpost {
-    /// The office.
+    /// The office code.
     id: Box<str>,
     root: Root,
     machines: BTreeMap<u64, Arc<Machine>>,
@@ -69,10 +75,11 @@ pub struct Outpost {
 }
 
 impl Outpost {
-    /// `[from, to)` of the names of the parts that are machines: who judges a pass needs no others.
+    /// The range `[from, to)` of the part names that hold office servers. Checking a pass needs no other
+    /// parts.
     pub const MACHINES: (&str, &str) = ("machine:", "machine;");
 
-    /// Code of the office.
+    /// Returns the office code.
     pub fn office(&self) -> &str {
         &self.id
     }
@@ -81,7 +88,7 @@ impl Outpost {
         &self.root
     }
 
-    /// By generation.
+    /// Returns the office's servers, ordered by generation.
     pub fn machines(&self) -> impl DoubleEndedIterator<Item = &Machine> {
         self.machines.values().map(Arc::as_ref)
     }
@@ -90,12 +97,12 @@ impl Outpost {
         self.machines.get(&generation).map(Arc::as_ref)
     }
 
-    /// The machine that may decide alone.
+    /// Returns the server that may decide offline, if there is one.
     pub fn in_charge(&self) -> Option<&Machine> {
         self.machine(self.root.generation).filter(|machine| machine.stage == Stage::InCharge)
     }
 
-    /// The open ones, oldest first.
+    /// Returns the open tasks, oldest first.
     pub fn tasks(&self) -> impl DoubleEndedIterator<Item = &Task> {
         self.tasks.values().map(Arc::as_ref)
     }
@@ -112,7 +119,7 @@ impl Outpost {
     }
 }
 
-/// A decision in the making.
+/// Builds one decision of the office sync state.
 struct Work<'a> {
     outpost: &'a Outpost,
     context: &'a Context<'a>,
@@ -260,7 +267,7 @@ impl Entity for Outpost {
         command.row().check(context)?;
         match command {
             Command::Invite { .. } | Command::Admit { .. } => access::administrator(context),
-            // A head whose machine has died need not wait for an administrator to open the hall.
+            // A head whose server has failed can reopen the hall without waiting for an administrator.
             Command::GiveUp if context.origin.principal.kind == "operator" => {
                 access::administrator(context).or_else(|_| access::head_of(context, &self.id))
             }
