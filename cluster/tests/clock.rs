@@ -1,4 +1,4 @@
-//! Properties of the clock guard, which limits what a leader may stamp (replicated time).
+//! Property tests of the clock guard, which limits the leader's timestamps (rule "replicated time").
 
 use okno_cluster::{
     api::StampError,
@@ -32,11 +32,11 @@ proptest! {
         let mut clocks: Vec<i64> = offsets.iter().map(|o| WALL + o).chain([WALL]).collect();
         clocks.sort_unstable();
         let median = clocks[(clocks.len() - 1) / 2];
-        // Replicated time far behind, so that it does not lift the stamp; nothing applied, so that no step is refused.
+        // With replicated time 0, the timestamp is not raised and the jump check does not apply.
         let time = stamp(&verdict, WALL, 0).expect("the first commit is exempt");
         prop_assert!(time <= median + TOLERANCE_MS);
         prop_assert!(time <= WALL);
-        // A clock within the tolerance of the median is taken as it is.
+        // A clock within the tolerance of the median is used unchanged.
         if WALL <= median + TOLERANCE_MS {
             prop_assert_eq!(time, WALL);
         }
@@ -44,7 +44,7 @@ proptest! {
 
     #[test]
     fn a_minority_of_clocks_cannot_make_time_jump(lie in STEP_MS..STEP_MS * 1_000, truth in -400i64..400) {
-        // This leader's clock leapt; the two others show the truth.
+        // The leader's clock has jumped ahead, and the other two are correct.
         let verdict = guard(3, &[-lie + truth, -lie - truth]);
         let replicated = WALL - lie;
         let time = stamp(&verdict, WALL, replicated).expect("two agree, and they hold it back");
@@ -53,16 +53,16 @@ proptest! {
 
     #[test]
     fn a_step_needs_a_majority_that_agrees(step in STEP_MS + 1..STEP_MS * 100, apart in AGREE_MS + 1..STEP_MS) {
-        // Nobody agrees with anybody.
+        // No two clocks agree.
         let verdict = guard(3, &[apart, 2 * apart]);
         prop_assert_eq!(stamp(&verdict, WALL, WALL - step), Err(StampError::ClockStep));
-        // One other voter does: time that stood still while the power was off moves on.
+        // One other voter agrees, so replicated time may catch up, as after a power failure.
         let verdict = guard(3, &[AGREE_MS / 2]);
         prop_assert_eq!(stamp(&verdict, WALL, WALL - step), Ok(WALL));
-        // Alone of three: no majority.
+        // One voter of three is not a majority.
         let verdict = guard(3, &[]);
         prop_assert_eq!(stamp(&verdict, WALL, WALL - step), Err(StampError::ClockStep));
-        // One voter agrees with itself.
+        // A single voter is its own majority.
         let verdict = guard(1, &[]);
         prop_assert_eq!(stamp(&verdict, WALL, WALL - step), Ok(WALL));
     }
@@ -79,7 +79,7 @@ proptest! {
     }
 }
 
-/// Found by the simulator: a leader whose clock had leapt stamped the leap until another member was heard again.
+/// When the leader's clock jumps, the next timestamp is already limited, without waiting for new reports.
 #[test]
 fn a_leap_of_the_own_clock_is_held_back_before_anybody_is_heard_again() {
     let mut guard = ClockGuard::new(3);
@@ -89,7 +89,7 @@ fn a_leap_of_the_own_clock_is_held_back_before_anybody_is_heard_again() {
     let leapt = later + 3 * 3_600_000;
     let held = stamp(&guard.verdict(leapt, now), leapt, WALL);
     assert_eq!(held, Ok(later + TOLERANCE_MS));
-    // With two clocks neither is known to be right: a step is refused at once, too.
+    // With only two clocks, neither is known to be right, so the jump is refused at once.
     let mut guard = ClockGuard::new(3);
     guard.hear(2, WALL, NOW);
     assert_eq!(stamp(&guard.verdict(leapt, now), leapt, WALL), Err(StampError::ClockStep));

@@ -1,5 +1,5 @@
-//! Faults that end a process, seen through the injected [`Fatal`](okno_cluster::Fatal): a disk that fails, a disk
-//! that hangs, a panic.
+//! Tests the faults that end a process (a failing disk, a hung disk, a panic), observed through an injected
+//! [`Fatal`](okno_cluster::Fatal).
 
 use crate::support::{Disk, TestNode, commit, eventually, init, leader, proposal};
 use bytes::Bytes;
@@ -25,13 +25,13 @@ enum Mood {
     Well,
     /// Synced writes fail.
     Fails,
-    /// Synced writes do not return.
+    /// Synced writes hang.
     Hangs,
-    /// Synced writes find damaged data.
+    /// Synced writes report corruption.
     Rots,
 }
 
-/// A store whose disk can be broken.
+/// An engine with injectable disk faults.
 #[derive(Clone, Default)]
 struct Breakable {
     store: MemoryEngine,
@@ -97,7 +97,7 @@ async fn a_failed_fsync_ends_the_process() {
     node.handle.propose(vec![proposal(1, 1, term, data)]).expect("room");
     eventually("the end", || !node.fatal.0.lock().is_empty()).await;
     assert!(node.fatal.0.lock()[0].starts_with(&format!("{EXIT_IO}: ")));
-    // Had the process not ended, nothing would be taken in any more.
+    // The test's process survives, but the node accepts no more proposals.
     let (_, data) = commit("case/2", term, CommitId::NONE, 10);
     eventually("closed", || {
         node.handle.propose(vec![proposal(2, 1, term, data.clone())]) == Err(ProposeError::Closed)
@@ -205,7 +205,7 @@ async fn an_entry_that_cannot_be_read_quarantines() {
 async fn room_is_bounded_and_comes_back() {
     let (disk, mut node, term) = one().await;
     disk.engine.set(Mood::Hangs);
-    // The disk hangs for less time here than the watchdog allows.
+    // The disk hangs for less than the watchdog's timeout.
     let (_, data) = commit("case/1", term, CommitId::NONE, 10);
     let batch: Vec<_> = (0..1_000).map(|i| proposal(i, 1, term, data.clone())).collect();
     let mut taken = 0;
@@ -216,7 +216,7 @@ async fn room_is_bounded_and_comes_back() {
     assert!(taken >= 16_000, "{taken}");
     disk.engine.set(Mood::Well);
     let settled = node.settled(taken).await;
-    // The first is applied; the others repeat a number of their lane or build on the wrong base.
+    // The first is applied. The others repeat a sequence number of their lane or have the wrong base.
     assert!(settled.iter().any(|s| matches!(s.outcome, ProposalOutcome::Applied { .. })));
     assert!(settled.iter().any(|s| s.outcome == ProposalOutcome::NotApplied(NotApplied::LaneClosed)));
     node.handle.propose(batch).expect("room again");

@@ -1,5 +1,5 @@
-//! Whole nodes join and leave: learners are promoted, members that lack entries cut from the log get a copy of the
-//! database, removed nodes close themselves.
+//! Tests membership changes on whole nodes: learners are promoted, members that lack truncated entries get a
+//! snapshot, and removed nodes close themselves.
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
 use crate::support::{
@@ -28,7 +28,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A log so short that whoever joins lacks its beginning.
+/// Returns settings that retain so little log that a joining node needs a snapshot.
 fn short() -> ClusterSettings {
     let mut short = settings();
     short.raft.keep_log_for = Duration::from_secs(1);
@@ -41,7 +41,7 @@ fn figure(node: &TestNode, name: &str) -> f64 {
     node.handle.figures().into_iter().find(|(n, _)| *n == name).map_or(-1.0, |(_, value)| value)
 }
 
-/// A cluster of one at the level from which members can be changed.
+/// Starts a single-node cluster at a feature level that allows membership changes.
 async fn one() -> (HomeDisk, TestNode, Vec<Member>) {
     let disk = init_home(1, &[]).await;
     let mut node = TestNode::start_home(&disk, short()).await;
@@ -50,13 +50,13 @@ async fn one() -> (HomeDisk, TestNode, Vec<Member>) {
     (disk, node, founders)
 }
 
-/// Leads, at the level from which members can be changed.
+/// Waits until the node leads at a feature level that allows membership changes.
 async fn raised(node: &mut TestNode) {
     leader(&[node]).await;
     eventually("the level of the first release", || node.handle.level() >= BASE).await;
 }
 
-/// Commits so many cases at the leader, each of a lane of its own.
+/// Commits `count` cases on the leader, each in its own lane.
 async fn work(node: &mut TestNode, from: u64, count: u64) {
     let term = node.handle.role().term;
     for i in from..from + count {
@@ -67,7 +67,8 @@ async fn work(node: &mut TestNode, from: u64, count: u64) {
     assert!(settled.iter().all(|s| matches!(s.outcome, ProposalOutcome::Applied { .. })), "{settled:?}");
 }
 
-/// Asks for a change, again while another one is under way: the table shows a change a moment before it is settled.
+/// Requests a change, retrying while another is in progress. The table shows a change shortly before it is
+/// settled.
 async fn change_members(node: &TestNode, change: MemberChange) -> Result<Changed, ChangeError> {
     let asked = Instant::now();
     loop {
@@ -98,7 +99,7 @@ async fn one_becomes_three_and_one_again() {
     work(&mut one, 1, 400).await;
     eventually("the log is cut", || figure(&one, "raft_log_first_index") > 100.0).await;
 
-    // The second: added, sent a copy, promoted by the leader.
+    // The second node is added, gets a snapshot and is promoted by the leader.
     let second = init_home(2, &founders).await;
     let two = TestNode::start_home(&second, short()).await;
     let add = |id: u64, disk: &HomeDisk| MemberChange::AddLearner {
@@ -119,7 +120,7 @@ async fn one_becomes_three_and_one_again() {
     assert_eq!(figure(&two, "snapshots_installed_total") as u64, 1, "it lacked what was cut");
     equal(&[&one, &two]).await;
 
-    // The third, while work goes on.
+    // The third node joins under load.
     let third = init_home(3, &founders).await;
     let three = TestNode::start_home(&third, short()).await;
     change_members(&one, add(3, &third)).await.expect("added");
@@ -129,7 +130,7 @@ async fn one_becomes_three_and_one_again() {
     let status = three.handle.status();
     assert!(status.members.len() == 3 && status.members.iter().all(|m| !m.learner));
 
-    // A follower does not change members, and a leader is not removed before it has handed leadership over.
+    // A follower refuses membership changes, and a leader transfers leadership before it is removed.
     assert_eq!(
         change_members(&two, MemberChange::Remove { node_id: 3 }).await,
         Err(ChangeError::NotLeader { leader: Some(1) })
@@ -141,7 +142,7 @@ async fn one_becomes_three_and_one_again() {
     let other = 5 - next;
     eventually("the heir is ready", || heir.leads()).await;
     eventually("it hears the others", || {
-        // Refused as long as too few are heard; done when it succeeds.
+        // The removal is refused until enough members have been heard from.
         heir.handle.status().members.iter().all(|m| m.connected && m.clock_offset_ms.is_some())
     })
     .await;
@@ -161,7 +162,7 @@ async fn one_becomes_three_and_one_again() {
         Err(ChangeError::Refused(MemberRefusal::IdUsed(1)))
     );
 
-    // Down to one, which is not removed.
+    // Shrink to one member, which cannot be removed.
     change_members(&heir, MemberChange::Remove { node_id: other }).await.expect("removed");
     assert_eq!(voters(&heir), [next]);
     assert!(matches!(
@@ -191,7 +192,7 @@ async fn a_member_that_was_away_is_sent_a_copy_and_starts_from_it() {
     change_members(&one, change).await.expect("added");
     eventually("three voters", || voters(&three) == [1, 2, 3]).await;
 
-    // Away for longer than the log is kept.
+    // Keep the node down for longer than the log is retained.
     three.stop().await;
     // Usually the first one leads.
     eventually("one of the two leads", || one.leads() || two.leads()).await;
@@ -203,7 +204,7 @@ async fn a_member_that_was_away_is_sent_a_copy_and_starts_from_it() {
     assert!(figure(&back, "snapshots_installed_total") >= 1.0);
     back.stop().await;
 
-    // It starts from what `identity` names now.
+    // The node restarts from the database that `identity` now names.
     let identity = Identity::open(Box::new(third.medium.clone())).expect("memory");
     assert_ne!(identity.record().live_directory, "db");
     drop(identity);
@@ -216,13 +217,13 @@ async fn a_member_that_was_away_is_sent_a_copy_and_starts_from_it() {
     }
 }
 
-/// The first copy that is taken rots at its sender; the next ones do not.
+/// A home whose first snapshot is corrupted at the sender. Later ones are intact.
 struct Rotten {
     home: Arc<dyn Home>,
     taken: AtomicU64,
 }
 
-/// One byte of each file is changed.
+/// A snapshot source that flips one byte of each file.
 struct RottenSource(Arc<dyn Source>);
 
 impl Source for RottenSource {
@@ -279,8 +280,8 @@ async fn a_copy_that_rots_at_its_sender_is_not_sent_for_ever() {
     }
 }
 
-/// All members are at new addresses, and only one of them was told. It finds the others, they find it by what it says, and once it
-/// leads it tells the cluster.
+/// All members have new addresses, but only one was given them. It dials the others, they learn its address
+/// from its hello, and as leader it commits the new addresses.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_at_new_addresses_find_each_other() {
     let mut disks: Vec<Disk<MemoryEngine>> = init(3).await;
@@ -304,7 +305,7 @@ async fn members_at_new_addresses_find_each_other() {
     }
     while !nodes[0].leads() {
         let now = leader(&nodes.iter().collect::<Vec<_>>()).await;
-        // Somebody else may have come first.
+        // Another node may have been elected first.
         let _ = nodes[now].handle.transfer_leader(Some(1)).await;
     }
     let at = |node: &TestNode, place: usize| {
@@ -317,7 +318,7 @@ async fn members_at_new_addresses_find_each_other() {
         nodes.iter().all(|n| n.handle.status().members.iter().filter(|m| m.connected).count() >= 2)
     })
     .await;
-    // An address is tried before anybody relies on it.
+    // An address can be probed before it is used.
     assert_eq!(nodes[0].handle.absent_from(2, &disks[1].address).await, None);
     assert!(nodes[0].handle.absent_from(2, &free_address().await).await.is_some());
     for node in nodes {

@@ -1,9 +1,14 @@
-//! Random steps on a virtual cluster: messages lost, doubled and reordered, links cut, disks slow, nodes crashed
-//! with and without the append under way. A seed replays exactly; a failure names its seed.
+//! Randomised tests on a virtual cluster. Messages are lost, duplicated and reordered, links are cut, disks
+//! are slow, and nodes crash with or without their pending append. A seed replays exactly, and a failure
+//! names its seed.
 //!
-//! Checked: one leader a term; every proposal answered once (unless its node died); `Applied` stands in the final
-//! log where it said, `NotApplied` nowhere; logs agree; a linearizable read sees everything answered before it began;
-//! and after all is healed the cluster makes progress.
+//! The tests check that:
+//! - each term has at most one leader;
+//! - each proposal gets exactly one outcome, unless its node crashed;
+//! - an `Applied` proposal is in the final log at its index, and a `NotApplied` one is absent;
+//! - all logs agree;
+//! - a linearizable read sees everything acknowledged before it began;
+//! - the cluster makes progress once all faults are healed.
 
 use crate::world::{Seen, World};
 use bytes::Bytes;
@@ -15,7 +20,7 @@ use rand::{Rng, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Some seconds on one core; `OKNO_SEEDS` asks for more.
+/// The default number of seeds, a few seconds on one core. `OKNO_SEEDS` overrides it.
 const SEEDS: u64 = 300;
 const STEPS: usize = 1_500;
 
@@ -24,14 +29,14 @@ struct Offered {
     node: u64,
     data: Bytes,
     answer: Option<ProposalOutcome>,
-    /// Its node crashed before it answered.
+    /// True if the node crashed before it reported an outcome.
     orphaned: bool,
 }
 
 struct Play {
     world: World,
     rng: ChaCha8Rng,
-    /// By activation; every proposal has a lane of its own.
+    /// The proposals by activation. Each has its own lane.
     offered: BTreeMap<u64, Offered>,
     /// Read number → (node, highest index known applied when it began).
     reads: BTreeMap<u64, (u64, u64)>,
@@ -113,12 +118,12 @@ impl Play {
         self.look();
     }
 
-    /// Delivers one message out of order, loses it, or delivers it twice.
+    /// Takes one message, possibly out of order, and delivers, drops or duplicates it.
     fn carry(&mut self) {
         if self.world.net.is_empty() {
             return;
         }
-        // Mostly near the front: reordering is the exception.
+        // Usually take the first message, so that reordering is the exception.
         let reach = if self.rng.gen_bool(0.8) { 1 } else { self.world.net.len() };
         let at = self.rng.gen_range(0..reach);
         let Some(m) = self.world.net.remove(at) else { return };
@@ -132,7 +137,7 @@ impl Play {
     }
 
     fn crash(&mut self, node: u64) {
-        // The append under way may have reached the disk although nobody heard of it.
+        // The pending append may have reached the disk without being acknowledged.
         if let Some(held) = self.world.nodes.get_mut(&node).expect("known").held.take()
             && self.rng.gen_bool(0.5)
         {
@@ -167,7 +172,7 @@ impl Play {
                     let number = match id {
                         ReadId::Call(n) | ReadId::Shard { ticket: n, .. } => n,
                     };
-                    // Answered once: a second answer finds nothing.
+                    // A second response to the same read fails here.
                     let (asked, before) = self.reads.remove(&number).expect("asked, and not answered before");
                     assert_eq!(asked, node);
                     match result {
@@ -180,7 +185,7 @@ impl Play {
                         }
                         Err(error) => assert!(matches!(error, ReadError::TimedOut | ReadError::NotLeader)),
                     }
-                    // Its number is not used again.
+                    // Reserve the number so that it is not reused.
                     self.reads.insert(number, (0, u64::MAX));
                 }
                 Seen::Role { node, term, role } => {
@@ -193,7 +198,7 @@ impl Play {
         }
     }
 
-    /// All is well again: the cluster must make progress.
+    /// Heals all faults and checks that the cluster makes progress.
     fn settle(&mut self) -> BTreeMap<Bytes, u64> {
         self.world.cuts.clear();
         for node in 1..=3 {
@@ -238,7 +243,7 @@ impl Play {
     }
 }
 
-/// What happened in a seed's run, to see that the steps reach what they are meant to.
+/// Outcome counts across runs, used to check that the random steps reach every kind of outcome.
 #[derive(Default, Debug)]
 struct Tally {
     applied: usize,
@@ -252,7 +257,7 @@ struct Tally {
 fn play(seed: u64, lying: bool, tally: &mut Tally) {
     let mut play = Play::new(seed);
     play.world.lying = lying;
-    // Most seeds begin with a leader, some from nothing.
+    // Most seeds start with an elected leader, and some without one.
     if !seed.is_multiple_of(4) {
         for _ in 0..60 {
             play.world.tick(None);
@@ -290,7 +295,7 @@ fn play(seed: u64, lying: bool, tally: &mut Tally) {
 fn random_clusters_keep_their_word() {
     let count = std::env::var("OKNO_SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(SEEDS);
     let mut seeds: Vec<u64> = (0..count).collect();
-    // Another order finds nothing new, but a failing seed is then not always the same first one.
+    // Shuffling finds nothing new, but varies which failing seed comes first.
     seeds.shuffle(&mut ChaCha8Rng::seed_from_u64(1));
     let mut tally = Tally::default();
     for seed in seeds {
@@ -299,12 +304,12 @@ fn random_clusters_keep_their_word() {
         assert!(outcome.is_ok(), "seed {seed}");
     }
     println!("{tally:?}");
-    // The steps reach every kind of end.
+    // The steps must reach every kind of outcome.
     let reached = [tally.applied, tally.refused, tally.unknown, tally.orphaned, tally.reads, tally.terms];
     assert!(reached.iter().all(|n| *n > 50), "{tally:?}");
 }
 
-/// The suite can fail: it does when disks lose what was promised.
+/// Checks that the suite can fail, using disks that lose synced writes.
 #[test]
 fn disks_that_lie_are_found_out() {
     let broken = (0..SEEDS).find(|seed| {

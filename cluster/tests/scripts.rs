@@ -1,5 +1,5 @@
-//! Plays scripts on a virtual cluster of drivers. The transcripts under `scripts/` are reviewed by people; set
-//! `UPDATE_GOLDENFILES=1` to write them anew.
+//! Runs golden scripts on a virtual cluster of drivers. The transcripts under `scripts/` are reviewed by
+//! hand; set `UPDATE_GOLDENFILES=1` to regenerate them.
 
 use crate::world::World;
 use bytes::Bytes;
@@ -30,7 +30,7 @@ impl Runner for World {
                 let pinned = args.lookup_parse("pinned")?.unwrap_or(true);
                 self.add_nodes(count, pinned);
             }
-            // pin NODE…: all incarnations are known and on its disk
+            // pin NODE…: writes all incarnations to the node's identity
             "pin" => {
                 let pins: Vec<_> = self.nodes.keys().map(|i| (*i, Uuid::from_u128(u128::from(*i)))).collect();
                 for arg in args.rest_pos() {
@@ -40,7 +40,7 @@ impl Runner for World {
                     self.feed(id, vec![Event::Pinned]);
                 }
             }
-            // elect NODE: only its clock runs, until it leads or 40 ticks are over
+            // elect NODE: ticks only this node, until it leads or 40 ticks have passed
             "elect" => {
                 let id = id()?;
                 for _ in 0..40 {
@@ -59,7 +59,7 @@ impl Runner for World {
                     self.tick(only);
                 }
             }
-            // propose NODE LANE SEQ DATA… [term=T]: a run of proposals handed in together
+            // propose NODE LANE SEQ DATA… [term=T]: submits the proposals as one batch
             "propose" => {
                 let (node, lane, seq) = (id()?, id()?, id()?);
                 let data = args.rest_pos();
@@ -109,7 +109,7 @@ impl Runner for World {
                 let node = id()?;
                 self.feed(node, vec![Event::Close]);
             }
-            // cut A B: nothing passes between them; cut A: nothing passes to or from A
+            // cut A B: partitions A from B; cut A: isolates A
             "cut" => {
                 let a = id()?;
                 let others: Vec<u64> = match args.next_pos() {
@@ -121,7 +121,7 @@ impl Runner for World {
                 }
             }
             "heal" => self.cuts.clear(),
-            // slow NODE: its appends do not return; flush NODE: they do
+            // slow NODE: holds its appends; flush NODE: completes them
             "slow" => {
                 let node = id()?;
                 self.nodes.get_mut(&node).ok_or("no such node")?.slow = true;
@@ -139,7 +139,7 @@ impl Runner for World {
                 self.nodes.get_mut(&node).ok_or("no such node")?.apply_held = false;
                 self.apply(node);
             }
-            // crash NODE: what was not synced is gone; start NODE
+            // crash NODE: loses its unsynced writes; start NODE
             "crash" => {
                 let node = id()?;
                 self.crash(node);
@@ -148,12 +148,12 @@ impl Runner for World {
                 let node = id()?;
                 self.start(node);
             }
-            // wipe NODE: its database is lost, its identity is not
+            // wipe NODE: deletes its database but not its identity
             "wipe" => {
                 let node = id()?;
                 self.nodes.get_mut(&node).ok_or("no such node")?.engine = MemoryEngine::new();
             }
-            // second-vote NODE: its database says it voted for another node in the same term
+            // second-vote NODE: makes its database record a different vote in the same term
             "second-vote" => {
                 let (node, vote) = (id()?, id()?);
                 let n = self.nodes.get_mut(&node).ok_or("no such node")?;

@@ -1,5 +1,5 @@
-//! Three nodes over real streams and threads: founding, agreement, hand-over, death and return, forwarding,
-//! handshakes, hashes.
+//! Tests three nodes with real streams and threads: founding, replication, leadership transfer, crash and
+//! restart, forwarding, handshakes and hash comparison.
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
 use crate::support::{
@@ -43,13 +43,13 @@ async fn founds_orders_reads_forwards_and_hands_over() {
     let (_disks, mut nodes) = three().await;
     let l = lead(&nodes).await;
     let term = nodes[l].handle.role().term;
-    // Nothing is served before the founding commit, and everybody has it.
+    // The founding commit precedes any service, and every node has it.
     let founding = nodes[l].handle.state().view().founding().expect("read").expect("founded");
     assert_eq!(founding.1.len(), 3);
     eventually("all pinned", || nodes.iter().all(|n| *n.handle.phases().borrow() == NodePhase::Serving))
         .await;
 
-    // A thousand entities, one commit each, in batches; then a second one that builds on the wrong base.
+    // Commit once to each of a thousand entities, in batches. Then propose a commit with the wrong base.
     let mut ids = Vec::new();
     let mut batch = Vec::new();
     for i in 0..1_000u64 {
@@ -75,7 +75,7 @@ async fn founds_orders_reads_forwards_and_hands_over() {
     let fenced = nodes[l].settled(1).await;
     assert!(matches!(fenced[0].outcome, ProposalOutcome::Fenced { reason: FenceReason::Base, .. }));
 
-    // The end of a lane names its last index, and a leader can confirm that it still leads.
+    // Closing a lane reports its last index, and the leader can confirm its leadership.
     nodes[l].handle.close_lane(lane(7));
     let ProposalOutcome::Fenced { index, .. } = fenced[0].outcome else { unreachable!("asserted above") };
     assert!(
@@ -86,7 +86,7 @@ async fn founds_orders_reads_forwards_and_hands_over() {
         matches!(nodes[l].next().await, ShardNotice::ReadDone { ticket: 42, result: Ok(at) } if at >= index)
     );
 
-    // Linearizable reads on every node, and the same state at the same index.
+    // Every node serves linearizable reads and has the same state at the same index.
     for n in &nodes {
         let at = n.handle.read_index(soon()).await.expect("confirmed");
         assert!(at >= index, "read at {at}, written at {index}");
@@ -102,7 +102,7 @@ async fn founds_orders_reads_forwards_and_hands_over() {
     })
     .await;
 
-    // All members know the alarms of one.
+    // One member's alarms reach all members.
     let wrong = MemberAlarm {
         kind: "DISK_LOW".into(),
         severity: 2,
@@ -137,13 +137,13 @@ async fn founds_orders_reads_forwards_and_hands_over() {
     assert_eq!(nodes[from].handle.forward(to_id, Bytes::new(), short).await, Err(ForwardError::Unknown));
     assert_eq!(nodes[from].handle.forward(99, Bytes::new(), short).await, Err(ForwardError::NotSent));
 
-    // Hand-over, verified.
+    // A verified leadership transfer.
     let target = nodes[(l + 1) % 3].handle.node_id();
     assert_eq!(nodes[l].handle.transfer_leader(Some(99)).await, Err(TransferError::BadTarget));
     assert_eq!(nodes[l].handle.transfer_leader(Some(target)).await, Ok(target));
     eventually("the target is ready", || nodes[(l + 1) % 3].leads()).await;
     assert!(matches!(nodes[l].handle.role().role, Role::Follower { .. }));
-    // A proposal of the old term is refused here and there.
+    // A proposal from the old term is refused.
     let (_, data) = commit("case/late", term, CommitId::NONE, 10);
     nodes[l].handle.propose(vec![proposal(5_000, 1, term, data)]).expect("room");
     assert!(matches!(nodes[l].settled(1).await[0].outcome, ProposalOutcome::NotApplied(_)));
@@ -163,7 +163,7 @@ async fn the_leader_dies_and_comes_back() {
     nodes[l].handle.propose(vec![proposal(1, 1, term, data)]).expect("room");
     assert!(all_applied(&nodes[l].settled(1).await));
 
-    // Killed with work open: what is answered afterwards is what stands in the log.
+    // Kill the leader. The new leader must build on the acknowledged commit.
     let dead = nodes.remove(l);
     dead.kill();
     let n = lead(&nodes).await;
@@ -173,7 +173,7 @@ async fn the_leader_dies_and_comes_back() {
     let settled = nodes[n].settled(1).await;
     let ProposalOutcome::Applied { index } = settled[0].outcome else { panic!("{settled:?}") };
 
-    // Its unsynced writes are lost; the log brings them back.
+    // The restarted node has lost its unsynced writes and recovers them from the log.
     let disk = Disk { engine: disks[l].engine.crash(0), ..disks[l].clone() };
     let back = TestNode::start(&disk).await;
     back.handle.wait_applied(index, soon()).await.expect("catches up");
@@ -200,8 +200,8 @@ async fn no_quorum_no_answer_and_no_lie() {
         n.kill();
     }
     let (_, data) = commit("case/1", term, CommitId::NONE, 500);
-    // Either it entered the log, and ends unknown when the quorum check ends the leadership; or the leadership was
-    // over before, and it was refused.
+    // Either the proposal entered the log and becomes unknown when the quorum check ends leadership, or
+    // leadership had already ended and it was refused.
     lone.handle.propose(vec![proposal(1, 1, term, data)]).expect("room");
     let settled = lone.settled(1).await;
     assert!(
@@ -221,7 +221,7 @@ async fn a_member_made_anew_is_refused() {
     eventually("all pinned", || nodes.iter().all(|n| *n.handle.phases().borrow() == NodePhase::Serving))
         .await;
     nodes.pop().expect("three").kill();
-    // The same id and address with empty data and a new incarnation: its id died with its data.
+    // The node returns with the same id and address, but with empty data and a new incarnation.
     let members: Vec<_> = (1..=3u64)
         .zip(&disks)
         .map(|(id, d)| okno_storage::identity::Member { node_id: id, peer_address: d.address.clone() })
@@ -230,7 +230,7 @@ async fn a_member_made_anew_is_refused() {
     let third = TestNode::start(&anew).await;
     let status = |n: &TestNode| n.handle.status();
     eventually("the others see the old one gone", || !status(&nodes[0]).members[2].connected).await;
-    // Both others refuse it and say why, so it closes itself and serves nothing.
+    // Both peers reject it with that reason, so it closes itself and serves nothing.
     eventually(
         "it closes itself",
         || matches!(&*third.handle.phases().borrow(), NodePhase::Quarantined { reason, .. } if reason.contains("incarnation")),
@@ -261,7 +261,7 @@ async fn a_row_changed_behind_apply_quarantines_its_node() {
         matches!(&*nodes[wrong].handle.phases().borrow(), NodePhase::Quarantined { reason, .. } if reason.contains("row digest"))
     })
     .await;
-    // Closed to clients; the others know, and go on.
+    // The node is closed to clients. The others raise an alarm and continue.
     assert!(nodes[wrong].handle.propose(vec![proposal(9, 1, term, marker(term))]).is_err());
     assert_eq!(nodes[wrong].handle.read_index(soon()).await, Err(ReadError::Closed));
     eventually("an alarm on the leader", || {

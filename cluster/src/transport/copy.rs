@@ -1,5 +1,5 @@
-//! Copies of a database between two members: `SendSnapshot`, chunked, resumable, at a bounded rate, over a connection of
-//! its own, so that raft's messages never wait behind it.
+//! Snapshot transfer between two members (`SendSnapshot`). It is chunked, resumable and rate-limited, and
+//! uses its own connection so that it never delays raft messages.
 
 use super::{
     CopyLimits, Inlet, PeerConnector, PeerIdentity, Refusal, SnapshotSink,
@@ -19,20 +19,20 @@ use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// Time for connecting and for the first answer.
+/// The timeout for connecting and for the first message.
 const BEGIN_WITHIN: Duration = Duration::from_secs(10);
-/// The receiver shows that it lives at least this often, also while it opens what it got.
+/// The interval of the receiver's keep-alives, which continue while it verifies the snapshot.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
-/// Longer silence ends a transfer, on both sides.
+/// Either side aborts a transfer after this much silence.
 const SILENCE: Duration = Duration::from_secs(15);
-/// Chunks on their way between reading and network, and between network and disk: a megabyte.
+/// The number of chunks buffered between disk and network on each side, one megabyte in total.
 const CHUNKS_WAITING: usize = 4;
-/// A receiver that refuses so many chunks in a row has a fault that sending again does not cure.
+/// The number of consecutive rejections without progress after which the sender gives up.
 const REFUSED_MAX: u32 = 16;
-/// Raft takes or refuses a complete copy within this, even on a slow disk.
+/// The time allowed for raft to install or reject a complete snapshot, even on a slow disk.
 const VERDICT_WITHIN: Duration = Duration::from_secs(60);
 
-/// What the sender needs.
+/// One outbound snapshot transfer.
 pub struct Sending {
     pub to: NodeId,
     pub address: String,
@@ -65,10 +65,10 @@ impl Sending {
         let mut answers =
             within(BEGIN_WITHIN, client.send_snapshot(ReceiverStream::new(outgoing))).await??.into_inner();
         let mut at: Option<Wanted> = None;
-        // How far the receiver has got, and how often it asked again without getting further.
+        // The receiver's furthest position, and the number of its requests since that last advanced.
         let (mut furthest, mut refused) = (None, 0);
         loop {
-            // Between two chunks the receiver may say that it wants another one.
+            // The receiver may request a different position between two chunks.
             let answer = match at {
                 None => Some(within(SILENCE, answers.message()).await??),
                 Some(_) => futures::FutureExt::now_or_never(answers.message()).transpose()?,
@@ -81,7 +81,7 @@ impl Sending {
                 Some(Some(SendSnapshotResponse { wanted: Some(wanted), .. })) => {
                     let file = usize::try_from(wanted.file).unwrap_or(usize::MAX);
                     let place = Some((file, wanted.offset));
-                    // Skipping what it has from an earlier transfer counts as progress.
+                    // Skipping data that it has from an earlier transfer counts as progress.
                     refused = if place > furthest { 0 } else { refused + 1 };
                     furthest = furthest.max(place);
                     if refused > REFUSED_MAX {
@@ -96,7 +96,7 @@ impl Sending {
         }
     }
 
-    /// Sends one chunk; returns where the next one begins, `None`: that was the last.
+    /// Sends one chunk and returns the position of the next, or `None` after the last.
     async fn send_chunk(
         &self,
         at: Wanted,
@@ -131,7 +131,7 @@ impl Sending {
         if offset < bytes {
             return Ok(Some(Wanted { file: at.file, offset }));
         }
-        // Empty files are made without a chunk.
+        // The receiver creates empty files without a chunk.
         let next = files.iter().enumerate().skip(at.file + 1).find(|(_, file)| file.bytes > 0);
         Ok(next.map(|(file, _)| Wanted { file, offset: 0 }))
     }
@@ -139,7 +139,7 @@ impl Sending {
 
 type Answers = BoxStream<'static, Result<SendSnapshotResponse, Status>>;
 
-/// Receives one copy.
+/// Serves one inbound snapshot transfer and returns its response stream.
 pub async fn receive(
     inlet: Arc<dyn Inlet>,
     certificate: PeerIdentity,
@@ -155,7 +155,7 @@ pub async fn receive(
     let from = hello.node;
     let (chunks, incoming) = mpsc::channel::<SnapshotChunk>(CHUNKS_WAITING);
     let (tell, answers) = mpsc::channel(CHUNKS_WAITING);
-    // Files are read and written on a thread of their own.
+    // File I/O runs on a blocking thread.
     tokio::task::spawn_blocking(move || {
         let done = match inlet.receive_copy(from, &begin.manifest, &begin.raft) {
             Ok(mut sink) => take_in(&mut *sink, incoming, &tell),
@@ -194,7 +194,7 @@ pub async fn receive(
     Ok(stream.boxed())
 }
 
-/// Takes chunks until everything is here, then waits for raft's verdict.
+/// Writes chunks until the snapshot is complete, then waits for raft to install or reject it.
 fn take_in(
     sink: &mut dyn SnapshotSink,
     mut chunks: mpsc::Receiver<SnapshotChunk>,
@@ -215,7 +215,7 @@ fn take_in(
         let at = Wanted { file: usize::try_from(chunk.file).unwrap_or(usize::MAX), offset: chunk.offset };
         match sink.put(at, &chunk.data, chunk.crc)? {
             None => asked = None,
-            // Chunks that were under way when another one was asked for are ignored.
+            // Ignore chunks that were already in flight when another position was requested.
             Some(_) if asked == Some(wanted) && at != wanted => {}
             Some(why) => {
                 tracing::warn!(%why, "a chunk of a copy was not taken");
@@ -227,7 +227,7 @@ fn take_in(
         }
     }
     let verdict = sink.finish()?;
-    // This thread must not wait for ever for a raft thread that has ended.
+    // Use a timeout, because the raft thread may have ended.
     let waiting = tokio::runtime::Handle::current().block_on(timeout(VERDICT_WITHIN, verdict));
     match waiting {
         Ok(Ok(verdict)) => verdict,

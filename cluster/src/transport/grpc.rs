@@ -1,4 +1,4 @@
-//! The transport over gRPC: `okno.peer.v1.PeerService`, one stream per ordered pair of members.
+//! The gRPC peer transport (`okno.peer.v1.PeerService`), with one stream per ordered pair of members.
 
 use super::{
     ConnectError, CopyLimits, ForwardError, Gossip, Inlet, PeerConnector, PeerIdentity, Refusal, Transport,
@@ -38,18 +38,18 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
-/// The service that the node's peer listener serves. The TLS layer must insert [`PeerIdentity`] into the
-/// extensions of every request.
+/// The service for the node's peer listener. The TLS layer must insert [`PeerIdentity`] into the extensions
+/// of every request.
 pub type PeerService = PeerServiceServer<PeerEndpoint>;
 
-/// Time for the first frame of an inbound link.
+/// The timeout for the first frame of an inbound link.
 const HANDSHAKE: Duration = Duration::from_secs(5);
-/// A peer's link carries at least its gossip; longer silence ends it.
+/// An inbound link is closed after this much silence. A live one carries at least gossip.
 const SILENCE: Duration = Duration::from_secs(10);
-/// An inbound link answers at least this often, so that the other side notices a dead one.
+/// The interval of keep-alives on an inbound link, which let the peer detect a dead connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
-/// A node this one connects to.
+/// The outbound link to one peer.
 struct Peer {
     places: Arc<Places>,
     queue: Arc<PeerQueue>,
@@ -62,12 +62,13 @@ pub struct GrpcTransport {
     connector: Arc<dyn PeerConnector>,
     inlet: Arc<dyn Inlet>,
     stop: CancellationToken,
-    /// Links run on this runtime, whichever thread asks for them.
+    /// The runtime on which links run, whichever thread creates them.
     runtime: tokio::runtime::Handle,
 }
 
 impl GrpcTransport {
-    /// Ready to connect, on the present tokio runtime: see [`Transport::set_peers`].
+    /// Creates the transport on the current tokio runtime. It connects to nobody until
+    /// [`Transport::set_peers`] is called.
     pub fn start(
         own: NodeId,
         connector: &Arc<dyn PeerConnector>,
@@ -97,7 +98,7 @@ impl GrpcTransport {
 
 impl Transport for GrpcTransport {
     fn send(&self, messages: Vec<Message>) {
-        // A turn's messages go to few nodes: one pass each keeps their order.
+        // There are few peers, so one pass per peer is cheap and preserves the message order.
         let mut messages: Vec<Option<Message>> = messages.into_iter().map(Some).collect();
         for (node, peer) in &*self.peers.read() {
             let theirs = |m: &Option<Message>| m.as_ref().is_some_and(|m| m.to == *node);
@@ -230,7 +231,7 @@ impl Transport for GrpcTransport {
 pub struct PeerEndpoint {
     inlet: Arc<dyn Inlet>,
     stop: CancellationToken,
-    /// Forwarded calls in hand, over all links.
+    /// The number of forwarded calls being executed, across all links.
     in_hand: Arc<AtomicUsize>,
 }
 
@@ -293,7 +294,7 @@ impl Rpc for PeerEndpoint {
             if let Some(hello) = first {
                 return Some((Ok(hello), (None, replies)));
             }
-            // Nothing within the time: an empty frame shows that we live.
+            // On timeout, send an empty frame as a keep-alive.
             let _ = timeout(KEEP_ALIVE, replies.changed()).await;
             let waiting = replies.take()?;
             Some((Ok(LinkResponse { hello: None, replies: waiting }), (None, replies)))
@@ -311,7 +312,7 @@ struct Reader {
     in_hand: Arc<AtomicUsize>,
 }
 
-/// Gives a forwarded call's slot back, also when its handler panics.
+/// A guard that releases a forwarded call's slot, even if its handler panics.
 struct Slot(Arc<AtomicUsize>);
 
 impl Drop for Slot {
@@ -352,7 +353,8 @@ impl Reader {
         match self.inlet.forward(self.from, payload) {
             Ok(work) => {
                 let replies = self.replies.clone();
-                // Not tied to the link: what was begun is finished even if the asker is gone.
+                // Spawn it apart from the link, so that a started call completes even if the sender
+                // disconnects.
                 tokio::spawn(async move {
                     let _slot = slot;
                     replies.push(id, Ok(work.await));

@@ -1,4 +1,5 @@
-//! The outbound stream to one peer: connect, shake hands, carry frames, begin again.
+//! The outbound stream to one peer. It connects, performs the handshake, sends frames, and reconnects after a
+//! failure.
 
 use super::{Inlet, PeerConnector, Refusal, places::Places, queue::PeerQueue, wire};
 use crate::{
@@ -22,12 +23,13 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status, metadata::MetadataValue};
 
-/// First and longest wait between attempts; half of it is random, so that nodes do not meet in step.
+/// The initial and maximum reconnection backoff. Half of each pause is random, so that nodes do not retry in
+/// lockstep.
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_LAST: Duration = Duration::from_secs(1);
-/// Time for each step of connecting.
+/// The timeout for each step of connecting.
 const HANDSHAKE: Duration = Duration::from_secs(5);
-/// The other side sends at least every second; longer silence ends the link.
+/// The link is closed after this much silence. The peer sends something at least every second.
 const SILENCE: Duration = Duration::from_secs(5);
 
 pub struct Link {
@@ -42,7 +44,7 @@ pub struct Link {
 impl Link {
     /// Keeps the link up until it is stopped.
     pub async fn run(self) {
-        // `None`: stopped.
+        // This completes only when the link is stopped.
         let _ = self
             .stop
             .run_until_cancelled(futures::future::join(self.keep(), self.queue.end_lingering()))
@@ -52,7 +54,7 @@ impl Link {
 
     async fn keep(&self) {
         let mut retry = RETRY_FIRST;
-        // By address: they may be tried in turn for long.
+        // The last error logged for each address, to avoid repeating it while they are tried in turn.
         let mut said = BTreeMap::new();
         for number in 1.. {
             let began = Instant::now();
@@ -83,7 +85,7 @@ impl Link {
         }
     }
 
-    /// One link, from connecting to its end.
+    /// Runs one connection, from the handshake until it ends.
     async fn carry(&self, number: u64, address: &str) -> Result<(), Status> {
         let connecting = self.connector.connect(self.node, address);
         let channel = match timeout(HANDSHAKE, connecting).await {
@@ -128,7 +130,8 @@ impl Link {
     }
 }
 
-/// A named type: with the bare trait object the compiler cannot see that the future may change threads.
+/// A named wrapper for the frame stream. With the bare trait object, the compiler cannot prove that the
+/// future is `Send`.
 struct Frames(BoxStream<'static, LinkRequest>);
 
 impl Stream for Frames {
@@ -138,7 +141,7 @@ impl Stream for Frames {
     }
 }
 
-/// The hello, then frames for as long as the link lasts.
+/// Returns the outbound stream: the hello, followed by frames until the link ends.
 fn frames(
     queue: Arc<PeerQueue>,
     inlet: Arc<dyn Inlet>,
@@ -162,13 +165,13 @@ pub async fn within<T>(limit: Duration, what: impl Future<Output = T>) -> Result
     timeout(limit, what).await.map_err(|_| Status::deadline_exceeded(NOT_HEARD))
 }
 
-/// Metadata of a refused handshake that the other side must act upon, and its value for a dead incarnation.
+/// The metadata key of a handshake refusal on which the peer must act, and its value for a wrong incarnation.
 const REFUSAL: &str = "okno-refusal";
 const REFUSAL_INCARNATION: &str = "incarnation";
-/// As above, for a node that was removed.
+/// The [`REFUSAL`] value for a node that was removed.
 const REFUSAL_REMOVED: &str = "removed";
 
-/// How a refused handshake looks on the wire.
+/// Converts a handshake refusal into a gRPC status.
 pub fn refused(refusal: &Refusal) -> Status {
     let code = match refusal {
         Refusal::Certificate(_) => Code::PermissionDenied,

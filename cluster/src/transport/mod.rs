@@ -1,8 +1,8 @@
-//! How nodes reach each other. The trait is what the raft thread and the handle need; production implements it
-//! over gRPC streams ([`grpc`]), the simulator over virtual links.
+//! The transport between nodes. [`Transport`] is what the raft thread and the handle need. Production
+//! implements it with gRPC streams ([`grpc`]), and the simulator with virtual links.
 //!
-//! Nothing here may block: queues are bounded, raft messages that do not fit are dropped (raft sends again), a
-//! forwarded call that does not fit was not sent.
+//! Nothing here may block. Queues are bounded: a raft message that does not fit is dropped (raft
+//! retransmits), and a forwarded call that does not fit fails as not sent.
 
 pub mod copy;
 pub mod grpc;
@@ -21,21 +21,21 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-/// Who the certificate of an inbound connection names. The node's TLS layer puts it into the request's
-/// extensions; a request without it is refused.
+/// The identity in the certificate of an inbound connection. The node's TLS layer puts it into the request's
+/// extensions, and a request without it is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerIdentity {
     pub cluster: String,
     pub node_id: NodeId,
 }
 
-/// A connection could not be made; the text goes to the log.
+/// A failure to connect to a peer, with a message for the log.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct ConnectError(pub String);
 
-/// Makes outbound connections: TLS, and the check that the other side's certificate names `node`, are the node
-/// layer's. The channel should use keep-alive and a connect timeout.
+/// Opens outbound connections to peers. The node layer implements it, including TLS and the check that the
+/// peer's certificate names `node`. The channel should use keep-alives and a connect timeout.
 pub trait PeerConnector: Send + Sync {
     fn connect<'a>(
         &'a self,
@@ -44,40 +44,41 @@ pub trait PeerConnector: Send + Sync {
     ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>>;
 }
 
-/// Why a forwarded call has no answer: it was not begun, or its outcome is unknown.
+/// The reason why a forwarded call has no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ForwardError {
-    /// The other node never began with it: safe to try again.
+    /// The other node never started the call, so it is safe to retry.
     #[error("not sent")]
     NotSent,
-    /// It left, and no answer came.
+    /// The call was sent but no response arrived, so its outcome is unknown.
     #[error("sent, and not answered")]
     Unknown,
 }
 
-/// Carries out calls that another node forwards to this one. Registered once by the runtime.
+/// Executes calls that other nodes forward to this one. The runtime registers it once.
 pub trait ForwardHandler: Send + Sync {
-    /// The future is driven to its end even if the other node is gone.
+    /// Executes a call and returns its encoded response. The future runs to completion even if the sender
+    /// disconnects.
     fn handle(&self, from: NodeId, payload: Bytes) -> BoxFuture<'static, Bytes>;
 }
 
-/// The handshake: each side says who it is, and both check (a cluster is founded once).
+/// The handshake message. Both sides send one and validate the other's (rule "a cluster is founded once").
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hello {
     pub cluster: Uuid,
     pub node: NodeId,
     pub incarnation: Uuid,
-    /// h₀ of the hash chain: covers the cluster id and the initial member list.
+    /// The initial value h₀ of the hash chain, which covers the cluster id and the initial member list.
     pub members_hash: [u8; 32],
     pub feature_level: u32,
     pub protocol: u32,
-    /// The node that the sender believes it talks to.
+    /// The id of the intended recipient.
     pub to: NodeId,
-    /// host:port that the sender is reached at; empty if it does not know.
+    /// The sender's `host:port`, or empty if it does not know it.
     pub address: String,
 }
 
-/// Why a handshake was refused; the text names what differs.
+/// The reason why a handshake was refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("wrong cluster: {0}")]
@@ -107,10 +108,10 @@ pub enum Refusal {
     Malformed(&'static str),
 }
 
-/// What members tell each other all the time.
+/// The status that each member periodically sends to the others.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Gossip {
-    /// The sender's wall clock; the transport sets it when the frame leaves.
+    /// The sender's wall clock, set by the transport when the frame is sent.
     pub clock_ms: i64,
     pub applied: u64,
     pub chains: Vec<crate::status::Point>,
@@ -121,37 +122,39 @@ pub struct Gossip {
     pub alarms: Arc<[MemberAlarm]>,
 }
 
-/// Why a receiver did not take a forwarded call.
+/// The reason why a receiver rejected a forwarded call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ForwardRefusal {
     Full,
     Closed,
 }
 
-/// How a copy may be sent.
+/// The limits for sending a snapshot.
 #[derive(Debug, Clone, Copy)]
 pub struct CopyLimits {
-    /// 0: as fast as the network takes it.
+    /// The rate limit. 0 means unlimited.
     pub bytes_per_second: u64,
 }
 
-/// Where the files of a copy go that a member sends. It blocks: call it on a thread of its own.
+/// Receives the files of an incoming snapshot. Its methods block, so call them on a dedicated thread.
 pub trait SnapshotSink: Send {
-    /// The next byte wanted; `None`: everything is here.
+    /// Returns the position of the next byte needed, or `None` if the snapshot is complete.
     fn wanted(&self) -> Option<Wanted>;
-    /// Takes a chunk; `Ok(Some)` says why it was not taken: [`SnapshotSink::wanted`] says what to send next. `Err` ends it.
+    /// Writes a chunk. `Ok(Some(reason))` means that it was rejected, and [`SnapshotSink::wanted`] shows what
+    /// to send next. `Err` aborts the transfer.
     fn put(&mut self, at: Wanted, data: &Bytes, crc: u32) -> Result<Option<String>, String>;
-    /// Everything is here: checks it and hands it to raft. The receiver returned gets raft's verdict.
+    /// Verifies the complete snapshot and offers it to raft. The returned receiver yields the result of the
+    /// installation.
     fn finish(&mut self) -> Result<oneshot::Receiver<Result<(), String>>, String>;
 }
 
-/// How a node sends. Made by the transport, used by the raft thread and the handle.
+/// The sending side of a node's peer transport, used by the raft thread and the handle.
 pub trait Transport: Send + Sync {
     /// Sends raft messages, each to its `to`; may drop any of them.
     fn send(&self, messages: Vec<Message>);
-    /// No commit waits for these members: their entries may linger, to leave with the next ones.
+    /// Sets the members that the quorum does not need. Their entries may be delayed briefly for batching.
     fn set_spare(&self, _members: &[NodeId]) {}
-    /// Tells every other member.
+    /// Sends gossip to every peer.
     fn gossip(&self, gossip: &Gossip);
     fn forward(
         &self,
@@ -159,11 +162,11 @@ pub trait Transport: Send + Sync {
         payload: Bytes,
         deadline: Instant,
     ) -> BoxFuture<'static, Result<Bytes, ForwardError>>;
-    /// Connects to these nodes and to no others, each at the first of its addresses (host:port, at least one) where it is found.
+    /// Connects to exactly these nodes. Each has one or more `host:port` addresses, which are tried in order.
     fn set_peers(&self, peers: BTreeMap<NodeId, Vec<String>>);
-    /// Does this node answer at this address? The error says what was found there.
+    /// Checks that `node` responds at `address`. The error describes what was found instead.
     fn reach(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>>;
-    /// Sends a copy of the database, with raft's encoded message for it; `Ok` once the receiver has installed it.
+    /// Sends a snapshot with its encoded raft message. Resolves to `Ok` once the receiver has installed it.
     fn send_copy(
         &self,
         to: NodeId,
@@ -171,41 +174,43 @@ pub trait Transport: Send + Sync {
         message: Bytes,
         limits: CopyLimits,
     ) -> BoxFuture<'static, Result<(), String>>;
-    /// The stream to this node is up.
+    /// Returns true if the stream to `node` is up.
     fn connected(&self, node: NodeId) -> bool;
-    /// Ends all streams, for good.
+    /// Closes all streams permanently.
     fn close(&self);
-    /// Counters: (name, value).
+    /// Returns the transport's counters as (name, value).
     fn figures(&self) -> Vec<(&'static str, f64)>;
 }
 
-/// What a transport delivers to the node it belongs to.
+/// The receiving side of a node, to which the transport delivers inbound traffic.
 pub trait Inlet: Send + Sync {
-    /// The hello this node says to `to`.
+    /// Builds this node's hello for the peer `to`.
     fn hello(&self, to: NodeId) -> Hello;
-    /// Checks the hello of a node that connects to us.
+    /// Validates the hello of an inbound connection against its certificate and the known members.
     fn greet(&self, hello: &Hello, certificate: &PeerIdentity) -> Result<(), Refusal>;
-    /// Checks the answer to our own hello, which its sender has accepted. The connector has checked the certificate.
+    /// Validates a peer's reply to our hello, which implies that the peer accepted ours. The connector has
+    /// already checked the certificate.
     fn answered(&self, hello: &Hello) -> Result<(), Refusal>;
-    /// This node, which connected to us, goes on sending after our answer: it has accepted our hello.
+    /// Reports that an inbound peer continued sending after our reply, which means that it accepted our
+    /// hello.
     fn taken(&self, by: NodeId, incarnation: Uuid);
     fn messages(&self, from: NodeId, messages: Vec<Message>);
-    /// `Err`: the other side is not accepted any more, and is to be told so.
+    /// Delivers a peer's gossip. `Err` means that the peer is no longer accepted and its link must end.
     fn gossip(&self, from: NodeId, gossip: Gossip) -> Result<(), Refusal>;
     fn forward(&self, from: NodeId, payload: Bytes) -> Result<BoxFuture<'static, Bytes>, ForwardRefusal>;
-    /// Messages to this node were dropped or its stream ended.
+    /// Reports that messages to `node` were dropped or that its stream ended.
     fn unreachable(&self, node: NodeId);
-    /// This member refuses us: it has pinned another incarnation of this node.
+    /// Reports that a member rejects this node because it has pinned another incarnation of it.
     fn disowned(&self, by: NodeId);
-    /// This member refuses us: we were removed.
+    /// Reports that a member rejects this node because it was removed from the cluster.
     fn removed(&self, by: NodeId);
-    /// A member begins to send a copy of the database: its encoded manifest, and raft's message for it.
+    /// Starts receiving a snapshot, given its encoded manifest and raft message.
     fn receive_copy(
         self: Arc<Self>,
         from: NodeId,
         manifest: &[u8],
         message: &[u8],
     ) -> Result<Box<dyn SnapshotSink>, String>;
-    /// The wall clock that goes into gossip.
+    /// Returns the wall clock time to put into gossip.
     fn clock_ms(&self) -> i64;
 }

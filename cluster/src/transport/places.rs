@@ -1,8 +1,9 @@
-//! Where a peer may be. Any address can be tried: the handshake finds out whether the peer is there.
+//! The candidate addresses of a peer, tried in rotation. Trying any address is safe, because the handshake
+//! verifies the peer.
 
 use parking_lot::Mutex;
 
-/// Invariant: there is at least one address, and `at` is the place of one.
+/// Invariant: `all` is not empty, and `at` is a valid index into it.
 #[derive(Debug)]
 struct State {
     all: Vec<String>,
@@ -13,13 +14,13 @@ struct State {
 pub struct Places(Mutex<State>);
 
 impl Places {
-    /// `all` is not empty; the first is the likeliest.
+    /// Creates the rotation. `all` must not be empty, and the likeliest address comes first.
     pub fn new(all: Vec<String>) -> Self {
         debug_assert!(!all.is_empty(), "a peer is somewhere");
         Self(Mutex::new(State { all, at: 0 }))
     }
 
-    /// Other addresses are known now. A link that is up stays up.
+    /// Replaces the addresses and restarts from the first if they changed. An established link is unaffected.
     pub fn set(&self, all: Vec<String>) {
         let mut state = self.0.lock();
         if state.all != all {
@@ -27,13 +28,13 @@ impl Places {
         }
     }
 
-    /// The one to try.
+    /// Returns the address to try next.
     pub fn now(&self) -> String {
         let state = self.0.lock();
         state.all.get(state.at).cloned().unwrap_or_default()
     }
 
-    /// The peer did not answer there: the next one's turn.
+    /// Records that the peer did not respond at `address`, and moves on to the next one.
     pub fn not_at(&self, address: &str) {
         let mut state = self.0.lock();
         if state.all.get(state.at).is_some_and(|at| at == address) {

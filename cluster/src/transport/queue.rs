@@ -1,11 +1,12 @@
-//! What waits to leave for one peer, and the forwarded calls that wait for its answer.
+//! The outbound queue of one peer, and the forwarded calls that await its response.
 //!
-//! Invariants
-//! - While the link is down nothing waits: messages are dropped, calls are answered `NotSent`.
-//! - A call is in `forwards` (never left) or in `sent` (left on the present link), and is answered exactly once:
-//!   `NotSent` from the first, its reply or `Unknown` from the second.
-//! - Messages leave in their order. On a busy link, those that no commit waits for may wait [`LINGER`] for the next frame.
-//! - Everything is bounded by the constants of `settings`.
+//! Invariants:
+//! - Nothing is queued while the link is down: messages are dropped and calls fail with `NotSent`.
+//! - A call is either in `forwards` (not sent yet) or in `sent` (sent on the current link), and completes
+//!   exactly once: with `NotSent` from the former, and with its reply or `Unknown` from the latter.
+//! - Messages are sent in order. On a busy link, those that no commit waits for may be delayed by [`LINGER`]
+//!   to share a frame.
+//! - The constants in `settings` bound every queue.
 
 use super::{ForwardError, ForwardRefusal, Gossip, Inlet, wire};
 use crate::settings::{
@@ -23,7 +24,7 @@ use std::{
 };
 use tokio::sync::{Notify, oneshot};
 
-/// So much leaves at once, whoever it is for.
+/// A queue that reaches this size or message count is flushed at once, even if nothing in it is urgent.
 const LINGER_BYTES_MAX: usize = 256 * 1024;
 const LINGER_MESSAGES_MAX: usize = APPENDS_IN_FLIGHT_MAX / 2;
 
@@ -31,7 +32,7 @@ type Reply = oneshot::Sender<Result<Bytes, ForwardError>>;
 
 #[derive(Default)]
 struct State {
-    /// Number of the present link; 0 while it is down.
+    /// The number of the current connection, or 0 while the link is down.
     link: u64,
     closed: bool,
     messages: VecDeque<Message>,
@@ -40,9 +41,9 @@ struct State {
     sent: BTreeMap<u64, Reply>,
     gossip: Option<Gossip>,
     next_id: u64,
-    /// The time of what lingers runs.
+    /// True while the linger timer is running.
     lingering: bool,
-    /// Of appends.
+    /// Detects a busy stream of appends.
     pace: Pace,
 }
 
@@ -51,7 +52,7 @@ pub struct PeerQueue {
     state: Mutex<State>,
     wake: Notify,
     linger: Notify,
-    /// The quorum can do without this peer.
+    /// True if the quorum does not currently need this peer.
     pub spare: AtomicBool,
     pub frames: AtomicU64,
     pub messages: AtomicU64,
@@ -60,7 +61,7 @@ pub struct PeerQueue {
 }
 
 impl PeerQueue {
-    /// Takes raft messages; false if one was dropped.
+    /// Queues raft messages. Returns false if any was dropped.
     pub fn push(&self, messages: impl Iterator<Item = Message>) -> bool {
         let (mut dropped, mut urgent, spare) = (0, false, self.spare.load(Relaxed));
         let mut state = self.state.lock();
@@ -80,7 +81,7 @@ impl PeerQueue {
             }
         }
         urgent |= !(appends && state.pace.is_busy(system::monotonic()));
-        // One who catches up must not wait, nor run out of the appends that raft allows under way.
+        // A peer that is catching up must not be delayed, or exhaust raft's limit of appends in flight.
         urgent |= state.bytes >= LINGER_BYTES_MAX || state.messages.len() >= LINGER_MESSAGES_MAX;
         let begins = !urgent && !std::mem::replace(&mut state.lingering, true);
         drop(state);
@@ -93,7 +94,7 @@ impl PeerQueue {
         dropped == 0
     }
 
-    /// Sends what has lingered; never returns.
+    /// Runs the linger timer, which flushes delayed messages. Never returns.
     pub async fn end_lingering(&self) {
         loop {
             self.linger.notified().await;
@@ -103,7 +104,7 @@ impl PeerQueue {
         }
     }
 
-    /// The newest gossip replaces what has not left.
+    /// Queues gossip, replacing any that has not been sent yet.
     pub fn gossip(&self, gossip: Gossip) {
         let mut state = self.state.lock();
         if state.link != 0 {
@@ -113,7 +114,7 @@ impl PeerQueue {
         }
     }
 
-    /// Queues a call; its number serves to give it up.
+    /// Queues a forwarded call. The returned id can be used to abandon it.
     pub fn forward(
         &self,
         payload: Bytes,
@@ -132,7 +133,7 @@ impl PeerQueue {
         Ok((id, answer))
     }
 
-    /// The caller waits no longer: was the call sent?
+    /// Abandons a call. Returns `NotSent` if it was still queued, and `Unknown` otherwise.
     pub fn give_up(&self, id: u64) -> ForwardError {
         let mut state = self.state.lock();
         if let Some(at) = state.forwards.iter().position(|f| f.0 == id) {
@@ -154,7 +155,7 @@ impl PeerQueue {
         let _ = waiting.send(result);
     }
 
-    /// The handshake is done: link number `link` carries from now on.
+    /// Marks the link as up after the handshake of connection number `link`.
     pub fn up(&self, link: u64) {
         let mut state = self.state.lock();
         if !state.closed {
@@ -164,7 +165,7 @@ impl PeerQueue {
         self.wake.notify_one();
     }
 
-    /// The link ended: nothing of what waits will leave on it.
+    /// Marks the link as down, dropping queued messages and failing pending calls.
     pub fn down(&self) {
         let mut state = self.state.lock();
         state.link = 0;
@@ -174,7 +175,7 @@ impl PeerQueue {
         let forwards = std::mem::take(&mut state.forwards);
         let sent = std::mem::take(&mut state.sent);
         drop(state);
-        // The frame maker of the ended link must notice.
+        // Wake the ended connection's frame stream so that it notices.
         self.wake.notify_one();
         for (_, _, reply) in forwards {
             let _ = reply.send(Err(ForwardError::NotSent));
@@ -193,8 +194,8 @@ impl PeerQueue {
         self.state.lock().link != 0
     }
 
-    /// The next frame of link `link`, holding everything that waits up to a frame's size; `None` when the link
-    /// has ended.
+    /// Waits for the next frame of connection `link`, which holds everything queued up to the frame size.
+    /// Returns `None` once that connection has ended.
     pub async fn next_frame(&self, link: u64, inlet: &dyn Inlet) -> Option<pb::LinkRequest> {
         loop {
             if let Some(ready) = self.take(link)? {
@@ -212,7 +213,8 @@ impl PeerQueue {
         }
     }
 
-    /// `None`: the link has ended; `Some(None)`: nothing waits.
+    /// Takes the contents of one frame. Returns `None` if the connection has ended, and `Some(None)` if
+    /// nothing is queued.
     #[allow(clippy::type_complexity)]
     fn take(&self, link: u64) -> Option<Option<(Vec<Message>, Vec<pb::Forward>, Option<Gossip>)>> {
         let mut state = self.state.lock();
@@ -220,7 +222,8 @@ impl PeerQueue {
         if state.closed || (state.link != 0 && state.link != link) {
             return None;
         }
-        // Before the handshake is done the link counts as down and waits; after its end it is dropped by its task.
+        // During the handshake the link counts as down, so the stream waits. After the link has ended, its
+        // task drops the stream.
         if state.link == 0
             || (state.messages.is_empty() && state.forwards.is_empty() && state.gossip.is_none())
         {
@@ -248,7 +251,7 @@ impl PeerQueue {
     }
 }
 
-/// Replies that wait to leave on an inbound link.
+/// The replies to forwarded calls that are queued for an inbound link.
 #[derive(Default)]
 pub struct ReplyQueue {
     state: Mutex<(Vec<pb::ForwardReply>, bool)>,
@@ -273,7 +276,7 @@ impl ReplyQueue {
         self.wake.notify_one();
     }
 
-    /// Everything that waits; `None` once the link has ended.
+    /// Takes all queued replies. Returns `None` once the link has ended.
     pub fn take(&self) -> Option<Vec<pb::ForwardReply>> {
         let mut state = self.state.lock();
         if state.1 { None } else { Some(std::mem::take(&mut state.0)) }
@@ -294,7 +297,7 @@ mod tests {
     use futures::{FutureExt, future::BoxFuture};
     use raft::eraftpb::Entry;
 
-    /// Only its clock is looked at.
+    /// A stub inlet of which only the clock is used.
     struct Clock;
 
     impl Inlet for Clock {
@@ -362,7 +365,7 @@ mod tests {
         let forwards = frame(&queue, 1).expect("link 1").forwards;
         assert_eq!(forwards.len(), 1, "what was given up does not leave");
         assert_eq!(queue.give_up(late), ForwardError::Unknown);
-        // An answer nobody waits for is no harm.
+        // A response that nobody awaits is ignored.
         queue.answer(pb::ForwardReply { id: late, result: None });
     }
 

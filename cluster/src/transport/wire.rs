@@ -1,4 +1,5 @@
-//! Between the types of this crate and those of `okno.peer.v1`. What comes in is untrusted: sizes are checked.
+//! Conversions between this crate's types and `okno.peer.v1`. Inbound data is untrusted, so its sizes are
+//! checked.
 
 use super::{Gossip, Hello, Refusal};
 use crate::{
@@ -51,7 +52,7 @@ fn point_in(point: &pb::ChainPoint) -> Option<Point> {
     Some((point.index, point.hash[..].try_into().ok()?))
 }
 
-/// `clock_ms` is our clock at the moment the frame is made.
+/// Converts gossip to its wire form. `clock_ms` is this node's clock when the frame is built.
 pub fn gossip_out(gossip: &Gossip, clock_ms: i64) -> pb::Gossip {
     pb::Gossip {
         clock_ms,
@@ -84,12 +85,12 @@ fn alarm_in(alarm: &pb::Alarm) -> MemberAlarm {
     }
 }
 
-/// Cuts a text to its bound, but never inside a character.
+/// Truncates a text to the alarm size limit, at a character boundary.
 fn cut(text: &str) -> String {
     text[..text.floor_char_boundary(ALARM_TEXT_BYTES_MAX)].to_owned()
 }
 
-/// Points that are not hashes, and more than are ever sent, are left out.
+/// Converts gossip from its wire form, dropping malformed hashes and entries beyond the limits.
 pub fn gossip_in(gossip: &pb::Gossip) -> Gossip {
     Gossip {
         clock_ms: gossip.clock_ms,
@@ -113,7 +114,7 @@ pub fn messages_in(encoded: &[Bytes]) -> Result<Vec<Message>, Refusal> {
         .collect()
 }
 
-/// What a message weighs in a queue: its entries, and a little for the rest.
+/// Estimates a message's size in a queue: its entries plus a fixed overhead.
 pub fn weight(message: &Message) -> usize {
     64 + message.entries.iter().map(|e| e.data.len() + 24).sum::<usize>()
 }
