@@ -1,9 +1,13 @@
-//! Random steps on a virtual cluster whose members change: messages and copies lost and late, links cut, disks slow, nodes
-//! crashed, logs kept so short that members need copies. A seed replays exactly; a failure names its seed.
+//! Randomised tests on a virtual cluster with membership changes. Messages and snapshots are lost or delayed,
+//! links are cut, disks are slow, nodes crash, and logs are kept so short that members need snapshots. A seed
+//! replays exactly, and a failure names its seed.
 //!
-//! Checked: one leader a term; the same chain wherever slices end at the same index; a commit answered as applied is at the
-//! index it was answered with, on all members; majorities of successive sets of voters overlap; and once all is healed the
-//! cluster makes progress and all members are equal.
+//! The tests check that:
+//! - each term has at most one leader;
+//! - nodes whose slices end at the same index have the same hash chain there;
+//! - a commit reported as applied is at the reported index on all members;
+//! - majorities of successive voter sets overlap;
+//! - once all faults are healed, the cluster makes progress and all members converge.
 
 use super::world::{World, add};
 use okno_cluster::{
@@ -15,9 +19,9 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Some seconds on one core; `OKNO_SEEDS` asks for more.
+/// The default number of seeds, a few seconds on one core. `OKNO_SEEDS` overrides it.
 const SEEDS: u64 = 120;
-/// Failed once: a removed node had closed itself, and the last member, which lost the change in a crash, needed its vote.
+/// Regression seeds. In 230, the last member loses a removal in a crash and needs the removed node's vote.
 const RECORDED: [u64; 1] = [230];
 const STEPS: usize = 2_500;
 const NODES_MAX: u64 = 9;
@@ -25,9 +29,9 @@ const NODES_MAX: u64 = 9;
 struct Play {
     world: World,
     rng: ChaCha8Rng,
-    /// Proposal → index it was answered with.
+    /// The index at which each proposal was reported as applied.
     applied: BTreeMap<u64, u64>,
-    /// Voters by the index of the change that made them so.
+    /// The voter sets, by the index of the change that produced them.
     voters: BTreeMap<u64, BTreeSet<u64>>,
     next: u64,
 }
@@ -70,7 +74,7 @@ impl Play {
             }
             85..=88 => self.change(),
             89 => {
-                // Its appends do not return, or its apply takes time for a change of members.
+                // Either hold the node's appends, or delay its apply of a membership change.
                 let late = self.world.net.len() % 2 == 1;
                 let n = self.world.nodes.get_mut(&node).expect("known");
                 (n.slow, n.late) = (n.slow || !late, n.late || late);
@@ -109,7 +113,7 @@ impl Play {
         let lost = self.world.cuts.contains(&packet.way()) || self.rng.gen_bool(0.05);
         match packet {
             super::world::Packet::Copy { message, .. } if lost => {
-                // A sender knows that a transfer broke off.
+                // A sender always learns that a transfer has failed.
                 self.world.feed(message.from, vec![Event::Sent { to: message.to, installed: false }]);
             }
             super::world::Packet::Told { to, about, .. } if lost => {
@@ -129,7 +133,7 @@ impl Play {
                 self.next += 1;
                 add(self.next - 1)
             }
-            // A node that was started and is not a member yet, or not any more.
+            // Add any node that was started. It may not be a member yet, or may have been removed.
             2 => add(self.rng.gen_range(1..self.next)),
             3 if table.current.len() > 2 => {
                 let at = self.rng.gen_range(0..table.current.len());
@@ -167,7 +171,7 @@ impl Play {
         }
     }
 
-    /// All is well again: the cluster must make progress, and all members become equal.
+    /// Heals all faults and checks that the cluster makes progress and all members converge.
     fn settle(&mut self) {
         self.world.cuts.clear();
         self.world.ends_after_install.clear();
@@ -196,7 +200,8 @@ impl Play {
         }
     }
 
-    /// Commits answered as applied are in the journal, at the index they were answered with.
+    /// Checks that acknowledged commits are in the journal at their reported index, and that each change adds
+    /// or removes at most one voter.
     fn judge(&self) {
         let leader = self.leader().expect("settled");
         let live = self.world.live(leader).expect("it leads");
@@ -215,7 +220,7 @@ impl Play {
     }
 }
 
-/// What happened in all seeds' runs, to see that the steps reach what they are meant to.
+/// Counts across all seeds, used to check that the random steps reach the intended situations.
 #[derive(Default, Debug)]
 struct Tally {
     applied: usize,
@@ -255,7 +260,7 @@ fn random_clusters_change_and_keep_their_word() {
     }
     println!("{tally:?}");
     assert!(failed.is_empty(), "seeds {failed:?}");
-    // The steps reach what they are meant to.
+    // The steps must reach every intended situation.
     let reached = [tally.applied, tally.copies as usize, tally.changes as usize, tally.sets, tally.terms];
     assert!(reached.iter().all(|n| *n > 50), "{tally:?}");
 }
@@ -273,7 +278,7 @@ fn a_seed_replays_exactly() {
     assert_ne!(trace(3), trace(4));
 }
 
-/// Two proposals of this world are told apart by their commit ids.
+/// The test world's proposals have distinct commit ids.
 #[test]
 fn proposals_are_different_commits() {
     let mut world = World::default();

@@ -1,5 +1,5 @@
-//! Plays scripts. The transcripts under `scripts/members/` are reviewed by people; set `UPDATE_GOLDENFILES=1` to write
-//! them anew.
+//! Runs golden scripts of membership changes. The transcripts under `scripts/members/` are reviewed by hand;
+//! set `UPDATE_GOLDENFILES=1` to regenerate them.
 
 use super::world::{World, add};
 use goldenscript::{Command, Runner};
@@ -12,17 +12,17 @@ impl Runner for World {
         let mut args = command.consume_args();
         let mut id = || -> Result<u64, Box<dyn Error>> { args.next_pos().ok_or("which node?")?.parse() };
         match command.name.as_str() {
-            // nodes COUNT: founders
+            // nodes COUNT: creates the founders
             "nodes" => {
                 let count = id()?;
                 self.found(count);
             }
-            // join NODE: a machine without data, made to join
+            // join NODE: starts an empty node that is set up to join
             "join" => {
                 let node = id()?;
                 self.join(node);
             }
-            // elect NODE: only its clock runs, until it leads or 40 ticks are over
+            // elect NODE: ticks only this node, until it leads or 40 ticks have passed
             "elect" => {
                 let id = id()?;
                 for _ in 0..40 {
@@ -41,7 +41,7 @@ impl Runner for World {
                     self.tick(only);
                 }
             }
-            // propose NODE [TIMES]: commits, without what they say
+            // propose NODE [TIMES]: commits, omitting the "applied" lines from the transcript
             "propose" => {
                 let node = id()?;
                 let times = args.next_pos().map_or(Ok(1), |a| a.parse::<u64>())?;
@@ -57,7 +57,8 @@ impl Runner for World {
                     self.say(format_args!("{line}"));
                 }
             }
-            // add|promote|remove NODE ID [dry=true] [after=TIMES]: asks NODE for a change, in the turn of so many proposals
+            // add|promote|remove NODE ID [dry=true] [after=TIMES]: requests a change, after TIMES proposals
+            // in the same turn
             "add" | "promote" | "remove" => {
                 let (node, node_id) = (id()?, id()?);
                 let dry = args.lookup_parse("dry")?.unwrap_or(false);
@@ -69,20 +70,20 @@ impl Runner for World {
                 let after = args.lookup_parse("after")?.unwrap_or(0);
                 self.change(node, change, dry, after);
             }
-            // move NODE ID ADDRESS: asks NODE to move a member
+            // move NODE ID ADDRESS: asks NODE to change a member's address
             "move" => {
                 let (node, node_id) = (id()?, id()?);
                 let address = args.next_pos().ok_or("where to?")?.value.clone();
                 let change = MemberChange::Move { addresses: [(node_id, address)].into(), term: 0 };
                 self.change(node, change, false, 0);
             }
-            // tell NODE ADDRESS…: while it is stopped, where the members are from now on, beginning with node 1
+            // tell NODE ADDRESS…: gives a stopped node the members' new addresses, starting with node 1
             "tell" => {
                 let node = id()?;
                 let addresses = (1..).zip(args.rest_pos().iter().map(|a| a.value.clone())).collect();
                 self.tell_moved(node, addresses);
             }
-            // pile NODE TIMES: so many turns with a proposal each, before anything is delivered
+            // pile NODE TIMES: runs TIMES turns with one proposal each before delivering anything
             "pile" => {
                 let (node, times) = (id()?, id()?);
                 for _ in 0..times {
@@ -90,7 +91,8 @@ impl Runner for World {
                 }
                 self.deliver();
             }
-            // late NODE: it takes its time to apply a change of members that raft uses already, until `settle`
+            // late NODE: until `settle`, delays its apply of a membership change that raft has already
+            // adopted
             "late" => {
                 let node = id()?;
                 self.nodes.get_mut(&node).ok_or("no such node")?.late = true;
@@ -108,16 +110,16 @@ impl Runner for World {
                 self.feed(node, vec![Event::Transfer { ticket: 1, to }]);
                 self.deliver();
             }
-            // keep TAIL: the log is cut to so many entries with every tick
+            // keep TAIL: truncates the log to TAIL entries on every tick
             "keep" => self.tail = Some(id()?),
-            // unheard true|false: reports that a copy was installed are lost
+            // unheard true|false: drops the reports that a snapshot was installed
             "unheard" => self.unheard = args.next_pos().ok_or("true or false?")?.parse()?,
-            // ends NODE: its process ends right after the next install
+            // ends NODE: crashes the node right after its next snapshot installation
             "ends" => {
                 let node = id()?;
                 self.ends_after_install.insert(node);
             }
-            // cut A: nothing passes to or from A
+            // cut A: isolates A
             "cut" => {
                 let a = id()?;
                 let others: Vec<u64> = self.nodes.keys().copied().filter(|n| *n != a).collect();
@@ -125,12 +127,12 @@ impl Runner for World {
                     self.cuts.extend([(a, b), (b, a)]);
                 }
             }
-            // block A B: nothing passes from A to B
+            // block A B: drops everything from A to B
             "block" => {
                 let way = (id()?, id()?);
                 self.cuts.insert(way);
             }
-            // hush A B: messages that carry only a commit index do not pass from A to B
+            // hush A B: drops messages from A to B that carry only a commit index
             "hush" => {
                 let way = (id()?, id()?);
                 self.hushed.insert(way);
@@ -139,7 +141,7 @@ impl Runner for World {
                 self.cuts.clear();
                 self.hushed.clear();
             }
-            // lag NODE: it applies nothing until it starts again
+            // lag NODE: stops its apply until it restarts
             "lag" => {
                 let node = id()?;
                 self.nodes.get_mut(&node).ok_or("no such node")?.lags = true;

@@ -1,4 +1,4 @@
-//! How transcripts show members and changes.
+//! Formats member tables and membership changes for transcripts.
 
 use okno_cluster::status::{ChangeError, MemberPlan};
 use okno_storage::members::{MemberRole, Members};

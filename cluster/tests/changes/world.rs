@@ -1,8 +1,8 @@
-//! A virtual cluster whose members change: real logs, states, identities and copies in memory, a network of queues, time
-//! that moves only when told to. Played by scripts and by random steps.
+//! A virtual cluster with membership changes, driven by scripts and random steps. It has real logs, states,
+//! identities and snapshots in memory, a network of queues, and manually advanced time.
 //!
-//! The store in `tests/world` knows no commits. This one applies real ones, because member tables and copies of the database
-//! are made from them.
+//! Unlike the one in `tests/world`, it applies real commits, because member tables and snapshots are built
+//! from them.
 
 mod members;
 
@@ -39,11 +39,11 @@ use std::{
 use uuid::Uuid;
 
 pub const TICK_MS: u64 = 50;
-/// Entries a learner may lack when it is promoted.
+/// The number of entries that a learner may lag and still be promoted.
 pub const CAUGHT_UP: u64 = 8;
 const CHUNK: usize = 4_096;
 
-/// A process.
+/// The in-memory state of a running node.
 pub struct Live {
     pub driver: Driver,
     pub identity: Identity,
@@ -53,7 +53,7 @@ pub struct Live {
     table: Table,
     watermark: u64,
     reached: Option<(LogEntry, Reached)>,
-    /// What raft made of it, while its node is late.
+    /// Raft's result for the reached change, held while the node is `late`.
     configured: Option<Configured>,
     source: Option<Arc<dyn Source>>,
     candidates: BTreeMap<u64, (Candidate, NodeId)>,
@@ -67,15 +67,15 @@ pub struct Node {
     pub live: Option<Live>,
     disk: MemoryDisk,
     medium: MemoryIdentity,
-    /// Its appends do not return.
+    /// True if the node's appends are held.
     pub slow: bool,
-    /// It applies nothing, until it starts again.
+    /// True if the node applies nothing until it restarts.
     pub lags: bool,
-    /// A change of members takes its time to be applied, though raft uses it already.
+    /// True if applying a membership change is delayed after raft has adopted it.
     pub late: bool,
-    /// Addresses that it was told while it was stopped.
+    /// Addresses given to the node while it was stopped.
     pub moved: Moved,
-    /// Why it did not start, or closed itself.
+    /// The reason why the node did not start, or closed itself.
     pub why: Option<String>,
 }
 
@@ -85,7 +85,7 @@ pub enum Packet {
         message: Message,
         source: Arc<dyn Source>,
     },
-    /// What became of a copy.
+    /// The result of a snapshot transfer.
     Told {
         to: NodeId,
         about: NodeId,
@@ -115,22 +115,22 @@ pub struct World {
     pub nodes: BTreeMap<NodeId, Node>,
     pub net: VecDeque<Packet>,
     pub cuts: BTreeSet<(NodeId, NodeId)>,
-    /// (from, to): messages that carry only a commit index do not pass.
+    /// The (from, to) pairs that drop messages which carry only a commit index.
     pub hushed: BTreeSet<(NodeId, NodeId)>,
     pub now_ms: u64,
     pub out: String,
     pub settled: Vec<(NodeId, Settled)>,
-    /// Term → who led in it.
+    /// The leader of each term.
     pub leaders: BTreeMap<u64, NodeId>,
-    /// Index → chain there, as first applied.
+    /// The hash chain at each index, as first applied.
     pub chains: BTreeMap<u64, [u8; 32]>,
-    /// Entries kept of the log; `None`: it is not cut.
+    /// The number of log entries retained, or `None` to never truncate.
     pub tail: Option<u64>,
-    /// Reports that a copy was installed are lost: its sender believes that the transfer broke off.
+    /// True if reports of installed snapshots are lost, so that the sender sees a failure.
     pub unheard: bool,
-    /// Copies on their way: (from, to).
+    /// The (from, to) pairs of snapshots in transit.
     sending: BTreeSet<(NodeId, NodeId)>,
-    /// The node ends right after it has installed a copy, before anybody hears of it.
+    /// The nodes that crash right after installing a snapshot, before reporting it.
     pub ends_after_install: BTreeSet<NodeId>,
     pub copies: u64,
     pub changes: u64,
@@ -158,7 +158,7 @@ fn address(id: NodeId) -> String {
     format!("n{id}.test:1")
 }
 
-/// A commit that changes nothing, so that its place in the log does not matter.
+/// Builds a commit that changes nothing, so that its log position does not matter.
 fn commit(number: u64, term: u64) -> Commit {
     let entity = EntityKey::parse("case/one").expect("in the right form");
     Commit::bare(entity, CommitId { term, counter: 5_000 + number }, CommitId::NONE, 0)
@@ -201,7 +201,7 @@ impl World {
         );
     }
 
-    /// A machine on which `okno init --join` has run starts.
+    /// Starts a node as if after `okno init --join`.
     pub fn join(&mut self, id: NodeId) {
         self.init(id, true);
         self.start(id);
@@ -242,12 +242,12 @@ impl World {
         });
     }
 
-    /// The process ends: what was not synced is gone.
+    /// Crashes a node, losing its unsynced writes.
     pub fn crash(&mut self, id: NodeId) {
         let n = self.nodes.get_mut(&id).expect("known");
         let Some(live) = n.live.take() else { return };
         let directory = live.identity.record().live_directory.clone();
-        // What was received and not installed stays as a directory that nobody names.
+        // Leave staged snapshots behind as orphaned directories.
         live.candidates.into_values().for_each(std::mem::forget);
         (n.slow, n.lags, n.late) = (false, false, false);
         n.disk = n.disk.crash(&directory, 0, |loose| loose / 2);
@@ -272,7 +272,7 @@ impl World {
         writeln!(self.out, "{text}").expect("string");
     }
 
-    /// Each node knows the level of every program, and hears all members that it is not cut off from.
+    /// Builds a node's peer information. It knows every level and hears every member not cut off.
     fn know(&self, id: NodeId) -> Option<Known> {
         let live = self.live(id)?;
         let table = live.state.members().ok()?;
@@ -311,7 +311,7 @@ impl World {
         self.proposed
     }
 
-    /// Asks for a change, in one turn with `after` proposals in front of it.
+    /// Requests a change, preceded by `after` proposals in the same turn.
     pub fn change(&mut self, id: NodeId, change: MemberChange, dry_run: bool, after: u64) {
         let mut events: Vec<Event> = (0..after).map(|_| self.proposal(id)).collect();
         events.push(Event::Change { ticket: 1, change, dry_run });
@@ -398,7 +398,7 @@ impl World {
         }
     }
 
-    /// An append, or an install, returns.
+    /// Completes an append or a snapshot installation.
     fn persist(&mut self, id: NodeId, persist: Persist) {
         let sequence = persist.sequence;
         let Some(live) = self.live_mut(id) else { return };
@@ -444,7 +444,7 @@ impl World {
         self.settle(id, answers);
     }
 
-    /// Applies what may be applied, up to a change of members that the driver has to answer.
+    /// Applies committed entries, stopping at a membership change that awaits the driver.
     fn apply(&mut self, id: NodeId) {
         if self.nodes[&id].lags {
             return;
@@ -493,7 +493,7 @@ impl World {
         self.feed(id, vec![Event::Applied { index, founded }]);
     }
 
-    /// Nodes that end a slice at the same index have the same chain there.
+    /// Asserts that all nodes have the same hash chain at this index.
     fn check_chain(&mut self, index: u64, chain: [u8; 32]) {
         let known = *self.chains.entry(index).or_insert(chain);
         assert_eq!(known, chain, "chains differ at {index}");
@@ -512,7 +512,7 @@ impl World {
         }
     }
 
-    // Copies.
+    // Snapshots.
 
     fn take_copy(&mut self, id: NodeId) {
         let Some(live) = self.live_mut(id) else { return };
@@ -576,7 +576,7 @@ impl World {
         match packet {
             Packet::Raft(m) => {
                 let (from, to) = (m.from, m.to);
-                // A node that knows of the removal has no link to the removed one.
+                // A node that has applied a removal has no link to the removed node.
                 let removed = self.live(to).and_then(|l| l.state.members().ok());
                 if !removed.is_some_and(|table| table.is_removed(from)) {
                     self.feed(to, vec![Event::Messages { from, messages: vec![m] }]);
@@ -589,7 +589,7 @@ impl World {
         }
     }
 
-    /// Delivers until nothing moves.
+    /// Delivers packets until the network is empty.
     pub fn deliver(&mut self) {
         while let Some(packet) = self.net.pop_front() {
             if !self.cuts.contains(&packet.way()) {
@@ -660,7 +660,7 @@ impl World {
     }
 }
 
-/// A learner to be added, as `oknoctl member add` asks for it.
+/// Builds the change that `oknoctl member add` requests.
 pub fn add(id: NodeId) -> MemberChange {
     MemberChange::AddLearner { node_id: id, peer_address: address(id), incarnation: None }
 }

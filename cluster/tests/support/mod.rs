@@ -1,4 +1,5 @@
-//! Three whole nodes in one process: real threads, real streams over loopback TCP, stores in memory.
+//! A harness for whole nodes in one process, with real threads, real streams over loopback TCP, and in-memory
+//! stores.
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
 use bytes::Bytes;
@@ -27,11 +28,11 @@ use tokio::{net::TcpListener, sync::mpsc, task::JoinHandle};
 use tonic::transport::{Channel, Endpoint, Server};
 use uuid::Uuid;
 
-/// Longest wait for anything; what a loaded machine needs, not what is expected.
+/// The timeout for any wait. It is sized for a loaded host, not for the expected duration.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 pub const TAG: RecordTag = RecordTag { kind: 9_000, version: 1 };
 
-/// Says who calls in the user agent, where production has a certificate.
+/// A connector without TLS. It identifies the caller in the user agent instead of a certificate.
 pub struct PlainConnector(pub NodeId);
 
 impl PeerConnector for PlainConnector {
@@ -63,7 +64,7 @@ impl Fatal for RecordingFatal {
     }
 }
 
-/// What a node's disk holds between lives.
+/// A node's persistent state, which survives restarts.
 #[derive(Clone)]
 pub struct Disk<E> {
     pub engine: E,
@@ -71,7 +72,7 @@ pub struct Disk<E> {
     pub address: String,
 }
 
-/// As [`Disk`], of a node that takes and installs copies.
+/// Like [`Disk`], for a node that takes and installs snapshots.
 #[derive(Clone)]
 pub struct HomeDisk {
     pub store: MemoryDisk,
@@ -79,7 +80,7 @@ pub struct HomeDisk {
     pub address: String,
 }
 
-/// Makes a node of a cluster of one, or one that joins it.
+/// Initialises the disk of a single-node cluster, or of a joining node if `founders` is not empty.
 pub async fn init_home(id: NodeId, founders: &[Member]) -> HomeDisk {
     let address = free_address().await;
     let joins = !founders.is_empty();
@@ -109,7 +110,7 @@ impl ShardPort for Port {
     }
 }
 
-/// Answers with the node's number and what it got.
+/// A forward handler that responds with the node's id and the payload.
 struct Echo(NodeId);
 
 impl ForwardHandler for Echo {
@@ -117,7 +118,7 @@ impl ForwardHandler for Echo {
         let own = self.0;
         Box::pin(async move {
             if payload.is_empty() {
-                // A call that never comes to an end.
+                // An empty payload simulates a call that never completes.
                 std::future::pending::<()>().await;
             }
             format!("{own} for {from}: {}", String::from_utf8_lossy(&payload)).into_bytes().into()
@@ -135,7 +136,7 @@ pub async fn free_address() -> String {
     Box::leak(Box::new(socket)).local_addr().expect("bound").to_string()
 }
 
-/// Makes the identities of a cluster of three, on ports of the system's choice.
+/// Initialises the disks of `count` founders, each with a free port.
 pub async fn init<E: Default>(count: u64) -> Vec<Disk<E>> {
     let mut members = Vec::new();
     for id in 1..=count {
@@ -158,7 +159,7 @@ pub fn init_one<E: Default>(id: NodeId, members: &[Member], incarnation: u128) -
 }
 
 pub fn settings() -> ClusterSettings {
-    // Tests end leaderships; a machine that is busy for half a second does not.
+    // Use long election timeouts, so that a briefly busy host does not cause an election.
     let (election_min, election_max) = (Duration::from_secs(2), Duration::from_secs(4));
     ClusterSettings {
         raft: RaftSection { election_min, election_max, ..RaftSection::default() },
@@ -173,13 +174,13 @@ impl TestNode {
         Self::start_with(disk, None).await
     }
 
-    /// As a node that was told, while it was stopped, where the members are.
+    /// Starts a node that was given new member addresses while it was stopped.
     pub async fn start_told<E: Engine + Clone>(disk: &Disk<E>, moved: Moved) -> Self {
         let settings = ClusterSettings { moved, ..settings() };
         Self::start_on(Arc::new(disk.engine.clone()), None, &disk.medium, &disk.address, settings, None).await
     }
 
-    /// As a node whose data cannot be used.
+    /// Starts a node whose data is unusable.
     pub async fn start_quarantined<E: Engine + Clone>(disk: &Disk<E>, why: Quarantine) -> Self {
         let (medium, address) = (disk.medium.clone(), disk.address.clone());
         Self::start_with(&Disk { engine: MemoryEngine::new(), medium, address }, Some(why)).await
@@ -190,12 +191,12 @@ impl TestNode {
         Self::start_on(engine, None, &disk.medium, &disk.address, settings(), why).await
     }
 
-    /// On databases that copies can replace.
+    /// Starts a node whose database can be replaced by a snapshot.
     pub async fn start_home(disk: &HomeDisk, settings: ClusterSettings) -> Self {
         Self::start_home_as(disk, settings, |home| home).await
     }
 
-    /// As [`TestNode::start_home`], with something of the test's own before the home.
+    /// Like [`TestNode::start_home`], but lets the test wrap the home.
     pub async fn start_home_as(
         disk: &HomeDisk,
         settings: ClusterSettings,
@@ -272,7 +273,7 @@ impl TestNode {
         all
     }
 
-    /// Ends without a shutdown, as a killed process does.
+    /// Stops the node without a shutdown, like a killed process.
     pub fn kill(self) {
         self.server.abort();
         drop(self.handle);
@@ -296,7 +297,7 @@ async fn bind(address: &str) -> TcpListener {
     }
 }
 
-/// Waits until something holds.
+/// Polls until the condition holds, and panics on timeout.
 pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     let until = Instant::now() + PATIENCE;
     while !holds() {
@@ -305,7 +306,7 @@ pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Waits until one of the nodes leads, ready; returns its place.
+/// Waits until one of the nodes is a ready leader, and returns its position in `nodes`.
 pub async fn leader(nodes: &[&TestNode]) -> usize {
     let mut leads = None;
     eventually("a leader", || {
@@ -318,7 +319,7 @@ pub async fn leader(nodes: &[&TestNode]) -> usize {
 
 static COUNTER: AtomicU64 = AtomicU64::new(1);
 
-/// The n-th commit of a new entity.
+/// Builds a commit on `base` with one event of `bytes` bytes, and returns its id and encoding.
 pub fn commit(entity: &str, term: u64, base: CommitId, bytes: usize) -> (CommitId, Bytes) {
     let id = CommitId { term, counter: COUNTER.fetch_add(1, Relaxed) };
     let body = Bytes::from(vec![b'x'; bytes]);

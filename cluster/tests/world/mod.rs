@@ -1,5 +1,5 @@
-//! A virtual cluster of drivers: real logs and identities in memory, a network of queues, time that moves only when
-//! told to. Played by scripts and by random steps.
+//! A virtual cluster of drivers, driven by scripts and random steps. It has real logs and identities in
+//! memory, a network of queues, and manually advanced time.
 
 use bytes::Bytes;
 use okno_cluster::{
@@ -51,11 +51,11 @@ pub struct World {
     pub now_ms: u64,
     pub out: String,
     pub seen: Vec<Seen>,
-    /// Disks report syncs that did not happen, so that a crash loses what was promised.
+    /// True if disks acknowledge syncs without performing them, so that a crash loses acknowledged writes.
     pub lying: bool,
 }
 
-/// What a node told its shards, and how it sees itself.
+/// An observed output of a node: a proposal's outcome, a read's result or a role change.
 #[derive(Debug)]
 pub enum Seen {
     Settled { node: u64, settled: Settled },
@@ -114,7 +114,7 @@ impl World {
         }
     }
 
-    /// Starts a node from what its disk holds. What it had applied is lost unless the log says it again.
+    /// Starts a node from its disk. Its applied state is lost and must be rebuilt from the log.
     pub fn start(&mut self, id: u64) {
         let members: Vec<u64> = self.nodes.keys().copied().collect();
         let table = pins::initial(self.nodes[&id].identity.record());
@@ -213,7 +213,7 @@ impl World {
         }
     }
 
-    /// Carries out an append.
+    /// Performs an append and reports it to the driver.
     pub fn persist(&mut self, id: u64, p: Persist) {
         let (sequence, lower) = (p.sequence, p.lower);
         self.write(id, p);
@@ -223,7 +223,7 @@ impl World {
         self.feed(id, vec![Event::Persisted(sequence)]);
     }
 
-    /// What of an append reaches the disk.
+    /// Writes an append to the node's disk without reporting it.
     pub fn write(&mut self, id: u64, p: Persist) {
         let n = self.nodes.get_mut(&id).expect("known");
         if (p.lower.is_some() || p.voted) && !self.lying {
@@ -293,7 +293,7 @@ impl World {
         }
     }
 
-    /// A crash: what was not synced is gone.
+    /// Crashes a node, losing its unsynced writes.
     pub fn crash(&mut self, id: u64) {
         let n = self.nodes.get_mut(&id).expect("known");
         n.driver = None;
@@ -304,7 +304,7 @@ impl World {
         self.net.retain(|m| m.to != id);
     }
 
-    /// A held append returns.
+    /// Completes a held append.
     pub fn flush(&mut self, id: u64) {
         let n = self.nodes.get_mut(&id).expect("known");
         n.slow = false;
@@ -338,7 +338,7 @@ impl World {
         out
     }
 
-    /// Delivers until nothing moves.
+    /// Delivers messages until the network is empty.
     pub fn deliver(&mut self) {
         while let Some(m) = self.net.pop_front() {
             if !self.cuts.contains(&(m.from, m.to)) {

@@ -1,5 +1,5 @@
-//! What ten days alone cost the sealed store: `ten_days DIRECTORY [COMMITS]` writes 75,000 synced commits of ten keys
-//! each, and opens what a crash at their end leaves.
+//! Measures the cost of ten days offline for the sealed store. `ten_days DIRECTORY [COMMITS]` writes 75,000
+//! synced commits of ten keys each, then times opening the store after a simulated crash.
 
 use okno_sealed::{SealedEngine, StoreKey};
 use okno_storage::engine::{Batch, Cf, Engine, Sync};
@@ -15,7 +15,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut times = Vec::new();
     for commit in 0..commits {
         let mut batch = Batch::default();
-        // Two journals grow at their ends; the rest falls anywhere among the keys of 3,000 cases.
+        // Two journals are appended to. The other writes are scattered over the keys of 3,000 cases.
         for cf in [Cf::Log, Cf::Journal] {
             batch.put(cf, commit.to_be_bytes().into(), vec![1; 500]);
         }

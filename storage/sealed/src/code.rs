@@ -1,4 +1,5 @@
-//! The recovery code: 130 random bits and 20 that check them, in six groups of five signs of Crockford's base 32.
+//! The recovery code: 130 random bits and a 20-bit checksum, written as six groups of five Crockford base 32
+//! characters.
 
 use crate::{SealedError, keys::random};
 use ring::digest;
@@ -9,17 +10,18 @@ const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const RANDOM_SIGNS: usize = 26;
 const SIGNS: usize = 30;
 const GROUP: usize = 5;
-/// Bytes of typed text that are looked at.
+/// The maximum length of typed input, in bytes.
 const TYPED_MAX: usize = 256;
 
-/// Russian letters, and the Latin ones that people mean by them.
+/// A mapping from Russian letters to the Latin letters that the user meant.
 type Reading = (&'static str, &'static str);
-/// Copied from the paper by their looks.
+/// Maps Russian letters to the Latin ones that look the same on paper.
 const LOOKS: Reading = ("АВЕЗКМНОРСТУХ", "ABE3KMHOPCTYX");
-/// Typed on the right keys in the Russian layout.
+/// Maps Russian letters to the Latin ones on the same keys, for input typed in the Russian layout.
 const KEYS: Reading = ("ЙЦУКЕНГШЩЗФЫВАПРОЛДЯЧСМИТЬ", "QWERTYUIOPASDFGHJKLZXCVBNM");
 
-/// Opens one machine's disk without the cluster. It is shown once and kept nowhere. Wiped when dropped.
+/// A code that unlocks one office server's disk without the cluster. It is displayed once and never stored.
+/// Its memory is wiped on drop.
 pub struct RecoveryCode(Zeroizing<[u8; SIGNS]>);
 
 impl RecoveryCode {
@@ -30,7 +32,8 @@ impl RecoveryCode {
         Ok(Self(signs))
     }
 
-    /// Takes any case, spaces and dashes, O for 0, I and L for 1, and Russian letters by their looks or their keys.
+    /// Parses a typed code. It ignores case, spaces and dashes, reads O as 0 and I and L as 1, and accepts
+    /// Russian letters by appearance or by keyboard position.
     pub(crate) fn typed(text: &str) -> Result<Self, SealedError> {
         let code = [LOOKS, KEYS].into_iter().find_map(|reading| Self::read(text, reading));
         code.ok_or(SealedError::CodeMistyped)
@@ -59,7 +62,7 @@ impl RecoveryCode {
         &self.0[..RANDOM_SIGNS]
     }
 
-    /// As it goes on paper: `XXXXX-XXXXX-XXXXX-XXXXX-XXXXX-XXXXX`.
+    /// Formats the code for printing: `XXXXX-XXXXX-XXXXX-XXXXX-XXXXX-XXXXX`.
     pub fn written(&self) -> Zeroizing<String> {
         let mut text = Zeroizing::new(String::with_capacity(SIGNS + SIGNS / GROUP));
         for (place, value) in self.0.iter().enumerate() {
@@ -72,7 +75,8 @@ impl RecoveryCode {
     }
 }
 
-/// One slip in a million passes it, and is then refused as another machine's code.
+/// Computes the checksum characters. One typo in a million passes it, and is then rejected as another
+/// server's code.
 fn check(signs: &[u8; SIGNS]) -> [u8; SIGNS - RANDOM_SIGNS] {
     let digest = digest::digest(&digest::SHA256, &signs[..RANDOM_SIGNS]);
     std::array::from_fn(|place| digest.as_ref()[place] % 32)

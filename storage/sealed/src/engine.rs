@@ -1,7 +1,9 @@
-//! The store of an office's machine: the contract of [`okno_storage::engine`] on redb, over [`crate::sectors`].
+//! An office server's store. It implements [`okno_storage::engine`] with redb, on top of the cipher in
+//! [`crate::sectors`].
 //!
-//! A batch is a transaction, and a view a read transaction. The families share one table: a key begins with its family.
-//! A crash leaves the last durable transaction, which holds all before it.
+//! A batch is a write transaction, and a view is a read transaction. All column families share one table,
+//! with the family as a key prefix. A crash rolls back to the last durable transaction, which includes all
+//! earlier ones.
 
 use crate::{SealedError, StoreKey, place, sectors::Sectors};
 use bytes::Bytes;
@@ -21,12 +23,13 @@ use std::{
     sync::Arc,
 };
 
-/// The store's name in the data directory.
+/// The store's file name in the data directory.
 pub const STORE_NAME: &str = "store.sealed";
 
-/// Pages that were read and pages that wait to be written, together.
+/// The size of redb's cache, for clean and dirty pages together.
 const CACHE_BYTES: usize = 16 << 20;
-/// A batch beyond either bound is synced unasked: redb uses the pages of the last durable state again only after the next.
+/// A sync is forced beyond either limit, because redb can reuse the pages of the last durable state only
+/// after the next sync.
 const UNSYNCED_BATCHES_MAX: u64 = 1_024;
 const UNSYNCED_BYTES_MAX: usize = 8 << 20;
 
@@ -41,24 +44,25 @@ struct Written {
     unsynced_bytes: usize,
 }
 
-/// An encrypted store in one file. Dropping it syncs and closes it; views that are left then fail.
+/// An encrypted storage engine in a single file. Dropping it syncs and closes the file, after which remaining
+/// views fail.
 pub struct SealedEngine {
     database: Database,
-    /// Held through a write, so that the counts follow the order of the transactions.
+    /// The write counters. The lock is held throughout a write, so that they follow transaction order.
     written: Mutex<Written>,
-    /// Let go after the database is closed.
+    /// The file lock, which is released after the database is closed.
     lock: Option<File>,
 }
 
 impl SealedEngine {
-    /// Opens the store, or makes it if the file is not there. It checks every page in use, after a crash or not, and
-    /// so takes as long as reading them. Errors: [`SealedError::WrongKey`] and [`SealedError::InUse`], before anything
-    /// is written; [`SealedError::Damaged`].
+    /// Opens the store, or creates it if the file does not exist. It always verifies every page in use, so it
+    /// takes as long as reading them. Fails with [`SealedError::WrongKey`] or [`SealedError::InUse`] before
+    /// anything is written, or with [`SealedError::Damaged`].
     pub fn open(path: &Path, key: &StoreKey) -> Result<Self, SealedError> {
         let lock = place::lock(path)?;
         let mut engine = match OpenOptions::new().read(true).write(true).open(path) {
             Ok(file) => Self::open_on(FileBackend::new(file), key)?,
-            // Under another name until it is whole: redb refuses a file whose making was cut short.
+            // Create it under a temporary name, because redb rejects a file whose creation was interrupted.
             Err(why) if why.kind() == io::ErrorKind::NotFound => {
                 let engine = Self::create_on(FileBackend::new(place::draft(path)?), key)?;
                 place::publish(path)?;
@@ -70,15 +74,15 @@ impl SealedEngine {
         Ok(engine)
     }
 
-    /// Makes a store on an empty medium that nobody else uses, and syncs it.
+    /// Creates and syncs a store on an empty medium that nobody else uses.
     pub fn create_on(medium: impl StorageBackend, key: &StoreKey) -> Result<Self, SealedError> {
         let engine = Self::over(Sectors::create(medium, key)?)?;
-        // Makes the table, which readers cannot.
+        // Create the table now, because read transactions cannot.
         engine.commit(Batch::default(), Durability::Immediate).map_err(unopened)?;
         Ok(engine)
     }
 
-    /// Opens what [`SealedEngine::create_on`] made.
+    /// Opens a store created by [`SealedEngine::create_on`].
     pub fn open_on(medium: impl StorageBackend, key: &StoreKey) -> Result<Self, SealedError> {
         Self::over(Sectors::open(medium, key)?)
     }
@@ -176,7 +180,8 @@ impl Engine for SealedEngine {
     }
 }
 
-/// The table keeps its transaction alive. Taking a view cannot fail by the contract, so its reads tell why it did.
+/// A read transaction, kept alive by its table. The engine contract makes taking a view infallible, so a
+/// failure is stored and returned by its reads.
 struct View(Result<ReadOnlyTable<Raw, Raw>, String>);
 
 impl View {

@@ -1,11 +1,11 @@
-//! Why a machine's file or its store does not open.
+//! Errors from opening an office server's identity file or store.
 
 use std::{
     io,
     path::{Path, PathBuf},
 };
 
-/// No text of these holds a secret or a code.
+/// An error from the sealed store or its key management. No message contains a secret or a recovery code.
 #[derive(Debug, thiserror::Error)]
 pub enum SealedError {
     #[error("{path}: {why}")]

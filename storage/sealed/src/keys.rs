@@ -1,4 +1,4 @@
-//! The secret of a disk, and the keys that are made from it.
+//! A disk's secret and the keys derived from it.
 
 use crate::{Machine, SealedError};
 use okno_storage::files;
@@ -15,7 +15,7 @@ pub(crate) fn random<const N: usize>() -> Result<[u8; N], SealedError> {
     Ok(bytes)
 }
 
-/// HKDF-SHA-256. Keys of different purposes say nothing about each other.
+/// Derives a key with HKDF-SHA-256. Keys for different purposes are independent.
 pub(crate) fn derive(salt: &[u8], from: &[u8], purpose: &str) -> Zeroizing<[u8; 32]> {
     let mut key = Zeroizing::new([0; 32]);
     hkdf::Salt::new(hkdf::HKDF_SHA256, salt)
@@ -26,7 +26,8 @@ pub(crate) fn derive(salt: &[u8], from: &[u8], purpose: &str) -> Zeroizing<[u8; 
     key
 }
 
-/// What the cluster keeps for a machine, and gives it at every start. Wiped when dropped.
+/// The disk secret, which the cluster stores for an office server and sends to it at every start. Its memory
+/// is wiped on drop.
 #[derive(Clone)]
 pub struct Secret(Zeroizing<[u8; 32]>);
 
@@ -35,7 +36,7 @@ impl Secret {
         Ok(Self(Zeroizing::new(random()?)))
     }
 
-    /// Of exactly 32 bytes.
+    /// Creates a secret from exactly 32 bytes.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, SealedError> {
         let bytes = bytes.try_into().map_err(|_| SealedError::SecretLength(bytes.len()))?;
         Ok(Self(Zeroizing::new(bytes)))
@@ -52,7 +53,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Opens a [`crate::SealedEngine`]. Wiped when dropped.
+/// The key that opens a [`crate::SealedEngine`]. Its memory is wiped on drop.
 pub struct StoreKey(pub(crate) Zeroizing<[u8; 32]>);
 
 impl StoreKey {
@@ -67,7 +68,8 @@ impl fmt::Debug for StoreKey {
     }
 }
 
-/// The keys of one disk. Wiped when dropped; the ciphers that were set up with them go only with the process.
+/// The keys of one disk. They are wiped on drop, but ciphers initialised with them remain in memory until the
+/// process exits.
 pub struct Keys {
     store: StoreKey,
     files: Zeroizing<[u8; 32]>,
@@ -83,7 +85,7 @@ impl Keys {
         &self.store
     }
 
-    /// For scans and prints.
+    /// Returns the key for stored files: scans and printed forms.
     pub fn files(&self) -> files::Key {
         files::Key::of(*self.files)
     }

@@ -1,10 +1,15 @@
-//! The encrypted store of an office's machine, and how its key is kept.
+//! The encrypted ("sealed") store of an office server, and its key management.
 //!
-//! Code map: `machine` the one plain file · `code` the recovery code · `keys` the secret and what is made from it ·
-//! `sectors` the cipher under the store · `engine` the store · `place` locks and lasting names in the directory.
+//! - `machine`: the server's identity file, the only unencrypted file.
+//! - `code`: the recovery code.
+//! - `keys`: the disk secret and the keys derived from it.
+//! - `sectors`: the sector cipher under the store.
+//! - `engine`: the store.
+//! - `place`: file locks and atomic file creation.
 //!
-//! The disk alone opens nothing: its keys are made from a secret that lies in the cluster, and here only under the
-//! recovery code. The cluster alone opens nothing either: they are also made from a salt that lies only here.
+//! The disk alone cannot be decrypted: its keys derive from a secret that the cluster holds, and that the
+//! disk holds only encrypted with the recovery code. The cluster alone cannot derive the keys either, because
+//! they also depend on a salt stored only on the disk.
 
 mod code;
 mod engine;

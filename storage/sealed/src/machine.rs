@@ -1,8 +1,10 @@
-//! The one plain file of the data directory: which machine this is, and its secret under the recovery code.
+//! An office server's identity file, the only unencrypted file in its data directory. It identifies the
+//! server and holds the disk secret, encrypted with the recovery code.
 //!
-//! Joining has two steps, so that a crash or a lost answer between them does no harm. [`Machine::create`] makes the id
-//! last before the cluster hears of it, and gives the same id until [`Machine::joined`] has written the generation.
-//! The secret never lies here in the plain, not even meanwhile: the one that counts is read back from the cluster.
+//! Joining takes two steps, so that a crash or a lost response between them is harmless. [`Machine::create`]
+//! persists the id before the cluster learns it, and returns the same id until [`Machine::joined`] has
+//! written the generation. The secret is never stored unencrypted, even temporarily; the authoritative one is
+//! read back from the cluster.
 
 use crate::{
     RecoveryCode, SealedError, Secret,
@@ -25,7 +27,8 @@ use zeroize::Zeroizing;
 pub const MACHINE_NAME: &str = "machine.toml";
 const FORM: u32 = 1;
 const FILE_BYTES_MAX: u64 = 4096;
-/// The first line, before the SHA-256 of the others: a damaged count or salt must not pass for another machine's.
+/// The start of the first line, which ends with the SHA-256 of the rest. It stops a corrupt counter or salt
+/// from looking like another server's.
 const HEAD: &str = "# Written by okno-office. Never edit it, and never copy it to another machine. ";
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -33,23 +36,24 @@ const HEAD: &str = "# Written by okno-office. Never edit it, and never copy it t
 struct Record {
     form: u32,
     office: String,
-    /// 0: the join is not finished.
+    /// The server's generation, or 0 if the join is not finished.
     generation: u64,
     #[serde(with = "hex")]
     id: [u8; 32],
     starts: u64,
     start: Uuid,
-    /// The cluster has heard of this start.
+    /// True if the cluster has confirmed this start.
     confirmed: bool,
     #[serde(with = "hex")]
     salt: [u8; 32],
-    /// The secret under the recovery code; empty until the join is finished.
+    /// The secret, encrypted with the recovery code. It is empty until the join is finished.
     #[serde(with = "hex")]
     wrapped: Vec<u8>,
 }
 
-/// An office's machine as its disk knows it. Every change is on the disk before its call returns. From the first
-/// change until it is dropped, other processes can change nothing: they get [`SealedError::InUse`].
+/// The persistent identity of an office server. Every change is durable before its method returns. From the
+/// first change until it is dropped it holds a lock, and changes by other processes fail with
+/// [`SealedError::InUse`].
 pub struct Machine {
     path: PathBuf,
     record: Record,
@@ -57,8 +61,8 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Begins to join, or takes up a join that was not finished. Makes the directory if it is not there.
-    /// [`SealedError::Joined`]: this disk has joined.
+    /// Starts a join or resumes an unfinished one, creating the directory if necessary. Fails with
+    /// [`SealedError::Joined`] if this disk has already joined.
     pub fn create(directory: &Path, office: &str) -> Result<Self, SealedError> {
         if !directory.is_dir() {
             DirBuilder::new()
@@ -91,13 +95,15 @@ impl Machine {
         Ok(Self { path, record, lock })
     }
 
-    /// Finishes the join, with the generation and the secret that the cluster holds.
+    /// Finishes the join with the generation and secret that the cluster holds, and returns the new recovery
+    /// code.
     pub fn joined(&mut self, generation: u64, secret: &Secret) -> Result<RecoveryCode, SealedError> {
         self.hold()?;
         self.wrap(Record { generation, confirmed: true, ..self.record.clone() }, secret)
     }
 
-    /// Reads only, so it may be called beside a running program. [`SealedError::NotJoined`]: no join was finished.
+    /// Loads the identity without locking, so it is safe beside a running server. Fails with
+    /// [`SealedError::NotJoined`] if no join was finished.
     pub fn load(directory: &Path) -> Result<Self, SealedError> {
         let path = directory.join(MACHINE_NAME);
         let record = read(&path)?.filter(|record| record.generation > 0);
@@ -105,8 +111,9 @@ impl Machine {
         Ok(Self { path, record, lock: None })
     }
 
-    /// Once at every start. It counts on only from a start that the cluster has confirmed: otherwise a copy of the
-    /// disk that was fenced would get ahead of the machine in charge by starting often enough.
+    /// Records a new start. Call it once per start. The counter advances only from a start that the cluster
+    /// has confirmed; otherwise a fenced copy of the disk could overtake the active server by restarting
+    /// often enough.
     pub fn begin_start(&mut self) -> Result<(), SealedError> {
         self.hold()?;
         if !self.record.confirmed {
@@ -116,7 +123,8 @@ impl Machine {
         self.keep(Record { starts, start, confirmed: false, ..self.record.clone() })
     }
 
-    /// The cluster has taken this start for the machine in charge. Costs nothing when repeated.
+    /// Records that the cluster has accepted this start as the office's active server. Repeated calls are
+    /// free.
     pub fn confirm_start(&mut self) -> Result<(), SealedError> {
         self.hold()?;
         if self.record.confirmed {
@@ -125,7 +133,8 @@ impl Machine {
         self.keep(Record { confirmed: true, ..self.record.clone() })
     }
 
-    /// The secret, for the recovery code as somebody typed it. Errors: [`SealedError::CodeMistyped`], [`SealedError::CodeWrong`].
+    /// Decrypts the secret with a typed recovery code. Fails with [`SealedError::CodeMistyped`] or
+    /// [`SealedError::CodeWrong`].
     pub fn open_with(&self, typed: &str) -> Result<Secret, SealedError> {
         let (key, nonce) = wrapping(&self.record, &RecoveryCode::typed(typed)?);
         let mut bytes = Zeroizing::new(self.record.wrapped.clone());
@@ -133,7 +142,7 @@ impl Machine {
         Secret::from_bytes(secret.map_err(|_| SealedError::CodeWrong)?)
     }
 
-    /// A new code in place of a lost one. The old one still opens copies of the disk that were made before.
+    /// Replaces a lost recovery code. The old code still opens earlier copies of the disk.
     pub fn renew_code(&mut self, secret: &Secret) -> Result<RecoveryCode, SealedError> {
         self.hold()?;
         self.wrap(self.record.clone(), secret)
@@ -143,22 +152,22 @@ impl Machine {
         &self.record.office
     }
 
-    /// 0 until the join is finished.
+    /// Returns the server's generation, which is 0 until the join is finished.
     pub fn generation(&self) -> u64 {
         self.record.generation
     }
 
-    /// By this, and the office's certificate, the cluster knows the machine: it belongs in no log.
+    /// Returns the server's id. With the office's certificate it authenticates the server, so never log it.
     pub fn id(&self) -> [u8; 32] {
         self.record.id
     }
 
-    /// The starts that the cluster has confirmed, and this one.
+    /// Returns the number of confirmed starts, plus the current one.
     pub fn starts(&self) -> u64 {
         self.record.starts
     }
 
-    /// Random for each value of [`Machine::starts`].
+    /// Returns the random id of this start. It changes whenever [`Machine::starts`] does.
     pub fn start(&self) -> Uuid {
         self.record.start
     }
@@ -170,7 +179,7 @@ impl Machine {
     fn hold(&mut self) -> Result<(), SealedError> {
         if self.lock.is_none() {
             let lock = place::lock(&self.path)?;
-            // Whoever had the lock may have written since it was loaded.
+            // The previous lock holder may have changed the file since it was loaded.
             self.record = read(&self.path)?.ok_or_else(|| SealedError::NotJoined(self.path.clone()))?;
             self.lock = Some(lock);
         }
@@ -201,7 +210,8 @@ impl fmt::Debug for Machine {
     }
 }
 
-/// A code is too long to be guessed, so it needs no slow hash; it wraps once, so its nonce may be fixed.
+/// Returns the key and nonce that encrypt the secret. The code is too long to guess, so no slow hash is
+/// needed. Each code encrypts only once, so the nonce can be fixed.
 fn wrapping(record: &Record, code: &RecoveryCode) -> (aead::LessSafeKey, aead::Nonce) {
     let key = derive(&record.salt, code.bytes(), "okno office: recovery");
     let key = aead::UnboundKey::new(&aead::AES_256_GCM, key.as_slice()).expect("the key has 256 bits");
@@ -225,7 +235,7 @@ fn read(path: &Path) -> Result<Option<Record>, SealedError> {
     let text = String::from_utf8_lossy(&bytes);
     let whole = text.split_once('\n').filter(|(first, body)| *first == head(body));
     let (_, body) = whole.ok_or_else(|| damaged(path, "its checksum fails"))?;
-    // The message alone: the whole error would quote the file.
+    // Use only the message, because the full error would quote the file's contents.
     let record: Record = toml::from_str(body).map_err(|why| damaged(path, why.message()))?;
     if record.form != FORM {
         return Err(damaged(path, format!("it has form {}", record.form)));

@@ -1,4 +1,5 @@
-//! Files in the data directory: only their owner reads them, one process has them, and they appear whole or not at all.
+//! File helpers for the data directory. Files are private to their owner, locked by one process, and created
+//! atomically.
 
 use crate::SealedError;
 use std::{
@@ -13,7 +14,8 @@ fn private(path: &Path, emptied: bool) -> Result<File, SealedError> {
     options.open(path).map_err(SealedError::io(path))
 }
 
-/// Holds `path` for this process until the file is dropped. The lock lies beside it, because renaming replaces a file.
+/// Locks `path` for this process until the returned file is dropped. The lock is a separate file, because a
+/// rename replaces `path`.
 pub(crate) fn lock(path: &Path) -> Result<File, SealedError> {
     let beside = path.with_added_extension("lock");
     let file = private(&beside, false)?;
@@ -28,18 +30,18 @@ fn draft_of(path: &Path) -> PathBuf {
     path.with_added_extension("new")
 }
 
-/// An empty file that [`publish`] makes `path`. The caller holds the lock.
+/// Creates an empty temporary file that [`publish`] renames to `path`. The caller must hold the lock.
 pub(crate) fn draft(path: &Path) -> Result<File, SealedError> {
     private(&draft_of(path), true)
 }
 
-/// Gives the draft, which the caller has synced, its name for good.
+/// Durably renames the temporary file to `path`. The caller must have synced its contents.
 pub(crate) fn publish(path: &Path) -> Result<(), SealedError> {
     fs::rename(draft_of(path), path).map_err(SealedError::io(path))?;
     sync_name(path)
 }
 
-/// Makes the entry of `path` in its directory last.
+/// Syncs the parent directory, to make the directory entry of `path` durable.
 pub(crate) fn sync_name(path: &Path) -> Result<(), SealedError> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     File::open(directory).and_then(|directory| directory.sync_all()).map_err(SealedError::io(directory))

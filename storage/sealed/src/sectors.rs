@@ -1,12 +1,15 @@
-//! The cipher between redb and its file: AES-256-XTS over sectors of 512 bytes, behind one plain page.
+//! The encryption layer between redb and its file: AES-256-XTS on 512-byte sectors, after one unencrypted
+//! header page.
 //!
-//! What redb asks of a medium (its `docs/design.md` and [`StorageBackend`]), and why it still holds:
-//! - New space reads as zeros. A sector of zeros in the file was never written, and is given as it is.
-//! - A write changes no byte outside its range, even if it tears. XTS enciphers each 16 bytes by themselves, so the
-//!   rest of a sector is written again exactly as it was.
-//! - A byte is written whole or not at all. Here that has to hold for 16 aligned bytes; disks give it for 512.
+//! It preserves what redb requires of a backend (its `docs/design.md` and [`StorageBackend`]):
+//! - New space reads as zeros. An all-zero sector in the file was never written, and is returned without
+//!   decryption.
+//! - A write changes no byte outside its range, even if it is torn. XTS encrypts each 16-byte block
+//!   independently, so the rest of a sector is rewritten unchanged.
+//! - A byte is written atomically. Here that must hold for 16 aligned bytes, and disks guarantee it for 512.
 //!
-//! XTS hides, and proves nothing: damage is found by redb's checksums when the store is opened.
+//! XTS provides confidentiality but not integrity. redb's checksums detect corruption when the store is
+//! opened.
 
 use crate::{
     SealedError, StoreKey,
@@ -19,15 +22,15 @@ use std::{fmt, io};
 use xts_mode::{Xts128, get_tweak_default};
 
 const SECTOR: usize = 512;
-/// The plain page: [`MAGIC`], the file's own salt, and what tells whether a key fits. It is written once.
-/// As long as a page of redb, so that those stay aligned with the file system's.
+/// The size of the unencrypted header, which is written once and holds [`MAGIC`], the file's salt and a key
+/// check value. It equals redb's page size, so that pages stay aligned with the file system's.
 const FRONT: u64 = 4096;
 const MAGIC: &[u8; 32] = b"okno office: sealed store, v. 1\n";
 
 pub(crate) struct Sectors<M> {
     medium: M,
     cipher: Xts128<Aes256>,
-    /// Held while part of a sector is replaced.
+    /// Held during the read-modify-write of a partial sector.
     patching: Mutex<()>,
 }
 
@@ -40,7 +43,7 @@ fn failed(why: BackendError) -> SealedError {
 }
 
 impl<M: StorageBackend> Sectors<M> {
-    /// On an empty medium.
+    /// Writes the header to an empty medium.
     pub(crate) fn create(medium: M, key: &StoreKey) -> Result<Self, SealedError> {
         if medium.len().map_err(failed)? > 0 {
             return Err(SealedError::Store("a new store needs an empty medium".into()));
@@ -51,10 +54,10 @@ impl<M: StorageBackend> Sectors<M> {
         Ok(Self::new(medium, &salt, key))
     }
 
-    /// Writes nothing.
+    /// Checks the header and the key, without writing anything.
     pub(crate) fn open(medium: M, key: &StoreKey) -> Result<Self, SealedError> {
         let mut front = [[0; 32]; 3];
-        // With nothing behind the front, redb would take what is left of a store for a new one.
+        // Reject a file that ends after the header, which redb would take for a new store.
         if medium.len().map_err(failed)? > FRONT {
             medium.read(0, front.as_flattened_mut()).map_err(failed)?;
         }
@@ -91,7 +94,8 @@ impl<M: StorageBackend> Sectors<M> {
     }
 }
 
-/// The sectors that hold a range: the first one, where in it the range begins, and the bytes of all.
+/// Returns the sectors that cover a byte range: the first sector, the range's offset in it, and their total
+/// size.
 fn around(offset: u64, length: usize) -> (u64, usize, usize) {
     let skip = (offset % SECTOR as u64) as usize;
     (offset / SECTOR as u64, skip, (skip + length).next_multiple_of(SECTOR))

@@ -1,7 +1,9 @@
-//! What a commit of about 1 KB costs one node: microseconds of apply and of log append, on RocksDB.
+//! Measures the microseconds that one node spends on apply and on the log append for a commit of about 1 KB,
+//! on RocksDB.
 //!
-//! `cargo run --release -p okno-storage --example apply_cost [commits [batch]]`; used by docs/operator/performance.md. It
-//! times the two threads' work apart, each on one core; the database is in a temporary directory.
+//! Run `cargo run --release -p okno-storage --example apply_cost [commits [batch]]`. The results go into
+//! docs/operator/performance.md. It times the two threads' work separately, each on one core, with the
+//! database in a temporary directory.
 
 use bytes::Bytes;
 use okno_storage::{
@@ -17,8 +19,9 @@ use okno_storage::{
 use std::{sync::Arc, time::Instant};
 use uuid::Uuid;
 
-/// Every fourth commit opens a case, the others add a document to one: an event of 1 KB, a small root, one part
-/// that is the event's body, an index row when opened, a remembered reply.
+/// Builds the `n`-th commit. Every fourth opens a case, and the others add a document to it. Each has a 1 KB
+/// event, a small root, a part that shares the event's body and a stored reply; opening also adds an index
+/// row.
 fn commit(n: u64, heads: &mut [CommitId]) -> Commit {
     let slot = usize::try_from(n / 4 % heads.len() as u64).unwrap_or_default();
     let entity = EntityKey::parse(&format!("case/0192f0c4-7a00-7000-8000-{slot:012x}")).expect("well formed");
@@ -117,7 +120,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for (name, value) in engine.stats() {
         println!("  {name} {value}");
     }
-    // A start as after a kill: nothing was flushed on purpose, so the write-ahead log is replayed.
+    // Measure a start as after a kill: nothing was flushed, so the write-ahead log is replayed.
     drop((log, state, engine));
     let start = Instant::now();
     let engine: Arc<dyn Engine> =

@@ -1,13 +1,16 @@
-//! Durable state of one node: engines, log, applied state, identity.
+//! The durable state of one node: storage engines, the raft log, the applied state and the node's identity.
 //!
-//! Code map: `engine` the contract · `rocks`, `memory` its two implementations · `keys` every key ever written ·
-//! `codec` headers and encoding · `schema`, `rows` frozen schemas of what is replicated and of what is stored ·
-//! `commit` what is replicated · `apply` the pure step (state, entry) → outcome · `cache` what it keeps in memory ·
-//! `state` the applied state, its owner and its readers · `view` reading it as of one moment · `log` raft's log ·
-//! `identity` the double-slot file · `members` who belongs to the cluster · `slot` the engine, exchangeable ·
-//! `snapshot` copies for other members, from the taking to the installing ·
-//! `files` scans and other files, beside the database ·
-//! `recover` a new cluster from what is left of one · `priority` a lower one for work that may wait.
+//! Modules:
+//! - `engine`: the engine trait. `rocks`, `memory`: its implementations. `slot`: a replaceable engine.
+//! - `keys`: all key formats. `codec`: record headers and encoding.
+//! - `commit`: the unit of replication. `schema`, `rows`: the frozen formats of replicated and stored data.
+//! - `apply`: the pure step (state, entry) → outcome. `cache`: its in-memory cache.
+//! - `state`: the applied state, with its writer and readers. `view`: point-in-time reads.
+//! - `log`: the raft log. `identity`: the double-slot identity file. `members`: the member table.
+//! - `snapshot`: taking, transferring and installing snapshots.
+//! - `files`: scans and other files stored beside the database.
+//! - `recover`: builds a new cluster from a surviving node.
+//! - `priority`: lowers the priority of background work.
 
 #![deny(
     clippy::iter_over_hash_type,

@@ -1,4 +1,4 @@
-//! What a node does with a change of members once raft uses it, and what a stopped node is told.
+//! The virtual cluster's handling of adopted membership changes and of address overrides.
 
 use super::World;
 use crate::changes::show::show_table;
@@ -14,7 +14,7 @@ use okno_storage::log::{LogEntry, LogStore};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl World {
-    /// Apply goes on with a change of members.
+    /// Applies a membership change that raft has adopted.
     pub(super) fn configured(&mut self, id: NodeId, configured: Configured) {
         let Some(live) = self.live_mut(id).filter(|live| !live.closed) else { return };
         let of = |(_, r): &mut (LogEntry, Reached)| r.index == configured.index;
@@ -30,7 +30,7 @@ impl World {
         }
     }
 
-    /// A node that was late with a change of members is done with it.
+    /// Lets a `late` node finish applying its membership change.
     pub fn catch_up(&mut self, id: NodeId) {
         self.nodes.get_mut(&id).expect("known").late = false;
         if let Some(configured) = self.live_mut(id).and_then(|live| live.configured.take()) {
@@ -38,7 +38,7 @@ impl World {
         }
     }
 
-    /// A stopped node is told where the members are from now on.
+    /// Gives a stopped node the members' new addresses.
     pub fn tell_moved(&mut self, id: NodeId, addresses: BTreeMap<NodeId, String>) {
         let n = self.nodes.get_mut(&id).expect("known");
         let engine = n.disk.database("db").expect("no copy was installed");
