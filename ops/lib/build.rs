@@ -1,4 +1,4 @@
-//! Embeds the shipped catalogue, so that `oknoctl catalogue load` works without any folder.
+//! Embeds the built-in catalogue in the binary, so that `oknoctl catalogue load` works without a directory.
 
 use std::{env, error::Error, fmt::Write as _, fs, path::PathBuf};
 

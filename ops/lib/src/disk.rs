@@ -1,27 +1,28 @@
-//! How full a disk is, and what follows: the three levels with their hysteresis, and the level of the cluster, which a
-//! leader derives from those of all members. Pure; the node's keeper (`node/server/src/keepers/disk.rs`) reads the file system
-//! and acts on these decisions.
+//! The disk space policy: classifies free space into a [`Level`], and derives from all members' levels how
+//! much work a leader admits and when it transfers leadership. The module is pure; a background task of the
+//! node reads the file system and acts on the results.
 //!
-//! A level begins when free space falls below its threshold and ends only when it is well above it again
-//! ([`CLEARS_AT_PERCENT`]), so that a disk at the edge does not open and close the intake every second.
+//! Levels have hysteresis. A level starts when free space falls below its threshold, and ends only when free
+//! space is well above it again ([`CLEARS_AT_PERCENT`]). Otherwise a disk near a threshold would start and
+//! stop accepting work every second.
 
 use okno_settings::{ByteSize, Wrong, plain, section};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A level ends at this much of its threshold.
+/// The free space at which a level ends, as a percentage of the level's threshold.
 const CLEARS_AT_PERCENT: u128 = 120;
 
-/// How much room is left, best first.
+/// How full a disk is, ordered from the most free space to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Level {
     #[default]
     Fine,
-    /// An operator should make room.
+    /// Space is low, and an operator should free some.
     Low,
-    /// Nothing new is begun; what was begun can be finished and everything can be read.
+    /// New work is refused. Work in progress can be finished, and reads still work.
     StopNew,
-    /// Nothing is written: the remaining space is for flushing, compaction and cutting the log.
+    /// All writes are refused. The remaining space is reserved for flushing, compaction and log truncation.
     Stop,
 }
 
@@ -42,13 +43,13 @@ impl fmt::Display for Level {
     }
 }
 
-/// Free space below which a level begins: the smaller of a share of the file system and a size, so that neither a large
-/// disk stops with hundreds of gigabytes left nor a small one at once. What a file leaves out, the node fills in from the
-/// default of that level.
+/// The free space below which a [`Level`] starts: the smaller of a percentage of the file system and an
+/// absolute size. This way a large disk does not stop with hundreds of gigabytes free, and a small disk does
+/// not stop immediately. If the settings file omits a field, the node uses that level's default.
 #[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Threshold {
-    /// Of the file system's size.
+    /// The threshold as a percentage of the file system's size.
     pub percent: f64,
     #[serde(with = "okno_settings::form")]
     pub bytes: ByteSize,
@@ -57,7 +58,7 @@ pub struct Threshold {
 plain! { Threshold: "percent (0 to 100) of the file system and bytes: the smaller counts"; }
 
 impl Threshold {
-    /// In bytes, on a file system of `total` bytes.
+    /// Returns the threshold in bytes for a file system of `total` bytes.
     pub fn of(&self, total: u64) -> u64 {
         #[allow(
             clippy::cast_possible_truncation,
@@ -71,17 +72,17 @@ impl Threshold {
 }
 
 section! {
-    /// How full the disk of the data directory may become.
+    /// Free-space thresholds for the disk that holds the data directory.
     pub struct DiskSection {
-        /// With less free space an alarm is raised.
+        /// Free space below which an alarm is raised.
         warn: Threshold = Threshold { percent: 10.0, bytes: ByteSize::gib(20) };
-        /// With less, no case is opened, no ticket or booking given, no catalogue or module loaded, no letter from outside taken;
-        /// what was begun can be finished. At most `warn`.
+        /// Free space below which new work is refused: new cases, tickets and bookings, catalogue and module
+        /// loads, and inbound messages. Work in progress can be finished. At most `warn`.
         stop_new: Threshold = Threshold { percent: 5.0, bytes: ByteSize::gib(5) };
-        /// With less, nothing is written; reading goes on. At most `stop_new`.
+        /// Free space below which all writes are refused; reads continue. At most `stop_new`.
         stop: Threshold = Threshold { percent: 2.0, bytes: ByteSize::gib(1) };
-        /// Size of a file that is held in reserve and given back at `stop`, so that compaction and the cutting of the log
-        /// have room; at most 1 % of the file system. 0: none.
+        /// Size of a reserve file that is deleted at the `stop` threshold, to make room for compaction and
+        /// log truncation. Capped at 1 % of the file system; 0 disables it.
         reserve: ByteSize = ByteSize::mib(64);
     }
     check = one_below_the_other;
@@ -103,15 +104,15 @@ fn one_below_the_other(disk: &DiskSection) -> Result<(), Wrong> {
     Ok(())
 }
 
-/// What the file system says.
+/// A measurement of a file system's free and total space, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Room {
-    /// Available to the node.
+    /// The bytes available to the node.
     pub free: u64,
     pub total: u64,
 }
 
-/// The level of one disk over time.
+/// Tracks the [`Level`] of one disk across measurements, with hysteresis.
 #[derive(Debug, Clone)]
 pub struct Gauge {
     settings: DiskSection,
@@ -127,14 +128,14 @@ impl Gauge {
         self.level
     }
 
-    /// Takes a new measurement; returns the level from now on.
+    /// Records a new measurement and returns the resulting level.
     pub fn look(&mut self, room: Room) -> Level {
         let DiskSection { warn, stop_new, stop, .. } = self.settings;
         let steps = [(Level::Stop, stop), (Level::StopNew, stop_new), (Level::Low, warn)];
         let below = |bound: u128| u128::from(room.free) * 100 < bound;
         let next = steps.into_iter().find(|(level, threshold)| {
             let bound = u128::from(threshold.of(room.total));
-            // A level that is in force ends only above a higher bound.
+            // Hysteresis: an active level ends only above a higher bound.
             below(bound * if self.level >= *level { CLEARS_AT_PERCENT } else { 100 })
         });
         self.level = next.map_or(Level::Fine, |(level, _)| level);
@@ -142,9 +143,11 @@ impl Gauge {
     }
 }
 
-/// The level at which a leader admits work, by its own disk and those of the others: it must not accept what a majority
-/// could not store. `voters` are the levels of all voting members, its own included. A silent member counts as fine,
-/// because raft itself waits for a quorum.
+/// Returns the level at which a leader admits work. It is the worse of the leader's own level and the level
+/// that a majority of voters reaches, because a leader must not accept what a majority cannot store.
+///
+/// `voters` holds the levels of all voting members, including the leader. Pass a silent member as
+/// [`Level::Fine`], since Raft already waits for a quorum.
 pub fn cluster_level(own: Level, voters: &[Level]) -> Level {
     let majority = voters.len() / 2 + 1;
     let of_others = [Level::Stop, Level::StopNew]
@@ -154,19 +157,21 @@ pub fn cluster_level(own: Level, voters: &[Level]) -> Level {
     own.max(of_others.unwrap_or(Level::Fine))
 }
 
-/// The member to which a leader should hand over because of its disk; `None`: it stays. `others` can take over and are not
-/// slow. If its disk is slow or takes no new work, only a member that takes new work will do; if it takes nothing at all,
-/// any member with more room.
+/// Returns the member to which a leader should transfer leadership because of its disk, or `None` if it
+/// should stay. `others` are the members that can take over and whose disks are not slow.
+///
+/// If the leader's disk is slow or refuses new work, the successor must accept new work. If it refuses all
+/// writes, any member at a better level will do.
 pub fn successor(own: Level, slow: bool, others: &[(u64, Level)]) -> Option<u64> {
     if own == Level::Stop {
         return better(own, others);
     }
-    // A slow disk is better than one that takes no new work.
+    // A slow disk is still better than one that refuses new work.
     let open: Vec<_> = others.iter().copied().filter(|(_, level)| *level < Level::StopNew).collect();
     if slow || own == Level::StopNew { better(Level::StopNew, &open) } else { None }
 }
 
-/// The first member with the most room, if it has more.
+/// Returns the member at the best level, if that is better than `own`. Ties go to the lowest node id.
 fn better(own: Level, others: &[(u64, Level)]) -> Option<u64> {
     others
         .iter()
@@ -175,21 +180,23 @@ fn better(own: Level, others: &[(u64, Level)]) -> Option<u64> {
         .map(|(node, _)| *node)
 }
 
-/// Is a disk slow? By the time of its appends, with hysteresis: it is slow as soon as one append took too long, and fast
-/// again after [`FAST_AFTER_LOOKS`] looks without one.
+/// Detects a slow disk from the duration of log appends, with hysteresis. The disk is slow as soon as one
+/// append takes too long, and fast again after [`FAST_AFTER_LOOKS`] checks without a slow append.
 #[derive(Debug, Clone, Default)]
 pub struct Slowness {
-    /// Slow appends counted at the last look.
+    /// The total number of slow appends at the previous check.
     seen: u64,
-    /// Looks left until it counts as fast.
+    /// The number of clean checks remaining until the disk counts as fast.
     left: u32,
 }
 
-/// A minute of looks a second: a disk that stalls now and then stays slow in between.
+/// The number of clean checks after which a slow disk counts as fast again. At one check per second this is a
+/// minute, so a disk that stalls intermittently stays slow in between.
 pub const FAST_AFTER_LOOKS: u32 = 60;
 
 impl Slowness {
-    /// `slow` counts the slow appends since the start; `now` says that one is under way for too long. True: it is slow.
+    /// Records one check and returns true if the disk counts as slow. `slow` is the total number of slow
+    /// appends since startup, and `now` is true if an append in progress has already taken too long.
     pub fn look(&mut self, slow: u64, now: bool) -> bool {
         if slow > self.seen || now {
             self.left = FAST_AFTER_LOOKS;

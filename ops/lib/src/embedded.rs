@@ -1,10 +1,11 @@
-//! The catalogue in `ops/catalogue`, embedded: services with their terms and the production calendars.
+//! The built-in catalogue, embedded from `ops/catalogue`: services with their time limits, and the production
+//! calendars.
 
 use okno_proto::v1::CatalogueFile;
 
 include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
 
-/// The shipped files as a load carries them.
+/// Returns the built-in catalogue as the files of a `LoadCatalogue` request.
 pub fn catalogue_files() -> Vec<CatalogueFile> {
     FILES
         .iter()
@@ -27,7 +28,8 @@ mod tests {
         assert!(bytes < okno_client::MAX_MESSAGE, "{bytes} bytes do not go into one message");
     }
 
-    /// By these a region's own records are told from those that a release left there.
+    /// The records of earlier releases must stay parsable, because they distinguish a region's own records
+    /// from those that a release shipped.
     #[test]
     fn former_records_can_be_read() {
         assert!(!FORMER.is_empty());

@@ -1,9 +1,11 @@
-//! Reads what `/metrics` shows, strictly: Prometheus text format 0.0.4. What the format does not allow, and what our
-//! own rules do not (every family has HELP and TYPE, and stands in one piece), is an error with its line.
+//! A strict parser for the output of `/metrics` (Prometheus text format 0.0.4).
+//!
+//! Besides the format's rules, it enforces two of our own: every family has HELP and TYPE lines, and a
+//! family's samples are contiguous. A violation is an error that names the line.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Name → value.
+/// The labels of a sample, by name.
 pub type Labels = BTreeMap<String, String>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,17 +15,18 @@ pub enum Kind {
     Histogram,
 }
 
-/// All samples of one name.
+/// A metric family: all samples of one metric name.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Family {
     pub name: String,
     pub kind: Kind,
     pub help: String,
-    /// Sample name (with `_bucket`, `_sum`, `_count` for histograms), labels, value.
+    /// The samples as (name, labels, value). For histograms, the name includes the suffix `_bucket`, `_sum`
+    /// or `_count`.
     pub samples: Vec<(String, Labels, f64)>,
 }
 
-/// What a node showed at one moment.
+/// One parsed scrape of a node's metrics.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Exposition {
     pub families: BTreeMap<String, Family>,
@@ -53,7 +56,7 @@ impl Exposition {
         Ok(Self { families })
     }
 
-    /// Sum of a name's samples with these labels; `None` when there is none.
+    /// Sums the samples named `name` that have all the given labels. Returns `None` if there are none.
     pub fn sum(&self, name: &str, labels: &[(&str, &str)]) -> Option<f64> {
         let family = self.family_of(name)?;
         let mut found = None;
@@ -67,12 +70,13 @@ impl Exposition {
         found
     }
 
-    /// Value of a name, over all its labels; 0 when it is not there.
+    /// Sums the samples named `name` over all labels. Returns 0 if there are none.
     pub fn value(&self, name: &str) -> f64 {
         self.sum(name, &[]).unwrap_or_default()
     }
 
-    /// Cumulative buckets of a histogram, upper bound → count, over the samples that `wanted` takes.
+    /// Returns a histogram's cumulative buckets as (upper bound, count), summed over the samples whose labels
+    /// `wanted` accepts.
     pub fn buckets(&self, name: &str, wanted: impl Fn(&Labels) -> bool) -> Vec<(f64, f64)> {
         let sample_name = format!("{name}_bucket");
         let mut found: Vec<(f64, f64)> = Vec::new();
@@ -100,14 +104,15 @@ impl Exposition {
     }
 }
 
-/// The value below which the share `quantile` of what was counted between two moments lies: linear within its bucket,
-/// as Prometheus does it; the last bound but infinity when it lies beyond. `None`: nothing was counted.
+/// Estimates a quantile of the observations made between two scrapes of a histogram's buckets. Like
+/// Prometheus, it interpolates linearly within a bucket, and returns the last finite bound if the quantile
+/// falls in the `+Inf` bucket. Returns `None` if nothing was observed.
 pub fn quantile(before: &[(f64, f64)], after: &[(f64, f64)], quantile: f64) -> Option<f64> {
     let counted: Vec<(f64, f64)> = after
         .iter()
         .map(|(bound, count)| {
             let earlier = before.iter().find(|(known, _)| known == bound).map_or(0.0, |(_, count)| *count);
-            // A node that was started again counts from nothing.
+            // A restart resets the node's counters, so the difference can be negative.
             (*bound, (count - earlier).max(0.0))
         })
         .collect();
@@ -131,9 +136,9 @@ pub fn quantile(before: &[(f64, f64)], after: &[(f64, f64)], quantile: f64) -> O
 
 struct Parser {
     families: BTreeMap<String, Family>,
-    /// Family whose lines are being read.
+    /// The name of the family whose samples are being read.
     current: Option<String>,
-    /// Samples by name and labels: none may come twice.
+    /// The name and labels of every sample so far, to detect duplicates.
     seen: BTreeSet<(String, Vec<(String, String)>)>,
 }
 
@@ -245,7 +250,8 @@ fn parse_sample(line: &str) -> Result<(String, Labels, f64), String> {
     Ok((name.to_owned(), labels, value))
 }
 
-/// A quoted value behind its opening quote, and what follows its closing one.
+/// Parses a quoted label value, starting after its opening quote. Returns the unescaped value and the text
+/// after the closing quote.
 fn quoted(text: &str) -> Result<(String, &str), String> {
     let mut value = String::new();
     let mut letters = text.char_indices();

@@ -1,10 +1,10 @@
-//! The list of a cluster's members as people type it: `1=node1.example:7401,2=node2.example:7401`.
+//! Parses a cluster's member list as operators type it: `1=node1.example:7401,2=node2.example:7401`.
 
 use okno_proto::address::Address;
 use okno_storage::{identity::Member, members::MEMBERS_MAX};
 
-/// Reads such a list, and puts it in the order of node ids. Space and line breaks around its parts do not count. The error says
-/// what was expected.
+/// Parses a member list and sorts it by node id. Whitespace around its parts, including line breaks, is
+/// ignored. The error describes what was expected.
 pub fn parse(text: &str) -> Result<Vec<Member>, String> {
     let mut members: Vec<(u64, Address)> = Vec::new();
     for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {

@@ -1,4 +1,5 @@
-//! Appointments: free slots, booking, cancelling, arriving. Times are the office's own.
+//! The `oknoctl queue` subcommands for appointments: listing free slots, booking, cancelling and checking in.
+//! Times are entered and displayed in the office's time zone.
 
 use super::Purpose;
 use crate::cli::{
@@ -14,7 +15,7 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum BookingCommand {
-    /// Slots that can be booked on a day
+    /// List the free slots on a day
     Slots {
         #[arg(long)]
         office: String,
@@ -28,7 +29,7 @@ pub enum BookingCommand {
     Book {
         #[arg(long)]
         office: String,
-        /// Beginning of the slot in the office's time, e.g. "2026-12-24 10:30"
+        /// Start of the slot in the office's local time, e.g. "2026-12-24 10:30"
         #[arg(long, value_name = "TIME")]
         at: String,
         #[arg(long, value_enum, default_value_t = Purpose::Apply)]
@@ -39,23 +40,23 @@ pub enum BookingCommand {
         /// Category of citizens with calling priority
         #[arg(long, default_value = "")]
         category: String,
-        /// How you call the booking; no names
+        /// Your own reference for the booking; it must not contain names
         #[arg(long, default_value = "")]
         reference: String,
     },
     /// Cancel a booking
     CancelBooking(BookingArgs),
-    /// The visitor has arrived: a ticket for the booking
+    /// Check in a visitor who has arrived, issuing a ticket for the booking
     CheckIn(BookingArgs),
-    /// The bookings of an office
+    /// List an office's bookings
     Bookings {
         #[arg(long)]
         office: String,
-        /// All that are kept unless given
+        /// Day of the slots; defaults to all retained bookings
         #[arg(long, default_value = "", value_name = "YYYY-MM-DD")]
         day: String,
-        /// Only visits that cannot take place as they were booked, because the office is closed, the service has ended, or no
-        /// window serves it
+        /// List only visits that cannot take place as booked, because the office is closed, the service has
+        /// ended, or no window serves it
         #[arg(long)]
         hindered: bool,
     },
@@ -63,7 +64,7 @@ pub enum BookingCommand {
 
 #[derive(Debug, Args)]
 pub struct BookingArgs {
-    /// The six digits of the booking
+    /// The six-digit booking code
     code: String,
     /// Day of the slot
     #[arg(long, value_name = "YYYY-MM-DD")]
@@ -109,7 +110,7 @@ pub async fn run(session: &Session, command: BookingCommand) -> Result<(), Failu
         }
         BookingCommand::Bookings { office, day, hindered } => {
             let offset = match offset(session, &office).await {
-                // An office that was removed leaves its bookings behind.
+                // Bookings outlive a removed office, whose time zone is then unknown.
                 Err(Failure::Call(error)) if error.reason() == "DIRECTORY_ENTRY_UNKNOWN" => None,
                 found => Some(found?),
             };
@@ -128,7 +129,7 @@ pub async fn run(session: &Session, command: BookingCommand) -> Result<(), Failu
     Ok(())
 }
 
-/// What the clocks of an office show.
+/// Fetches an office's offset from UTC.
 async fn offset(session: &Session, office: &str) -> Result<Offset, Failure> {
     let request = GetOfficeRequest { read: session.read(), code: office.to_owned() };
     let minutes = session.call(request).await?.office.unwrap_or_default().utc_offset_minutes;
@@ -140,7 +141,8 @@ fn local(moment: Option<&prost_types::Timestamp>, offset: Offset) -> String {
     moment.map(|moment| offset.to_datetime(moment).strftime("%Y-%m-%d %H:%M").to_string()).unwrap_or_default()
 }
 
-/// A moment as people write it: `2026-12-24 10:30` or `24.12.2026 10:30` by the office's clock, or with an offset of its own.
+/// Parses a time such as `2026-12-24 10:30` or `24.12.2026 10:30` at the office's `offset`, or a timestamp
+/// with an explicit offset.
 fn moment(text: &str, offset: Offset) -> Option<Timestamp> {
     let text = text.trim();
     if let Ok(moment) = text.parse() {

@@ -1,4 +1,5 @@
-//! Opening hours as people write them: `monday = "09:00-18:00"`, `mon-fri 9:00-18:00`, `2027-01-04 09:00-15:00`.
+//! Converts opening hours between the API's representation and the text that people write: `monday =
+//! "09:00-18:00"`, `mon-fri 9:00-18:00`, `2027-01-04 09:00-15:00`.
 
 use okno_client::v1::{DayHours, OpenDay};
 use serde_json::{Map, Value, json};
@@ -12,12 +13,12 @@ const DAYS: [(&str, &str); 7] = [
     ("saturday", "суббота"),
     ("sunday", "воскресенье"),
 ];
-/// What people write for the Russian days.
+/// The usual Russian abbreviations of the weekdays.
 const SHORT: [&str; 7] = ["пн", "вт", "ср", "чт", "пт", "сб", "вс"];
 const CLOSED: &str = "closed";
 const ALWAYS: &str = "always";
 
-/// Hours of the week by day.
+/// Formats weekly hours as a table from weekday to time range, or as `"always"` if there are none.
 pub fn written(hours: &[DayHours]) -> Value {
     let of = |weekday: usize| {
         let hours = hours.iter().find(|hours| hours.weekday as usize == weekday);
@@ -33,12 +34,13 @@ fn from_to(opens: u32, closes: u32) -> String {
     format!("{}-{}", clock(opens), clock(closes))
 }
 
-/// Days with hours of their own.
+/// Formats special days (dates with their own hours) as a list of texts.
 pub fn special_written(days: &[OpenDay]) -> Value {
     days.iter().map(|own| format!("{} {}", own.day, from_to(own.opens_minute, own.closes_minute))).collect()
 }
 
-/// The same as the contract has them; what has its form already stays as it is.
+/// Parses a list of special-day texts into the API's JSON form. A value that is not a list is returned
+/// unchanged.
 pub fn special_listed(days: &Value) -> Result<Value, String> {
     let Value::Array(days) = days else { return Ok(days.clone()) };
     let own = |day: &Value| {
@@ -51,13 +53,15 @@ pub fn special_listed(days: &Value) -> Result<Value, String> {
     Ok(json!({"days": days.iter().map(own).collect::<Result<Vec<_>, String>>()?}))
 }
 
-/// `2027-01-04=9:00-15:00`, `04.01.2027 09:00–15:00`. The cluster reads the day.
+/// Splits `2027-01-04=9:00-15:00` or `04.01.2027 09:00–15:00` into the date text and the minutes of opening
+/// and closing. The cluster parses the date.
 pub fn day_and_time(text: &str) -> Option<(&str, (u32, u32))> {
     let (day, time) = text.trim().split_once(['=', ' '])?;
     Some((day, times(time)?))
 }
 
-/// Hours by day as the contract lists them; a list stays as it is.
+/// Parses a table from weekday to time range into the API's list of hours. A value that is already a list is
+/// returned unchanged.
 pub fn listed(hours: &Value) -> Result<Value, String> {
     let days = match hours {
         Value::String(text) if text == ALWAYS => return Ok(json!([])),
@@ -77,7 +81,7 @@ pub fn listed(hours: &Value) -> Result<Value, String> {
             weekdays.map(|day| json!({"weekday": day, "opens_minute": opens, "closes_minute": closes})),
         );
     }
-    // To the cluster no hours at all mean that the office is always open.
+    // Reject a week with no open day, because the cluster treats an empty list as always open.
     if all.is_empty() {
         return Err(format!("no day is left; for an office that never closes say hours={ALWAYS}"));
     }
@@ -85,7 +89,7 @@ pub fn listed(hours: &Value) -> Result<Value, String> {
     Ok(all.into())
 }
 
-/// `mon-fri 9:00-18:00`, `сб closed` by day.
+/// Parses `mon-fri 9:00-18:00` or `сб closed` into a table from weekday to time range.
 pub fn hours_of(text: &str) -> Option<Value> {
     let text = text.replace(['–', '—'], "-");
     let (days, time) = text.trim().split_once([' ', '='])?;
@@ -97,7 +101,7 @@ pub fn hours_of(text: &str) -> Option<Value> {
     Some(Value::Object(days.collect()))
 }
 
-/// `monday`, `mon`, `пн`, `1`, or two of them with a hyphen.
+/// Parses a weekday (`monday`, `mon`, `пн` or `1`), or a range of two joined by a hyphen. Monday is 1.
 fn weekdays(text: &str) -> Option<std::ops::RangeInclusive<usize>> {
     let day = |text: &str| {
         let text = text.trim().to_lowercase();
@@ -112,7 +116,7 @@ fn weekdays(text: &str) -> Option<std::ops::RangeInclusive<usize>> {
     Some(day(from)?..=day(to)?).filter(|days| !days.is_empty())
 }
 
-/// Minutes from midnight of `9:00-18:00`.
+/// Parses a range such as `9:00-18:00` into minutes from midnight.
 fn times(text: &str) -> Option<(u32, u32)> {
     let text = text.replace(['–', '—'], "-");
     let minutes = |text: &str| {

@@ -1,7 +1,8 @@
-//! What governs an office's queue, as a file to edit and as single values.
+//! `oknoctl queue settings`: shows an office's queue settings as an editable file, and updates them from a
+//! file or from individual values.
 //!
-//! File and command line have the names of `okno.v1.QueueSettings`. Only opening hours are written as people say them
-//! ([`hours`]). What is not named stays.
+//! The file and the command line use the field names of `okno.v1.QueueSettings`. Only opening hours have a
+//! friendlier syntax (see [`hours`]). Settings that are not mentioned keep their values.
 
 use super::hours;
 use crate::cli::{
@@ -20,39 +21,40 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Bytes of a file with settings.
+/// The maximum size of a settings file, in bytes.
 const FILE_MAX: u64 = 1 << 20;
 
 #[derive(Debug, Subcommand)]
 pub enum SettingsCommand {
-    /// Show the settings in force, as a file for `set --file`
+    /// Show the current settings, in the format that `set --file` accepts
     Show {
         #[arg(long)]
         office: String,
     },
-    /// Change what is named, in a file or one by one
+    /// Change settings from a file or from individual values; other settings are unchanged
     Set(SetArgs),
 }
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("what").required(true).multiple(true))]
 pub struct SetArgs {
-    /// Single values, e.g. norm_minutes=20 booking.step_minutes=10 auto_call=true; `show` has all names
+    /// Individual values, e.g. norm_minutes=20 booking.step_minutes=10 auto_call=true; `show` lists all names
     #[arg(group = "what", value_name = "NAME=VALUE")]
     values: Vec<String>,
     #[arg(long)]
     office: String,
-    /// A file as `show` gives it, in TOML or with -o json in JSON; refused if somebody has changed the settings since. Its version
-    /// is brought up to date, so it can be edited and given again
+    /// File as printed by `show`, in TOML or JSON (-o json); refused if someone has changed the settings
+    /// since. The version in the file is then updated, so it can be edited and used again
     #[arg(long, group = "what", value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Opening hours of some days, e.g. "mon-fri 9:00-18:00"; may be repeated. Days that are never named are closed
+    /// Opening hours for some weekdays, e.g. "mon-fri 9:00-18:00"; may be repeated. Weekdays that have never
+    /// been given hours are closed
     #[arg(long, group = "what", value_name = "DAYS TIME")]
     hours: Vec<String>,
-    /// Close on these days, whatever hours they have
+    /// Close the office on these dates, regardless of their hours
     #[arg(long, group = "what", value_delimiter = ',', value_name = "YYYY-MM-DD")]
     close_on: Vec<String>,
-    /// Do not close on these days any more. A holiday or a day off is opened with hours of its own: 2027-01-04=09:00-15:00
+    /// Reopen the office on these dates. To open on a holiday or a day off, add hours: 2027-01-04=09:00-15:00
     #[arg(long, group = "what", value_delimiter = ',', value_name = "YYYY-MM-DD[=TIME]")]
     open_on: Vec<String>,
     #[command(flatten)]
@@ -96,7 +98,7 @@ pub async fn run(session: &Session, command: SettingsCommand) -> Result<(), Fail
             output::print(session.format, &response, |r| {
                 format!("directory version {}{}", r.version, hindered(r.hindered_bookings, &args.office))
             });
-            // A pipe is read once.
+            // Update the version only in a regular file, since a pipe cannot be read again.
             let file = args.file.as_ref().filter(|path| path.is_file());
             if let (Some(path), Some(before)) = (file, version.filter(|before| *before != response.version))
                 && let Err(error) = renew(path, before, response.version)
@@ -115,7 +117,7 @@ fn usage(text: impl Into<String>) -> Failure {
     Failure::Usage(text.into())
 }
 
-/// The file that `show` gives.
+/// Formats the settings as the TOML file that `show` prints.
 fn written(settings: &QueueSettings, version: u64) -> Result<String, Failure> {
     let table = toml::Table::try_from(plain(settings)).map_err(|error| usage(error.to_string()))?;
     let text = toml::to_string(&table).map_err(|error| usage(error.to_string()))?;
@@ -127,7 +129,7 @@ fn written(settings: &QueueSettings, version: u64) -> Result<String, Failure> {
     ))
 }
 
-/// Settings with hours by day, without the office's name.
+/// Converts the settings to their editable JSON form, with hours as text and without the office's code.
 fn plain(settings: &QueueSettings) -> Value {
     let mut value = output::to_json(settings);
     without_nulls(&mut value);
@@ -147,10 +149,11 @@ fn without_nulls(value: &mut Value) {
     }
 }
 
-/// What was said, for who reads that it is wrong, and what it means.
+/// One requested change: a label of its source for error messages, and the JSON to merge into the settings.
 type Said = (String, Value);
 
-/// What the file and the single values say, and the version that the file was made from.
+/// Collects the changes from `--file`, the individual values and `--hours`. Also returns the directory
+/// version recorded in the file, if any.
 fn changes(args: &SetArgs) -> Result<(Vec<Said>, Option<u64>), Failure> {
     let (mut all, mut version) = (Vec::new(), None);
     if let Some(path) = &args.file {
@@ -165,7 +168,7 @@ fn changes(args: &SetArgs) -> Result<(Vec<Said>, Option<u64>), Failure> {
         let fields = file.as_object_mut().ok_or_else(|| wrong("these are no settings".to_owned()))?;
         version = fields.remove("version").and_then(|version| version.as_u64());
         fields.remove("meta");
-        // As `show -o json` gives it.
+        // The output of `show -o json` nests the fields under `settings`.
         let mut inner = fields.remove("settings").unwrap_or(file);
         if let Some(fields) = inner.as_object_mut() {
             fields.remove("office");
@@ -191,7 +194,7 @@ fn changes(args: &SetArgs) -> Result<(Vec<Said>, Option<u64>), Failure> {
     Ok((all, version))
 }
 
-/// The settings with what file and values change.
+/// Applies `changes` to the settings in order, validating after each one.
 fn changed(before: &QueueSettings, changes: &[Said]) -> Result<QueueSettings, Failure> {
     let (mut settings, mut value) = (before.clone(), plain(before));
     for (said, change) in changes {
@@ -201,17 +204,17 @@ fn changed(before: &QueueSettings, changes: &[Said]) -> Result<QueueSettings, Fa
     Ok(settings)
 }
 
-/// What the command line says of a day.
+/// The override requested for one date by `--close-on` or `--open-on`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Day {
     Closed,
-    /// Open as its weekday is.
+    /// The date has the normal hours of its weekday.
     Usual,
-    /// Open from and to, in minutes from midnight.
+    /// The date has its own opening and closing times, in minutes from midnight.
     Hours(u32, u32),
 }
 
-/// The days of `--close-on` and `--open-on`, as they were typed.
+/// Collects the overrides of `--close-on` and `--open-on`, with the dates as typed.
 fn days(args: &SetArgs) -> Result<Vec<(String, Day)>, Failure> {
     let closed = args.close_on.iter().map(|day| Ok((day.clone(), Day::Closed)));
     let opened = args.open_on.iter().map(|text| {
@@ -226,7 +229,8 @@ fn days(args: &SetArgs) -> Result<Vec<(String, Day)>, Failure> {
     closed.chain(opened).collect()
 }
 
-/// The same with the dates that the cluster reads in them. A node of an older release says nothing of days.
+/// Replaces the typed dates with the cluster's normalized ones from `read`. An older node returns no dates,
+/// in which case the typed text is retained.
 fn as_read(named: &[(String, Day)], read: &[OpenDay]) -> Vec<(String, Day)> {
     let date = |place: usize, typed: &String| read.get(place).map_or(typed, |read| &read.day).clone();
     named.iter().enumerate().map(|(place, (typed, said))| (date(place, typed), *said)).collect()
@@ -254,7 +258,8 @@ fn on_days(settings: &mut QueueSettings, named: &[(String, Day)]) {
     settings.special_days = (had_any || !special.is_empty()).then_some(SpecialDays { days: special });
 }
 
-/// Refuses to open a day that stays closed: by the week's hours, or by the production calendar.
+/// Fails if a date reopened without hours would stay closed because of the weekly hours or the production
+/// calendar.
 async fn expect_open(
     session: &Session,
     settings: &QueueSettings,
@@ -280,11 +285,12 @@ async fn expect_open(
     }
 }
 
-/// Writes the version that the settings have now into the file that they came from. All else in it stays as it was written.
+/// Updates the version in the settings file at `path` from `before` to `now`, leaving the rest of its text
+/// unchanged.
 fn renew(path: &Path, before: u64, now: u64) -> io::Result<()> {
     let text = match String::from_utf8(fs::read(path)?) {
         Ok(text) => text,
-        // From now on in UTF-8, with the mark by which every editor knows it.
+        // Convert other encodings to UTF-8 with a byte order mark, so that every editor detects the encoding.
         Err(other) => {
             format!("\u{feff}{}", text::decode(other.as_bytes()).map_err(io::Error::other)?)
         }
@@ -293,7 +299,8 @@ fn renew(path: &Path, before: u64, now: u64) -> io::Result<()> {
     fs::write(path, text)
 }
 
-/// In TOML `version = 17`, in JSON `"version": 17`.
+/// Replaces the version number in `version = 17` (TOML) or `"version": 17` (JSON). Returns `None` if it is
+/// not found.
 fn with_version(text: &str, before: u64, now: u64) -> Option<String> {
     text.match_indices("version").find_map(|(at, name)| {
         let line = text[..at].rsplit('\n').next().unwrap_or_default();
@@ -316,7 +323,7 @@ fn read(mut value: Value, office: &str) -> Result<QueueSettings, String> {
     output::from_json(&value.to_string())
 }
 
-/// Tables grow together; everything else is replaced.
+/// Merges `above` into `below`. Objects are merged recursively, and all other values are replaced.
 fn lay_over(below: &mut Value, above: Value) {
     match (below, above) {
         (Value::Object(below), Value::Object(above)) => {
@@ -328,7 +335,7 @@ fn lay_over(below: &mut Value, above: Value) {
     }
 }
 
-/// TOML's own dates become texts.
+/// Converts a TOML value to JSON. TOML dates become strings.
 fn json_of(value: toml::Value) -> Value {
     match value {
         toml::Value::Datetime(moment) => moment.to_string().into(),
@@ -437,7 +444,7 @@ mod tests {
         let file = plain(&found);
         assert_eq!(file["special_days"], json!(["2027-01-08 09:00-15:00"]));
         assert_eq!(read(file, "c1").as_ref(), Ok(&found), "a file has it as it is typed");
-        // Days are compared as the cluster reads them.
+        // Dates are compared after the cluster has normalized them.
         let typed = days(&args(&["--close-on", "08.01.2027"])).expect("days");
         let day = OpenDay { day: "2027-01-08".into(), opens_minute: 540, closes_minute: 900 };
         on_days(&mut found, &as_read(&typed, &[day]));

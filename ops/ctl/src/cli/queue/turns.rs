@@ -1,4 +1,5 @@
-//! What happens to a visitor's ticket, from the call to the end of the visit.
+//! The `oknoctl queue` subcommands that move a ticket through its life cycle, from the call to the end of the
+//! visit.
 
 use super::ticket_ref;
 use crate::cli::{
@@ -14,11 +15,11 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum TurnCommand {
-    /// Call the next visitor to a window, or the one with this number out of turn
+    /// Call the next visitor to a window, or call a given ticket out of turn
     Call {
-        /// Number of the ticket, e.g. А015; the next in turn unless given
+        /// Number of the ticket, e.g. А015; defaults to the next in the queue
         ticket: Option<String>,
-        /// Day of the ticket; the latest one of that number unless given
+        /// Day on which the ticket was issued; defaults to the latest ticket with that number
         #[arg(long, requires = "ticket", value_name = "YYYY-MM-DD")]
         day: Option<String>,
         #[arg(long)]
@@ -26,11 +27,11 @@ pub enum TurnCommand {
         #[arg(long)]
         window: String,
     },
-    /// Call the visitor of a window once more
+    /// Repeat the call for a window's current visitor
     CallAgain(TurnArgs),
-    /// The called visitor has come
+    /// Record that the called visitor has come to the window
     Begin(TurnArgs),
-    /// Done with the visitor
+    /// Finish the visit
     Finish {
         #[command(flatten)]
         turn: TurnArgs,
@@ -38,22 +39,22 @@ pub enum TurnCommand {
         #[arg(long)]
         no_show: bool,
     },
-    /// Put the called visitor off: the ticket comes back by itself
+    /// Put the called visitor off; the ticket returns to the queue automatically
     PutOff {
         #[command(flatten)]
         turn: TurnArgs,
-        /// After so many minutes
+        /// Minutes after which the ticket returns
         #[arg(long)]
         minutes: u32,
     },
-    /// Send the visitor of a window on; number and place stay
+    /// Send a window's visitor to another window or service; the ticket keeps its number and place
     Redirect {
         #[command(flatten)]
         turn: TurnArgs,
-        /// Only this window calls the visitor then
+        /// The only window that may then call the visitor
         #[arg(long, value_name = "WINDOW", required_unless_present = "to_service")]
         to_window: Option<String>,
-        /// Code of a service: any window that serves it
+        /// Code of the new service; any window that serves it may call the visitor
         #[arg(long, value_name = "SERVICE", conflicts_with = "to_window")]
         to_service: Option<String>,
     },
@@ -61,22 +62,22 @@ pub enum TurnCommand {
     Bind {
         #[command(flatten)]
         ticket: TicketArgs,
-        /// Any window again unless given
+        /// The window that may call the visitor; omit it to allow any window again
         #[arg(long, default_value = "")]
         window: String,
     },
-    /// Put the called visitor back into the queue, in the place by arrival
+    /// Return the called visitor to the queue, at the position given by their arrival time
     Return(TurnArgs),
-    /// The visitor left without service
+    /// Record that the visitor left without being served
     Leave(TicketArgs),
-    /// Write a note for the office's people on a waiting ticket, such as "with a pram"
+    /// Set a note for office staff on a waiting ticket, such as "with a pram"
     Note {
         /// Number of the ticket, e.g. А015
         ticket: String,
-        /// At most 200 characters, without names; left out, the note is removed
+        /// Text of the note: at most 200 characters, without names; omit it to remove the note
         #[arg(default_value = "")]
         note: String,
-        /// Day of the ticket; the latest one of that number unless given
+        /// Day on which the ticket was issued; defaults to the latest ticket with that number
         #[arg(long, value_name = "YYYY-MM-DD")]
         day: Option<String>,
         #[arg(long)]
@@ -88,7 +89,7 @@ pub enum TurnCommand {
 pub struct TicketArgs {
     /// Number of the ticket, e.g. А015
     ticket: String,
-    /// Day of the ticket; the latest one of that number unless given
+    /// Day on which the ticket was issued; defaults to the latest ticket with that number
     #[arg(long, value_name = "YYYY-MM-DD")]
     day: Option<String>,
     #[arg(long)]
@@ -96,7 +97,7 @@ pub struct TicketArgs {
 }
 
 impl TicketArgs {
-    /// The office, and its ticket.
+    /// Resolves the arguments to the office's code and a reference to the ticket.
     async fn find(self, session: &Session) -> Result<(String, Option<TicketRef>), Failure> {
         let ticket = ticket_ref(session, &self.office, self.ticket, self.day).await?;
         Ok((self.office, Some(ticket)))
@@ -111,7 +112,7 @@ pub struct TurnArgs {
     window: String,
 }
 
-/// Calls a method that answers with the ticket, and says how it stands.
+/// Calls a method that returns a ticket, and prints the ticket's new state.
 macro_rules! moved {
     ($session:ident, $request:expr) => {{
         let response = $session.call($request).await?;

@@ -1,4 +1,4 @@
-//! The windows of an office, and its day.
+//! The `oknoctl queue` subcommands that open and close an office's windows and end its day.
 
 use crate::cli::{
     Failure, Session, attend,
@@ -11,7 +11,7 @@ use okno_client::v1::{
 
 #[derive(Debug, Subcommand)]
 pub enum WindowCommand {
-    /// The windows of an office, with whom they have
+    /// List an office's windows with their current visitors
     Windows {
         #[arg(long)]
         office: String,
@@ -20,14 +20,14 @@ pub enum WindowCommand {
     OpenWindow(WindowArgs),
     /// Close a window
     CloseWindow(WindowArgs),
-    /// Begin a break, which ends by itself or with the window's next call
+    /// Start a break, which ends when its time is up or when the window calls the next visitor
     Break {
         #[command(flatten)]
         at: WindowArgs,
         #[arg(long)]
         minutes: u32,
     },
-    /// Attend a window as its workstation does, until this command is ended
+    /// Act as a window's workstation, holding its lease until interrupted
     Attend(attend::AttendArgs),
     /// End an office's day early; for its head
     CloseDay {

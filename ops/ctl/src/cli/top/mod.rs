@@ -1,5 +1,7 @@
-//! `oknoctl top`: the cluster at a glance, again and again until `q`. It asks over gRPC only, so it works wherever
-//! other commands do, and costs a node four calls a turn.
+//! `oknoctl top`: a live overview of the cluster that refreshes until `q` is pressed.
+//!
+//! It uses only the gRPC API, so it works wherever the other commands do. Each refresh makes four calls per
+//! node.
 
 mod model;
 mod screen;
@@ -16,17 +18,17 @@ use ratatui::crossterm::{
 };
 use std::time::{Duration, Instant};
 
-/// Below this the figures would be mostly of what `top` itself does.
+/// The minimum refresh interval. At shorter intervals, the metrics would mostly measure `top` itself.
 const EVERY_MIN: Duration = Duration::from_millis(200);
-/// How often keys are looked for.
+/// The interval for polling the keyboard.
 const KEYS_EVERY: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Args)]
 pub struct TopArgs {
-    /// Time between two looks
+    /// Refresh interval
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = humantime::parse_duration)]
     every: Duration,
-    /// Look twice, print, end; with -o json for programs
+    /// Take two samples, print the result and exit; use with -o json for programs
     #[arg(long)]
     once: bool,
 }
@@ -53,7 +55,7 @@ pub async fn run(session: &Session, args: TopArgs) -> Result<(), Failure> {
     if !std::io::stdout().is_tty() {
         return Err(Failure::Usage("not a terminal: use --once".into()));
     }
-    // Restores the terminal in every case, a panic included.
+    // `ratatui::init` installs a panic hook, so the terminal is restored even after a panic.
     let mut terminal = ratatui::init();
     let outcome = follow(session, &endpoints, begun, before, args.every, &mut terminal).await;
     ratatui::restore();
@@ -98,7 +100,7 @@ async fn follow(
     }
 }
 
-/// One look at everybody.
+/// Samples the status, metrics, health and alarms of every endpoint.
 async fn look(session: &Session, begun: Instant) -> Moment {
     let (statuses, (figures, healths)) = join(
         every::ask(session, GetStatusRequest {}),
@@ -113,7 +115,8 @@ async fn look(session: &Session, begun: Instant) -> Moment {
             Ok(status) => one.status = Some(status),
             Err(error) => one.error = format!("{}: {}", error.reason(), error.problem().message),
         }
-        // A node of another version may show what this one does not read: the rest is shown all the same.
+        // A node of another version may expose metrics that this parser rejects. Its other data is still
+        // displayed.
         one.figures = figures.answer.ok().and_then(|figures| Exposition::parse(&figures.text).ok());
         one.health = health.answer.ok();
         said.push(one);

@@ -1,4 +1,5 @@
-//! What `top` shows, from what nodes said at two moments: pure, so that it is tested without a cluster.
+//! The view model of `oknoctl top`, computed from two consecutive samples of all nodes. It does no I/O, so it
+//! can be tested without a cluster.
 
 use okno_client::{
     Effect, PATHS,
@@ -7,26 +8,27 @@ use okno_client::{
 use okno_ops::exposition::{self, Exposition, Labels};
 use serde::Serialize;
 
-/// What one endpoint said at one moment.
+/// One endpoint's responses in one sample.
 #[derive(Debug, Clone, Default)]
 pub struct Said {
     pub status: Option<GetStatusResponse>,
     pub health: Option<GetHealthResponse>,
     pub figures: Option<Exposition>,
-    /// Why it did not answer.
+    /// The reason why the endpoint did not respond; empty if it did.
     pub error: String,
 }
 
-/// All endpoints at one moment.
+/// A sample of all endpoints, taken at one time.
 #[derive(Debug, Clone, Default)]
 pub struct Moment {
-    /// Seconds on a clock that never jumps.
+    /// The time of the sample, in seconds on a monotonic clock.
     pub at: f64,
     pub said: Vec<Said>,
     pub alarms: Vec<Alarm>,
 }
 
-/// A row of the view: one endpoint. `None`: not known, or not there (a node without a UPS).
+/// The row of the view for one endpoint. A field is `None` if its value is unknown or does not apply, such as
+/// the UPS fields of a node without a UPS.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct NodeRow {
     pub endpoint: String,
@@ -36,15 +38,15 @@ pub struct NodeRow {
     pub role: String,
     pub ready: Option<bool>,
     pub applied_index: u64,
-    /// Entries behind the furthest node.
+    /// The number of log entries by which this node trails the most advanced node.
     pub lag: Option<u64>,
-    /// Changes acknowledged here per second.
+    /// The number of writes per second acknowledged by this node.
     pub writes_per_second: Option<f64>,
     pub reads_per_second: Option<f64>,
-    /// Of changes, over the last interval.
+    /// The median write latency over the last interval.
     pub p50_ms: Option<f64>,
     pub p99_ms: Option<f64>,
-    /// Time of one fsync of the log, on average.
+    /// The mean duration of one fsync of the log.
     pub fsync_ms: Option<f64>,
     pub proposals_in_flight: Option<f64>,
     pub entities_resident: Option<f64>,
@@ -58,7 +60,7 @@ pub struct NodeRow {
     pub backup_age_seconds: Option<f64>,
     pub ups_charge_ratio: Option<f64>,
     pub on_battery: Option<bool>,
-    /// Why nothing is known.
+    /// The reason why the node did not respond, or the reason it reports for its phase.
     pub error: String,
 }
 
@@ -70,7 +72,7 @@ pub struct AlarmRow {
     pub reason: String,
 }
 
-/// The whole view.
+/// Everything that `top` displays: the cluster summary, one row per node, and the alarms.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct View {
     pub cluster: String,
@@ -83,7 +85,7 @@ pub struct View {
 }
 
 impl View {
-    /// The view at `after`; what is counted is counted since `before`.
+    /// Builds the view at `after`. Rates and latencies cover the interval since `before`.
     pub fn between(endpoints: &[String], before: &Moment, after: &Moment) -> Self {
         let elapsed = (after.at - before.at).max(0.001);
         let furthest =
@@ -142,7 +144,7 @@ impl NodeRow {
         self.error.clone_from(&status.reason);
     }
 
-    /// Figures of the moment.
+    /// Fills in the gauges, which need only the current sample.
     fn standing(&mut self, figures: &Exposition) {
         let get = |name: &str| figures.sum(name, &[]);
         self.proposals_in_flight = get("okno_cluster_proposals_in_flight");
@@ -159,7 +161,7 @@ impl NodeRow {
         self.on_battery = get("okno_power_on_battery").map(|on| on > 0.0);
     }
 
-    /// Figures of what happened in between.
+    /// Fills in the rates and latencies, which are computed from the difference between two samples.
     fn moving(&mut self, before: &Exposition, after: &Exposition, elapsed: f64) {
         let rate = |name: &str| {
             let now = after.sum(name, &[])?;
@@ -187,9 +189,10 @@ impl NodeRow {
     }
 }
 
-/// Whether a sample is of a method that people's work consists of, with this effect.
+/// Returns true if a metric sample belongs to a business method with the given effect. Operations and cluster
+/// methods are excluded.
 fn of_effect(labels: &Labels, effect: Effect) -> bool {
-    // What `top` itself asks is no load.
+    // The calls that `top` itself makes must not count as load.
     let work = |method: &&String| {
         !method.starts_with("/okno.v1.OperationsService/") && !method.starts_with("/okno.v1.ClusterService/")
     };

@@ -1,4 +1,4 @@
-//! Draws the view on a terminal.
+//! Renders the view of `oknoctl top` on a terminal.
 
 use super::model::{NodeRow, View};
 use ratatui::{
@@ -9,10 +9,10 @@ use ratatui::{
     widgets::{Block, Borders, Cell, Paragraph, Row, Table, Wrap},
 };
 
-/// Alarms shown at a time; the rest is told as a number.
+/// The maximum number of alarms displayed. Further alarms are only counted.
 const ALARMS_SHOWN: usize = 8;
 
-/// How many columns there are, and how many of them tell what a node does; the rest tell what it lives on.
+/// The total number of columns. The first `DOING` describe a node's activity, and the rest its resources.
 const COLUMNS: usize = 17;
 const DOING: usize = 10;
 
@@ -35,12 +35,13 @@ pub const HEADINGS: [&str; COLUMNS] = [
     "BACKUP",
     "UPS",
 ];
-/// For what is usual; a longer figure is cut at its end. The first [`DOING`] fit into 80 columns.
+/// The column widths, sized for typical values; a longer value is truncated. The first [`DOING`] columns fit
+/// an 80-column terminal.
 const WIDTHS: [u16; COLUMNS] = [4, 11, 5, 9, 6, 7, 6, 7, 8, 7, 7, 6, 5, 8, 9, 6, 10];
-/// Between two columns.
+/// The spacing between columns.
 const GAP: u16 = 1;
 
-/// Where the columns of one table begin and end; the node's number leads each.
+/// The range of columns in one table. Every table also starts with the node id column.
 #[derive(Clone, Copy)]
 struct Part {
     from: usize,
@@ -68,7 +69,7 @@ impl Part {
     }
 }
 
-/// One table where the terminal is wide enough, else two, one below the other.
+/// Splits the columns into tables: one if the terminal is wide enough, otherwise two stacked vertically.
 fn parts(width: u16) -> Vec<Part> {
     let all = Part { from: 1, to: COLUMNS };
     if width >= all.width() {
@@ -80,7 +81,7 @@ fn parts(width: u16) -> Vec<Part> {
 
 pub fn draw(frame: &mut Frame<'_>, view: &View, note: &str) {
     let parts = parts(frame.area().width);
-    // Headings, and the line below.
+    // Add two lines for the header and the bottom border.
     let height = u16::try_from(view.nodes.len()).unwrap_or(u16::MAX).saturating_add(2);
     let constraints = std::iter::once(Constraint::Length(2))
         .chain(parts.iter().map(|_| Constraint::Length(height)))
@@ -136,7 +137,7 @@ fn node_row(node: &NodeRow, part: Part) -> Row<'static> {
     Row::new(part.places().map(|place| Cell::from(cells[place].clone()))).style(Style::default().fg(colour))
 }
 
-/// The cells of a row, in the order of the headings.
+/// Formats the cells of a node's row, in the order of [`HEADINGS`].
 pub fn cells(node: &NodeRow) -> [String; COLUMNS] {
     let number = |value: Option<f64>| value.map(|value| format!("{value:.0}")).unwrap_or_else(dash);
     let millis = |value: Option<f64>| value.map(|value| format!("{value:.1}ms")).unwrap_or_else(dash);
@@ -260,7 +261,7 @@ mod tests {
         }
         assert!(shown(&View::default(), 40).contains("no alarms"), "narrow and empty");
 
-        // On the smallest terminal that is usual nothing is cut, and all columns are there.
+        // On a standard 80-column terminal, all columns are present and nothing is truncated.
         let small = shown(&view, 80);
         for heading in HEADINGS {
             assert!(small.contains(heading), "{heading} is missing:\n{small}");
