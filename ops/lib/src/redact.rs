@@ -1,25 +1,27 @@
-//! Removes what could be personal data from texts that leave the machines.
+//! Redacts possible personal data from text that leaves a host, such as the logs in a support bundle.
 //!
-//! Our logs are written in English about ids, indexes and codes, and personal data are not put into them. This is a
-//! second, mechanical safeguard: Cyrillic words, numbers as long as a phone's, SNILS or passport's, and mail addresses
-//! are replaced, whoever wrote them there and why. It takes out too much rather than too little: a long index in a
-//! message goes too, while figures of their own fields stay.
+//! Okno's logs are in English and contain ids, indexes and codes, not personal data. This module is a second,
+//! mechanical safeguard. It replaces Cyrillic words, e-mail addresses, and numbers as long as a phone, SNILS
+//! or passport number, regardless of their origin. It errs on the side of removing too much: a long index
+//! inside a message is replaced too, although numeric JSON fields are retained.
 
-/// Phones have 10 or 11 digits, SNILS 11, passports 10, INN 10 or 12.
+/// The minimum number of digits in a redacted number. Phone numbers have 10 or 11, SNILS 11, passports 10,
+/// and INN 10 or 12.
 const DIGITS_MIN: usize = 9;
-/// Digits of ids beyond this are hashes, which nobody can be called by.
+/// The maximum number of digits in a redacted number. Longer runs are hashes, which do not identify a person.
 const DIGITS_MAX: usize = 24;
 
 pub const WORD: &str = "[word]";
 pub const NUMBER: &str = "[number]";
 pub const ADDRESS: &str = "[address]";
 
-/// The text without what could be personal.
+/// Returns `input` with e-mail addresses, Cyrillic words and long numbers replaced by placeholders.
 pub fn text(input: &str) -> String {
     numbers(&words(&addresses(input)))
 }
 
-/// Lines of a log, JSON objects as a rule: texts are sieved, figures of their own fields stay.
+/// Redacts log lines. In a JSON line, strings are redacted and numeric fields are retained. Any other line is
+/// redacted as plain text.
 pub fn log_lines(input: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(input.len());
     for line in String::from_utf8_lossy(input).lines() {
@@ -50,7 +52,7 @@ fn is_cyrillic(letter: char) -> bool {
     ('\u{0400}'..='\u{052F}').contains(&letter)
 }
 
-/// Cyrillic words; several in a row, with initials and hyphens, become one mark.
+/// Replaces Cyrillic words. A run of words, including initials and hyphens, becomes one placeholder.
 fn words(input: &str) -> String {
     let mut out = String::with_capacity(input.len());
     let mut rest = input;
@@ -72,7 +74,7 @@ fn words(input: &str) -> String {
     out
 }
 
-/// Anything around an `@` that has a dot behind it.
+/// Replaces e-mail addresses: any token with an `@` that is followed by a dot.
 fn addresses(input: &str) -> String {
     let part = |letter: char| letter.is_alphanumeric() || matches!(letter, '.' | '_' | '-' | '+' | '@');
     let mut out = String::with_capacity(input.len());
@@ -95,7 +97,8 @@ fn addresses(input: &str) -> String {
     out
 }
 
-/// Long numbers, with the signs people write between their digits; what is part of a word (a hash, a UUID) stays.
+/// Replaces long numbers, including the separators that people write between digits. Digits that are part of
+/// a word, such as a hash or a UUID, are retained.
 fn numbers(input: &str) -> String {
     let letters: Vec<char> = input.chars().collect();
     let mut out = String::with_capacity(input.len());

@@ -1,4 +1,5 @@
-//! Whether a directory holds anything: a fresh volume is empty, though its file system has put something there.
+//! Lists a directory while ignoring the entries that file systems create themselves, so that a fresh volume
+//! counts as empty.
 
 use std::{
     ffi::{OsStr, OsString},
@@ -6,12 +7,14 @@ use std::{
     path::Path,
 };
 
-/// Directories of file systems: found files (ext), snapshots (NFS servers, btrfs, ZFS).
+/// The directories that file systems create: for recovered files (ext) and for snapshots (NFS servers, btrfs,
+/// ZFS).
 const DIRECTORIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", ".zfs"];
-/// What an NFS client calls a file that was removed while somebody had it open, with a number behind it.
+/// The prefix, followed by a hexadecimal number, that an NFS client gives a file that was deleted while open.
 const REMOVED: &str = ".nfs";
 
-/// The names in a directory but for the file system's own, ascending; none if it is not there.
+/// Returns the sorted names in a directory, excluding the file system's own entries. A missing directory
+/// counts as empty.
 pub fn contents(directory: &Path) -> io::Result<Vec<OsString>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),

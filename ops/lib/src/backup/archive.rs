@@ -1,15 +1,22 @@
-//! The log archive: applied log entries between backups, so that a restore can reach any moment.
+//! The log archive: a copy of the log entries applied between backups, which allows point-in-time restore.
 //!
-//! One node writes it, to the same target, every few seconds. Entries lie in segments, named by first and last index
-//! and the hash chain behind the last, so that a node that cannot read what it encrypted still knows whether the
-//! archive is of its own history and where it ends. A segment is written whole, synced and moved to its name; while it
-//! is small it is written anew, grown, under a name of the same first index, and then the smaller one is removed.
+//! One node appends to the archive on the backup target every few seconds. Entries are stored in segments. A
+//! segment's name contains its first and last index and the hash chain after its last entry. A node cannot
+//! decrypt what it wrote, but the name still shows where the archive ends and whether it belongs to the
+//! node's own history.
 //!
-//! Plain content of a segment: magic (8) · length (4) and JSON of [`Header`] · entries · SHA-256 of everything before.
-//! An entry: index (8) · term (8) · kind (1) · replicated time (8) · length (4) · data. Integers are big-endian.
+//! A segment is written in full, synced, and then renamed into place. While it is small, it grows by being
+//! rewritten under a new name with the same first index, after which the smaller version is deleted.
 //!
-//! Invariant: between `from` of the first segment and `to` of the last, segments follow one another without a gap or
-//! the gap is told ([`check`], [`read`]); a writer never leaves one silently: it begins behind a new backup.
+//! The plaintext layout is as follows, with sizes in bytes and big-endian integers:
+//!
+//! ```text
+//! segment: magic (8) · header length (4) · JSON header · entries · SHA-256 of all the above
+//! entry:   index (8) · term (8) · kind (1) · replicated time (8) · length (4) · data
+//! ```
+//!
+//! Invariant: segments are contiguous, or else readers report where the gap starts ([`check`], [`read`]). A
+//! writer never leaves a gap silently: it resumes only after a new backup.
 
 use super::{
     BackupError, Phase, Watch,
@@ -34,33 +41,35 @@ use uuid::Uuid;
 
 const MAGIC: &[u8; 8] = b"OKNOSEG1";
 const FORMAT: u32 = 1;
-/// A segment of this size is finished and the next one begins, so that appending never rewrites much.
+/// The size at which a segment is closed and a new one started, which bounds the cost of rewriting it.
 pub const SEGMENT_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// So is a segment of this age, so that a damaged file costs no more than this.
+/// The age at which a segment is closed, which bounds the history lost with one damaged file.
 pub const SEGMENT_AGE_MAX: Duration = Duration::from_secs(300);
-/// Entries asked for at a time.
+/// The maximum number of entries read from the log at a time.
 const ENTRIES: u64 = 1_024;
 const ENTRIES_BYTES: usize = 1024 * 1024;
-/// A sealed or damaged segment larger than this is not read into memory. An entry is far smaller than a segment.
+/// The maximum size of a segment file that is read into memory; a larger one is damaged. It leaves room for
+/// encryption and for overshooting [`SEGMENT_BYTES_MAX`], since an entry is far smaller than a segment.
 const FILE_BYTES_MAX: u64 = 2 * SEGMENT_BYTES_MAX as u64 + 1024 * 1024;
 const ENTRY_PREFIX: usize = 29;
 
-/// Where the history stands behind one entry.
+/// The state of the history after one log entry: its index, hash chain and time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Position {
     pub index: u64,
     pub chain: [u8; 32],
-    /// Replicated time, milliseconds.
+    /// The replicated time, in milliseconds since the Unix epoch.
     pub time_ms: i64,
 }
 
-/// The node's own log and journal.
+/// Read access to the local node's log and journal, from which the archive is written.
 pub trait LogSource: Send + Sync {
     /// The last applied index.
     fn applied(&self) -> u64;
-    /// Applied entries in `[from, to)`: at least one, then until `bytes_max`. Empty: they were cut from the log.
+    /// Returns the applied entries in `[from, to)`: at least one, and then more up to `bytes_max`. Returns
+    /// none if they were truncated from the log.
     fn entries(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError>;
-    /// Positions behind the entries after `after`, at most `limit`, contiguous.
+    /// Returns the positions of up to `limit` consecutive entries that follow the index `after`.
     fn positions(&self, after: u64, limit: usize) -> Result<Vec<Position>, StorageError>;
 }
 
@@ -72,20 +81,20 @@ pub struct Header {
     pub generation: u64,
     pub from: u64,
     pub to: u64,
-    /// The hash chain before `from` and behind `to`, hexadecimal.
+    /// The hash chain before entry `from` and after entry `to`, in hexadecimal.
     pub chain_before: String,
     pub chain: String,
-    /// Replicated time behind `from` and behind `to`.
+    /// The replicated time after entry `from` and after entry `to`.
     pub first_ms: i64,
     pub last_ms: i64,
 }
 
-/// A segment's name.
+/// The parsed file name of a segment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name {
     pub from: u64,
     pub to: u64,
-    /// The first 16 digits of the chain behind `to`.
+    /// The first 16 hexadecimal digits of the hash chain after entry `to`.
     pub chain: String,
     pub sealed: bool,
 }
@@ -108,7 +117,7 @@ impl Name {
     }
 }
 
-/// Generations with an archive, in order.
+/// Returns the generations that have an archive, in ascending order.
 pub fn generations(folder: &Folder) -> Result<Vec<u64>, BackupError> {
     let mut found: Vec<u64> =
         names(&folder.path().join("archive"))?.iter().filter_map(|name| name.parse().ok()).collect();
@@ -116,7 +125,8 @@ pub fn generations(folder: &Folder) -> Result<Vec<u64>, BackupError> {
     Ok(found)
 }
 
-/// Segments in order; of several with the same first index the longest.
+/// Returns a generation's segments in log order. If several have the same first index, only the longest is
+/// returned.
 pub fn segments(folder: &Folder, generation: u64) -> Result<Vec<Name>, BackupError> {
     let mut found: Vec<Name> =
         names(&folder.archive(generation))?.iter().filter_map(|name| Name::parse(name)).collect();
@@ -131,28 +141,28 @@ pub fn segments(folder: &Folder, generation: u64) -> Result<Vec<Name>, BackupErr
     Ok(out)
 }
 
-/// One entry with what restoring needs to know.
+/// An archived log entry with its replicated time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Archived {
     pub entry: LogEntry,
     pub time_ms: i64,
 }
 
-/// Where the archive stands after a turn of its writer.
+/// The status of the archive after one [`Archiver::turn`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Turn {
-    /// Everything applied when the turn began is archived, up to this index.
+    /// The archive is up to date: it reaches this index, which covers everything applied when the turn began.
     Caught(u64),
-    /// There is no backup to begin behind: the first one is due by itself.
+    /// There is no backup for the archive to start from. The first backup becomes due automatically.
     NoBackup,
-    /// The entries that should follow are gone from the log: a new backup must come first, and the archive goes on behind
-    /// it.
+    /// The next entries were truncated from the log before they were archived. The archive can resume only
+    /// after a new backup.
     Gap { archived: u64, detail: String },
-    /// This node is behind the archive: it must catch up first.
+    /// This node has applied less than the archive or the newest backup contains, and must catch up first.
     Behind { archived: u64 },
 }
 
-/// The segment that still grows.
+/// The segment that is still being appended to.
 struct Open {
     from: u64,
     before: [u8; 32],
@@ -160,19 +170,20 @@ struct Open {
     last: Position,
     body: Vec<u8>,
     begun: Instant,
-    /// Its name on the target, once it has one.
+    /// The segment's current file name on the target; `None` until it is first written.
     name: Option<Name>,
-    /// Entries since then.
+    /// True if entries were added since the segment was last written.
     grown: bool,
 }
 
-/// The writer. Holds [`super::target::Work::Archive`] while it lives.
+/// The writer of the log archive. It holds the lock for [`super::target::Work::Archive`] until it is dropped.
 pub struct Archiver {
     folder: Folder,
     generation: u64,
     recipients: Recipients,
     held: Held,
-    /// The next entry belongs behind this position; `None` until the archive has been matched with the node's history.
+    /// The position of the last archived entry; `None` until the archive has been matched against the node's
+    /// history.
     end: Option<Position>,
     open: Option<Open>,
 }
@@ -182,8 +193,8 @@ impl Archiver {
         Self { folder, generation, recipients, held, end: None, open: None }
     }
 
-    /// Archives what was applied since the last turn. After an error nothing in memory is trusted: the next turn looks at
-    /// the target again.
+    /// Archives the entries applied since the previous call. After an error, the in-memory state is discarded
+    /// and the next call rereads the target.
     pub fn turn(&mut self, source: &dyn LogSource, watch: &dyn Watch) -> Result<Turn, BackupError> {
         let turn = self.try_turn(source, watch);
         if turn.is_err() {
@@ -231,15 +242,18 @@ impl Archiver {
         Ok(Turn::Caught(end.index))
     }
 
-    /// Forgets everything in memory: the next turn reads the target again.
+    /// Discards the in-memory state, so that the next turn rereads the target.
     pub fn forget(&mut self) {
         self.end = None;
         self.open = None;
     }
 
-    /// Finds where to go on: behind the last segment; where there is none, or the entries that should follow it were cut
-    /// from the log, behind the first later backup that the log still goes on from, so that what lies between two backups
-    /// can be reached too.
+    /// Finds the position from which to continue and stores it in `end`. Returns a status instead if
+    /// archiving cannot continue now.
+    ///
+    /// The archive normally continues after its last segment. If there is no segment, or the next entries
+    /// were truncated from the log, it continues after the earliest later backup whose following entries are
+    /// still in the log. That keeps as much history as possible restorable.
     fn join(&mut self, source: &dyn LogSource, applied: u64) -> Result<Option<Turn>, BackupError> {
         make_folder(&self.folder.archive(self.generation))?;
         self.sweep()?;
@@ -281,7 +295,7 @@ impl Archiver {
         Ok(None)
     }
 
-    /// Removes smaller copies of grown segments that a crash left.
+    /// Deletes the outdated, smaller versions of segments that a crash left behind.
     fn sweep(&self) -> Result<(), BackupError> {
         let path = self.folder.archive(self.generation);
         let kept = segments(&self.folder, self.generation)?;
@@ -321,7 +335,7 @@ impl Archiver {
         open.grown = true;
     }
 
-    /// Makes what has grown durable.
+    /// Durably writes the open segment if it has new entries, and deletes its previous version.
     fn write(&mut self, watch: &dyn Watch) -> Result<(), BackupError> {
         let Some(open) = self.open.as_mut().filter(|open| open.grown) else { return Ok(()) };
         let header = Header {
@@ -367,7 +381,7 @@ impl Archiver {
     }
 }
 
-/// The log still has this entry.
+/// Returns true if the log still contains the entry at `index`.
 fn has(source: &dyn LogSource, index: u64) -> Result<bool, BackupError> {
     let found = source.entries(index, index + 1, 1)?;
     Ok(found.first().is_some_and(|entry| entry.index == index))
@@ -381,7 +395,8 @@ fn position_at(source: &dyn LogSource, index: u64) -> Result<Position, BackupErr
     }
 }
 
-/// Reads one segment whole and checks it.
+/// Reads and decrypts a whole segment and verifies its checksum and header. Returns the header and the
+/// encoded entries.
 fn load(
     folder: &Folder,
     generation: u64,
@@ -463,8 +478,8 @@ fn parse(header: &Header, body: Vec<u8>, place: &str) -> Result<Vec<Archived>, B
     Ok(out)
 }
 
-/// Reads every segment of a generation. One that is not encrypted is checked against its own sum; of one that is, that it
-/// can be read. Returns how many there are and what is damaged.
+/// Reads every segment of a generation. An unencrypted segment is verified against its checksum; an encrypted
+/// one is only checked for being readable. Returns the number of segments and descriptions of any damage.
 pub fn scrub(
     folder: &Folder,
     generation: u64,
@@ -474,7 +489,7 @@ pub fn scrub(
     for name in segments(folder, generation)? {
         let place = folder.archive(generation).join(name.text());
         let read = objects::read_stored(&place, course)?;
-        // Pruned, or grown and written under another name since it was listed.
+        // The segment was pruned, or rewritten under a new name, after it was listed.
         if !place.exists() {
             continue;
         }
@@ -494,8 +509,9 @@ pub fn scrub(
     Ok((count, damaged))
 }
 
-/// Reads entries behind `(after, chain)`, segment by segment, as far as they go without a gap; `take` gets each
-/// segment's entries and returns whether more are wanted. Returns the last index given.
+/// Reads the archived entries that follow `after` (an index and its hash chain), segment by segment, up to
+/// the first gap. `take` receives each segment's entries and returns whether to continue. Returns the last
+/// index passed to `take`.
 pub fn read(
     folder: &Folder,
     generation: u64,
@@ -509,7 +525,7 @@ pub fn read(
     let last = names.last().map_or(0, |name| name.to);
     for name in names.iter().filter(|name| name.to > after.0) {
         if name.from > at + 1 {
-            // What follows is behind a later backup.
+            // The segments after the gap continue from a later backup.
             tracing::debug!(at, next = name.from, "the archive has a gap here");
             break;
         }
@@ -529,7 +545,8 @@ pub fn read(
     Ok(at)
 }
 
-/// Checks every archived segment behind a backup. Returns the index it can be restored to.
+/// Verifies every archived segment after a backup. Returns the highest index to which the backup can be
+/// restored.
 pub fn check(
     folder: &Folder,
     manifest: &Manifest,

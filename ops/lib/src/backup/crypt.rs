@@ -1,7 +1,8 @@
-//! Encryption in the age format, version 1 (age-encryption.org/v1): files made here open with `age` and `rage`.
+//! Backup encryption in the age format, version 1 (age-encryption.org/v1). The files can also be decrypted
+//! with `age` and `rage`.
 //!
-//! A node knows recipients, which are public, and can therefore write backups and never read them. Identities, which
-//! are secret, are given only to those who verify or restore.
+//! A node knows only recipients (public keys), so it can write backups but never read them. Identities
+//! (secret keys) are supplied only for verifying or restoring.
 
 use super::BackupError;
 use age::x25519;
@@ -12,25 +13,25 @@ use std::{
     str::FromStr,
 };
 
-/// What manifests call it.
+/// The name of the encryption format.
 pub const FORMAT: &str = "age-encryption.org/v1";
-/// The name of the set of no recipients.
+/// The name of the empty recipient set, which is used for unencrypted backups.
 pub const PLAIN: &str = "plain";
-/// Recipients at most: each costs a file 100 bytes and a key agreement.
+/// The maximum number of recipients. Each adds 100 bytes and one key agreement to every file.
 const RECIPIENTS_MAX: usize = 16;
-/// An identity file is a few lines; a larger one is the wrong file.
+/// The maximum size of an identity file. A real one has only a few lines, so a larger file is the wrong file.
 const IDENTITY_FILE_BYTES_MAX: u64 = 64 * 1024;
 
-/// Who can read what is written. Empty: everybody.
+/// The set of public keys that backups are encrypted for. An empty set means no encryption.
 #[derive(Clone, Default)]
 pub struct Recipients {
-    /// Sorted, each once.
+    /// The keys in text form, sorted and deduplicated.
     texts: Vec<String>,
     keys: Vec<x25519::Recipient>,
 }
 
 impl Recipients {
-    /// From `age1…` texts.
+    /// Parses public keys in the `age1…` format. Refuses a secret key.
     pub fn parse<S: AsRef<str>>(texts: &[S]) -> Result<Self, BackupError> {
         let mut sorted: Vec<String> = texts.iter().map(|text| text.as_ref().trim().to_owned()).collect();
         sorted.sort();
@@ -42,7 +43,7 @@ impl Recipients {
             .iter()
             .map(|text| {
                 if text.to_ascii_uppercase().starts_with("AGE-SECRET-KEY-") {
-                    // Not repeated in the message: it is the secret.
+                    // Do not include the text in the error, because it is a secret.
                     return Err(BackupError::Refused(
                         "a secret key stands where a recipient belongs: a node holds public keys (age1…) only, and \
                          this one must be taken as known to others now"
@@ -65,8 +66,8 @@ impl Recipients {
         self.keys.is_empty()
     }
 
-    /// Names the set. Files are shared between backups only within one set: a new recipient must be able to read all
-    /// of the next backup.
+    /// Returns a name that identifies this set of recipients. Backups share files only within one set,
+    /// because a new recipient must be able to read the whole next backup.
     pub fn name(&self) -> String {
         if self.is_empty() {
             return PLAIN.to_owned();
@@ -74,7 +75,8 @@ impl Recipients {
         hex::encode(&Sha256::digest(self.texts.join("\n").as_bytes())[..8])
     }
 
-    /// A writer that seals for them.
+    /// Wraps `into` in a writer that encrypts for these recipients, or passes bytes through if there are
+    /// none.
     pub fn seal<W: Write>(&self, into: W) -> io::Result<Seal<W>> {
         if self.is_empty() {
             return Ok(Seal::Plain(into));
@@ -86,7 +88,7 @@ impl Recipients {
     }
 }
 
-/// See [`Recipients::seal`]. Without a call of `finish` the file is incomplete.
+/// The writer returned by [`Recipients::seal`]. The output is incomplete until `finish` is called.
 pub enum Seal<W: Write> {
     Plain(W),
     Age(Box<age::stream::StreamWriter<W>>),
@@ -116,12 +118,12 @@ impl<W: Write> Write for Seal<W> {
     }
 }
 
-/// Secret keys.
+/// The secret keys that decrypt backups.
 #[derive(Default)]
 pub struct Identities(Vec<x25519::Identity>);
 
 impl Identities {
-    /// From a file as `age-keygen` writes it: keys on lines, comments behind `#`.
+    /// Loads keys from a file in the format of `age-keygen`: one key per line, with `#` starting a comment.
     pub fn load(path: &Path) -> Result<Self, BackupError> {
         let text =
             okno_settings::read_text(path, IDENTITY_FILE_BYTES_MAX).map_err(|error| match error.kind() {
@@ -133,7 +135,7 @@ impl Identities {
         Self::parse(&text).map_err(|detail| BackupError::Refused(format!("{}: {detail}", path.display())))
     }
 
-    /// The texts of keys are never repeated in errors.
+    /// Parses the text of an identity file. Errors never include key material.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut keys = Vec::new();
         for (number, line) in text.lines().enumerate() {
@@ -152,7 +154,8 @@ impl Identities {
         self.0.is_empty()
     }
 
-    /// A reader of what was sealed, or of plain bytes.
+    /// Returns a reader that decrypts `from` if `sealed` is true, and otherwise reads it unchanged. `place`
+    /// names the source in errors.
     pub fn open<'a>(
         &self,
         place: &str,

@@ -1,8 +1,11 @@
-//! Which generation a restored cluster gets. Case numbers and fencing tokens of one generation are given once, so no two
-//! clusters with the same past may have the same one, whichever of them goes on.
+//! Assigns the generation of a restored cluster.
 //!
-//! A recovered cluster adds its node's id, which no other node ever has (`okno_storage::recover`); a restored one gets the next
-//! multiple of [`STEP`] that this target does not know. A target remembers them in `restored/<cluster id>`.
+//! Case numbers and fencing tokens are unique only within a generation. So no two clusters that share a
+//! history may have the same generation, whichever of them continues.
+//!
+//! A recovered cluster adds its node's id, which no other node ever has (`okno_storage::recover`). A restored
+//! cluster gets the next multiple of [`STEP`] above every generation that the target knows. The target
+//! records these in `restored/<cluster id>`.
 
 use super::{
     BackupError, archive, manifest,
@@ -15,21 +18,27 @@ use std::{
 };
 use uuid::Uuid;
 
-/// Room for the generations of clusters that are recovered from one node's data.
+/// The spacing between restored generations. It leaves room for the generations of clusters recovered from
+/// one node's data.
 const STEP: u64 = 10;
-/// Folder of the target with a file for each restored cluster: its generation, and the last entry it was made of.
+/// The directory on the target with one file per restored cluster, holding its generation and the last
+/// restored log index.
 const CLAIMS: &str = "restored";
 
 /// A restored cluster's generation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Claimed {
     pub generation: u64,
-    /// The target could not be written: another restore from it gets the same generation.
+    /// True if the generation could not be recorded on the target, so another restore from it would get the
+    /// same one.
     pub forgotten: bool,
 }
 
-/// Claims a generation for `cluster`, restored from `from` up to entry `index`. Every machine that restores the same cluster from
-/// this target gets the same; one that has other data is refused.
+/// Claims a generation for `cluster`, which is restored from the folder `from` up to entry `index`.
+/// `restored` is the backup's generation.
+///
+/// Every host that restores the same cluster from this target gets the same generation. A host that restored
+/// up to a different index is refused.
 pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<Claimed, BackupError> {
     let target = Target::of(from);
     let claims = target.root().join(CLAIMS);
@@ -50,14 +59,14 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
     let generation = (highest / STEP + 1) * STEP;
     match write(&claims, &own, &format!("{generation} {index}\n")) {
         Ok(()) => Ok(Claimed { generation, forgotten: false }),
-        // Another machine was faster.
+        // Another host recorded its claim first.
         Err(BackupError::Io { source, .. }) if source.kind() == io::ErrorKind::AlreadyExists => {
             match read(&own)? {
                 Some(claimed) => same(claimed, cluster, index),
                 None => Ok(Claimed { generation, forgotten: true }),
             }
         }
-        // A medium that is full or cannot be written is good enough to restore from.
+        // A full or read-only medium must not prevent a restore.
         Err(error) => {
             tracing::warn!(%error, "the target does not remember the new cluster's generation");
             Ok(Claimed { generation, forgotten: true })
@@ -89,14 +98,14 @@ fn read(path: &Path) -> Result<Option<(u64, u64)>, BackupError> {
     claimed.ok_or_else(damaged).map(Some)
 }
 
-/// Makes the file whole or not at all, and never over another's.
+/// Creates the claim file `own` atomically. Fails if it already exists.
 fn write(claims: &Path, own: &Path, text: &str) -> Result<(), BackupError> {
     make_folder(claims)?;
     let temporary = claims.join(format!(".{}", Uuid::new_v4()));
     let mut file = File::create(&temporary).map_err(BackupError::io(&temporary))?;
     let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
     let linked = written.and_then(|()| match fs::hard_link(&temporary, own) {
-        // Some network file systems have no links.
+        // Some network file systems do not support hard links.
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => fs::copy(&temporary, own).map(|_| ()),
         linked => linked,
     });
@@ -122,14 +131,15 @@ mod tests {
         let first = generation(2);
         assert_eq!((first, generation(2)), (10, 10), "every machine that restores it gets the same");
         assert_eq!((generation(3), generation(4)), (20, 30));
-        // Recovered from what is left at nodes 1 to 3, before or after a restore.
+        // Generations recovered from nodes 1 to 3, before or after a restore, never collide with restored
+        // ones.
         for old in [1, first] {
             let recovered = (1..=3).map(|node| recovered_generation(old, node));
             assert!(recovered.clone().all(|generation| generation > old && generation % STEP != 0));
         }
         let other = claim(2, 8).expect_err("other data").to_string();
         assert!(other.contains("up to entry 7") && other.contains("--new-cluster"), "{other}");
-        // What a cluster has archived here counts, whether it was restored or recovered.
+        // Any generation with an archive on the target counts, whether its cluster was restored or recovered.
         fs::create_dir_all(target.folder(Uuid::from_u128(5)).path().join("archive/43")).expect("a folder");
         assert_eq!(generation(6), 50);
     }
@@ -138,7 +148,7 @@ mod tests {
     fn a_target_that_cannot_be_written_is_good_enough_to_restore_from() {
         let medium = tempfile::tempdir().expect("a temporary folder");
         let target = Target::init(medium.path()).expect("an empty folder");
-        // The folder leads nowhere: the mode of a file would not keep root from writing.
+        // Use a dangling symlink, because file permissions would not stop root from writing.
         std::os::unix::fs::symlink("/proc/nowhere", medium.path().join(CLAIMS)).expect("our own folder");
         let claimed = claim(&target.folder(OLD), 1, Uuid::from_u128(2), 7);
         assert_eq!(claimed.expect("it is restored"), Claimed { generation: 10, forgotten: true });

@@ -1,5 +1,5 @@
-//! What a backup says of itself: readable by people (JSON), versioned, and with a checksum of its own beside it in the
-//! form that `sha256sum -c` reads.
+//! The manifest that describes one backup. It is human-readable, versioned JSON, with a checksum file next to
+//! it in the format that `sha256sum -c` reads.
 
 use super::{BackupError, moment, target::Folder};
 use serde::{Deserialize, Serialize};
@@ -7,23 +7,24 @@ use sha2::{Digest, Sha256};
 use std::{fs, path::Path};
 use uuid::Uuid;
 
-/// The newest format this program writes and reads.
+/// The newest manifest format that this binary writes and reads.
 pub const FORMAT: u32 = 1;
 pub const FILE: &str = "manifest.json";
 pub const SUM: &str = "manifest.sha256";
-/// A manifest of a hundred thousand files stays below; a larger one is damaged.
+/// The maximum size of a manifest; a larger one is treated as damaged. A hundred thousand files fit.
 const BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// One file of a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FileEntry {
-    /// Name it had, without folders.
+    /// The file's original name, without directories.
     pub name: String,
     pub size: u64,
-    /// Of its content; names the object.
+    /// The SHA-256 of the plaintext, which is also the name of the stored object.
     pub sha256: String,
-    /// As it lies on the target: larger and another sum when encrypted.
+    /// The size and SHA-256 of the object on the target. They differ from `size` and `sha256` if it is
+    /// encrypted.
     pub stored_size: u64,
     pub stored_sha256: String,
 }
@@ -44,38 +45,39 @@ pub struct Manifest {
     pub cluster: Uuid,
     pub cluster_name: String,
     pub generation: u64,
-    /// Where the hash chain begins, hexadecimal.
+    /// The initial value of the hash chain, in hexadecimal.
     pub genesis: String,
-    /// The node that made it.
+    /// The node that took the backup.
     pub node: u64,
-    /// The maker's clock when the copy was taken.
+    /// That node's wall-clock time when the checkpoint was taken.
     pub created_ms: i64,
     pub created: String,
-    /// Everything up to this log entry is in it, nothing behind.
+    /// The index of the last log entry included in the backup.
     pub index: u64,
     pub term: u64,
     /// Hash chain at `index`, hexadecimal.
     pub chain: String,
-    /// Digest of all replicated rows, recomputed from the copy, hexadecimal.
+    /// The digest of all replicated rows, recomputed from the checkpoint, in hexadecimal.
     pub digest: String,
     /// Replicated time at `index`.
     pub time_ms: i64,
     pub time: String,
     /// Replicated feature level.
     pub level: u32,
-    /// Initial members as the first commit names them.
+    /// The cluster's initial members, as recorded in its first commit.
     pub members: Vec<MemberEntry>,
-    /// Of the program that made it.
+    /// The version of the binary that took the backup.
     pub version: String,
-    /// `plain`, or the name of the set of recipients; a folder under `objects/`.
+    /// The name of the recipient set, or `plain` if unencrypted. It is also the subdirectory of `objects/`
+    /// that holds the files.
     pub recipients_name: String,
-    /// Who can read it; empty: it is not encrypted.
+    /// The public keys that can decrypt the backup; empty if it is not encrypted.
     pub recipients: Vec<String>,
-    /// The database, file by file.
+    /// The files of the database.
     pub database: Vec<FileEntry>,
-    /// Programs and settings.
+    /// The program and settings files included in the backup.
     pub software: Vec<FileEntry>,
-    /// Bytes of files that were not on the target before.
+    /// The total size of the files that this backup added to the target.
     pub new_bytes: u64,
     pub seconds: f64,
 }
@@ -89,19 +91,19 @@ impl Manifest {
         self.database.iter().chain(&self.software)
     }
 
-    /// Bytes of all files as they were.
+    /// Returns the total plaintext size of all files.
     pub fn bytes(&self) -> u64 {
         self.files().map(|file| file.size).sum()
     }
 
-    /// The id of a backup: sorts by time.
+    /// Builds a backup's id from its creation time and log index. Ids sort chronologically.
     pub fn id_of(created_ms: i64, index: u64) -> String {
         let digits: String = moment(created_ms).chars().take(19).filter(|c| c.is_ascii_digit()).collect();
         let (day, time) = digits.split_at(digits.len().min(8));
         format!("{day}T{time}Z-{index}")
     }
 
-    /// The bytes of the manifest and of its checksum file.
+    /// Returns the contents of the manifest file and of its checksum file.
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut text = serde_json::to_vec_pretty(self).expect("plain values have a JSON form");
         text.push(b'\n');
@@ -154,7 +156,8 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// Names become paths: nothing in them may lead elsewhere.
+    /// Validates the names and hashes that are used to build paths, so that a manifest cannot point outside
+    /// its directory.
     fn check(&self) -> Result<(), String> {
         let hexadecimal = |text: &str| text.len() == 64 && text.bytes().all(|b| b.is_ascii_hexdigit());
         for file in self.files() {
@@ -177,10 +180,10 @@ impl Manifest {
     }
 }
 
-/// A backup's id with its manifest, or why that cannot be read.
+/// A backup's id with its manifest, or with the error from reading it.
 pub type Listed = (String, Result<Manifest, BackupError>);
 
-/// What lies under `backups/`, oldest first.
+/// Lists all backups in the folder, oldest first, including unreadable ones.
 pub fn list(folder: &Folder) -> Result<Vec<Listed>, BackupError> {
     let ids = super::target::names(&folder.backups())?;
     Ok(ids
@@ -192,7 +195,7 @@ pub fn list(folder: &Folder) -> Result<Vec<Listed>, BackupError> {
         .collect())
 }
 
-/// The readable ones, oldest first.
+/// Returns the manifests of the readable backups, oldest first.
 pub fn readable(folder: &Folder) -> Result<Vec<Manifest>, BackupError> {
     Ok(list(folder)?.into_iter().filter_map(|(_, manifest)| manifest.ok()).collect())
 }

@@ -1,8 +1,9 @@
-//! From a database to nodes of a new cluster: founding, pins and identity.
+//! The last step of a restore: turns a restored database into the nodes of a new cluster, by writing its
+//! founding record, its pinned incarnations and each node's identity.
 //!
-//! Incarnations are derived from the new cluster's id, its members, and the exact data (index and hash chain), so that
-//! machines that restore apart from each other come to the same pins if they restored the same, and refuse each other's
-//! handshake if they did not.
+//! Incarnations are derived from the new cluster's id, its members and the exact data (index and hash chain).
+//! Hosts that restore independently therefore compute the same pins if they restored the same data, and
+//! reject each other's handshake if they did not.
 
 use super::{
     BackupError,
@@ -20,24 +21,25 @@ use sha2::{Digest, Sha256};
 use std::{path::Path, sync::Arc};
 use uuid::Uuid;
 
-/// The live directory's name, as `okno init` makes it.
+/// The name of the live database directory, the same as `okno init` uses.
 const DATABASE: &str = "db";
 
-/// One member of the cluster that is made, and whose data it gets.
+/// Describes one member of the new cluster, and the cluster whose data it receives.
 #[derive(Debug, Clone)]
 pub struct NewMember {
     pub cluster: Uuid,
     pub generation: u64,
-    /// The cluster the data are of, and its generation.
+    /// The id and generation of the cluster that was backed up.
     pub from: (Uuid, u64),
-    /// h₀ of the hash chain, which goes on.
+    /// The initial value h₀ of the hash chain, which the new cluster continues.
     pub genesis: [u8; 32],
     pub node_id: u64,
     /// All members, ordered by node id.
     pub members: Vec<Member>,
 }
 
-/// Makes the database one of the new cluster; returns the identity of the member named, as [`settle`] wants it.
+/// Rewrites the database so that it belongs to the new cluster. Returns the identity record of `new`, to be
+/// passed to [`settle`].
 pub fn rewrite(database: &Path, new: &NewMember) -> Result<IdentityRecord, BackupError> {
     let engine = RocksEngine::open(database, &small())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
@@ -59,7 +61,7 @@ pub fn rewrite(database: &Path, new: &NewMember) -> Result<IdentityRecord, Backu
     Ok(recovered.identity)
 }
 
-/// What is known of the cluster the data are of: a backup holds nobody's identity.
+/// Builds a placeholder identity for the old cluster, because a backup contains no node's identity.
 fn before(new: &NewMember, mark: &AppliedMark) -> IdentityRecord {
     let (cluster, generation) = new.from;
     IdentityRecord {
@@ -97,8 +99,8 @@ fn incarnation(new: &NewMember, mark: &AppliedMark, node_id: u64) -> Uuid {
     uuid::Builder::from_random_bytes(bytes).into_uuid()
 }
 
-/// Moves a rewritten database to its place in a data directory, and last of all writes the identity that makes it a
-/// node.
+/// Moves a rewritten database into a data directory, then writes the identity file. The identity comes last
+/// because it is what makes the directory a node.
 pub fn settle(
     directory: &Path,
     database: &Path,

@@ -1,14 +1,24 @@
-//! Backups of data and software, the log archive between them, and the way back (R-R6, R-R7, ADR 0010).
+//! Backups of data and software, the log archive that covers the time between backups, and restore (R-R6,
+//! R-R7, ADR 0010).
 //!
-//! Code map: `target` where they lie and how a file becomes durable there · `manifest` what a backup says of itself ·
-//! `crypt` the age format · `pace` the bound on speed · `objects` content-addressed files · `take` making one ·
-//! `archive` the log between backups · `retention` what may go · `verify` reading every byte again · `scrub` the same
-//! from time to time and without a key · `restore` data directories of a new cluster · `member` the last step of that ·
-//! `generation` what tells clusters with the same past apart · `files` scans and forms, which lie beside the log ·
-//! `keeper` what a node does by itself · `settings` what it is told.
+//! - [`target`]: the layout of the backup directory, and durable writes to it.
+//! - [`manifest`]: the description of one backup.
+//! - [`crypt`]: encryption in the age format.
+//! - [`pace`]: I/O rate limiting.
+//! - [`objects`]: content-addressed files shared between backups.
+//! - [`take`]: creating a backup.
+//! - [`archive`]: the log between backups.
+//! - [`retention`]: deciding what to delete.
+//! - [`verify`]: a full check of one backup.
+//! - [`scrub`]: a periodic check of all stored bytes that needs no key.
+//! - [`restore`]: creating the data directories of a new cluster; [`member`] is its last step.
+//! - [`generation`]: numbering the clusters that share a history.
+//! - [`files`]: scans and forms, which are stored outside the Raft log.
+//! - [`keeper`]: a node's automatic backup tasks.
+//! - [`settings`]: the `[backup]` section.
 //!
-//! Everything blocks: callers run it on a thread of its own. Nothing here retries; a target that fails leaves what
-//! was complete before as it was, and the next run begins anew.
+//! All functions block, so callers run them on a dedicated thread. Nothing here retries. If the target fails,
+//! everything that was already complete stays intact, and the next run starts over.
 
 pub mod archive;
 pub mod crypt;
@@ -34,7 +44,7 @@ pub use settings::BackupSection;
 use okno_storage::error::StorageError;
 use std::{io, path::Path, path::PathBuf};
 
-/// Why something of a backup was not done.
+/// An error from a backup, verification or restore.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     #[error("{path}: {source}")]
@@ -43,13 +53,13 @@ pub enum BackupError {
         #[source]
         source: io::Error,
     },
-    /// What was asked for cannot be done as asked; nothing was changed.
+    /// The request is invalid or cannot be carried out. Nothing was changed.
     #[error("{0}")]
     Refused(String),
-    /// Bytes are not those that were written.
+    /// Stored data is corrupted: it differs from what was written.
     #[error("{place}: {detail}")]
     Damaged { place: String, detail: String },
-    /// Made by a program newer than this one.
+    /// The data was written in a format newer than this binary supports.
     #[error("{place} has format {found}, this program knows formats up to {known}: use the newer program")]
     Newer { place: String, found: u32, known: u32 },
     #[error("in use: {holder}")]
@@ -65,22 +75,22 @@ impl BackupError {
         Self::Damaged { place: place.into(), detail: detail.into() }
     }
 
-    /// For `map_err`: an error of the file system on `path`.
+    /// Returns a function for `map_err` that attaches `path` to an I/O error.
     pub(crate) fn io(path: &Path) -> impl Fn(io::Error) -> Self + '_ {
         move |source| Self::Io { path: path.to_owned(), source }
     }
 }
 
-/// What is being done, for people who wait.
+/// The current phase of a long operation, for progress reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Phase {
-    /// A copy of the database at one index.
+    /// Creating a checkpoint of the database at one log index.
     Copy,
-    /// Digest of all rows of the copy.
+    /// Computing the digest of all rows in the checkpoint.
     Digest,
-    /// Reading, sealing and writing files.
+    /// Reading, encrypting and writing the database and software files.
     Store,
-    /// The same for the files beside the log.
+    /// Copying or checking the files stored outside the log (scans, signatures and forms).
     Blobs,
     /// Reading every file of a backup.
     Read,
@@ -90,7 +100,7 @@ pub enum Phase {
     Replay,
     /// Writing data directories.
     Write,
-    /// Removing what is not kept.
+    /// Deleting data that the retention policy no longer needs.
     Prune,
 }
 
@@ -110,27 +120,29 @@ impl Phase {
     }
 }
 
-/// Who watches work and may end it.
+/// Receives progress reports from a long operation, and can cancel it.
 pub trait Watch: Send + Sync {
-    /// Called before each step that changes something; an error ends the work right there.
+    /// Called before each step that changes something. Returning an error aborts the operation at that point.
     fn step(&self, _step: &'static str) -> Result<(), BackupError> {
         Ok(())
     }
-    /// `done` of `total` (0: not known), in bytes or, for chain and replay, in entries.
+    /// Reports that `done` of `total` units are finished; a `total` of 0 means unknown. The units are log
+    /// entries for [`Phase::Chain`] and [`Phase::Replay`], and otherwise bytes.
     fn progress(&self, _phase: Phase, _done: u64, _total: u64) {}
 }
 
-/// Nobody watches.
+/// A [`Watch`] that ignores progress and never cancels.
 pub struct Silent;
 
 impl Watch for Silent {}
 
-/// Milliseconds since the Unix epoch as RFC 3339; empty when out of range.
+/// Formats milliseconds since the Unix epoch as RFC 3339. Returns an empty string if the value is out of
+/// range.
 pub fn moment(ms: i64) -> String {
     jiff::Timestamp::from_millisecond(ms).map(|t| t.to_string()).unwrap_or_default()
 }
 
-/// The wall clock, milliseconds since the Unix epoch.
+/// Returns the wall-clock time in milliseconds since the Unix epoch.
 pub fn now_ms() -> i64 {
     jiff::Timestamp::now().as_millisecond()
 }

@@ -1,7 +1,9 @@
-//! Files named by their content: what a backup has in common with an earlier one lies on the target once.
+//! Content-addressed storage for the files of backups. A file shared by several backups is stored on the
+//! target only once.
 //!
-//! RocksDB's tables never change, so a backup of a grown database adds the new ones only. A file that is there already
-//! is read again before a new backup rests on it: damage is found, and mended, while the node still has the original.
+//! RocksDB's table files are immutable, so each backup adds only the new ones. An existing object is reread
+//! before a new backup depends on it. Corruption is thus found and fixed while the node still has the
+//! original.
 
 use super::{
     BackupError, Phase, Watch,
@@ -18,12 +20,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Read and written at a time.
+/// The buffer size for reading and writing.
 pub const PIECE: usize = 256 * 1024;
-/// Written between two syncs: a medium that is slow, or shared, has no more than this to take at once.
+/// The number of bytes written between fsyncs. It limits the burst that a slow or shared medium must absorb.
 const SYNC_EVERY: usize = 4 * 1024 * 1024;
 
-/// A file that is synced as it grows.
+/// A file that is synced every [`SYNC_EVERY`] bytes while it is written.
 pub(super) struct Steady {
     file: File,
     loose: usize,
@@ -54,7 +56,7 @@ impl Write for Steady {
     }
 }
 
-/// Hashes and counts what passes through to `into`.
+/// A writer that hashes and counts the bytes it passes to `into`.
 pub struct Counting<W> {
     pub into: W,
     pub hash: Sha256,
@@ -79,7 +81,7 @@ impl<W: Write> Write for Counting<W> {
     }
 }
 
-/// Hashes and counts what is read from `from`.
+/// A reader that hashes and counts the bytes it reads from `from`.
 struct CountingReader<'a, R> {
     from: R,
     hash: &'a mut Sha256,
@@ -99,13 +101,13 @@ pub fn sum(hash: Sha256) -> String {
     hex::encode(hash.finalize())
 }
 
-/// Where an object lies.
+/// Returns the path of the object with the given plaintext hash and recipient set.
 pub fn path(folder: &Folder, recipients: &str, sealed: bool, sha256: &str) -> PathBuf {
     let name = if sealed { format!("{sha256}.age") } else { sha256.to_owned() };
     folder.objects().join(recipients).join(&sha256[..2]).join(name)
 }
 
-/// How far a pass over many files has come.
+/// Tracks the progress of a pass over many files, reports it to an observer, and applies the rate limit.
 pub struct Course<'a> {
     pub watch: &'a dyn Watch,
     pub pace: Pace,
@@ -122,7 +124,7 @@ impl Course<'_> {
     }
 }
 
-/// Why a copy ended early; errors of the two sides are told apart.
+/// The reason why [`copy`] stopped early: cancellation, a read error or a write error.
 pub(super) enum Cut {
     Watch(BackupError),
     Read(io::Error),
@@ -139,7 +141,7 @@ impl Cut {
     }
 }
 
-/// Copies all of `from` to `into`.
+/// Copies all of `from` to `into`, reporting progress and applying the rate limit.
 pub(super) fn copy(mut from: impl Read, mut into: impl Write, course: &mut Course<'_>) -> Result<(), Cut> {
     let mut piece = vec![0; PIECE];
     loop {
@@ -155,17 +157,18 @@ pub(super) fn copy(mut from: impl Read, mut into: impl Write, course: &mut Cours
     }
 }
 
-/// Size and sum of a file as it lies on the target.
+/// The stored form of a file: its size and SHA-256 on the target.
 pub type Form = (u64, String);
 
-/// How files lie on a target, as its manifests have it: every form that was written for a content and a set of
-/// recipients, oldest first. A file that was found damaged was written anew, and sealed it has another sum then: backups
-/// from before share it all the same.
+/// All stored forms that the manifests record for each content and recipient set, oldest first.
+///
+/// One content can have several forms. A damaged object is rewritten, and encrypting it again gives it a
+/// different hash. Older backups then use the new object although their manifests record the old form.
 #[derive(Default)]
 pub struct Stored(BTreeMap<(String, String), Vec<Form>>);
 
 impl Stored {
-    /// `manifests` oldest first.
+    /// Collects the stored forms from `manifests`, which must be ordered oldest first.
     pub fn of<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Self {
         let mut stored = Self::default();
         for manifest in manifests {
@@ -176,7 +179,7 @@ impl Stored {
         stored
     }
 
-    /// Notes how a file lies on the target, as the newest form of its content.
+    /// Records a file's stored form as the newest one for its content.
     pub fn note(&mut self, recipients: &str, file: &FileEntry) {
         let of = self.0.entry((recipients.to_owned(), file.sha256.clone())).or_default();
         let form = (file.stored_size, file.stored_sha256.clone());
@@ -184,7 +187,7 @@ impl Stored {
         of.push(form);
     }
 
-    /// Of all readable manifests of a folder.
+    /// Collects the stored forms from all readable manifests in a folder.
     pub fn on(folder: &Folder) -> Result<Self, BackupError> {
         Ok(Self::of(&manifest::readable(folder)?))
     }
@@ -194,7 +197,8 @@ impl Stored {
     }
 }
 
-/// Puts a file where backups share it, unless it is there and whole. Returns its entry and whether it was new.
+/// Stores a file as an object, unless an intact one already exists. Returns its manifest entry, and true if
+/// it was written.
 pub fn store(
     folder: &Folder,
     held: &mut Held,
@@ -237,7 +241,8 @@ pub fn store(
     Ok((FileEntry { name: name.to_owned(), size, sha256, stored_size, stored_sha256 }, true))
 }
 
-/// Reads what is stored. Damage is an answer; a medium that cannot be read is an error.
+/// Returns true if the stored object has the expected size and hash. A missing or corrupted object gives
+/// `false`; only a failure to read the medium is an error.
 fn is_whole(place: &Path, size: u64, sha256: &str, course: &mut Course<'_>) -> Result<bool, BackupError> {
     let file = match File::open(place) {
         Ok(file) => file,
@@ -257,8 +262,8 @@ fn is_whole(place: &Path, size: u64, sha256: &str, course: &mut Course<'_>) -> R
     Ok(whole)
 }
 
-/// Reads a file as it lies on the target: its size and sum, or that it is missing. EIO counts as damage of this file;
-/// any other error of the medium ends the pass.
+/// Reads a stored file and returns its size and SHA-256. The inner error means that this file is missing or
+/// unreadable (EIO). Any other I/O error is the outer error, which ends the pass.
 pub fn read_stored(
     place: &Path,
     course: &mut Course<'_>,
@@ -272,7 +277,7 @@ pub fn read_stored(
     let mut hash = Counting::new(io::sink());
     match copy(file, &mut hash, course) {
         Ok(()) => Ok(Ok((hash.bytes, sum(hash.hash)))),
-        // A sector that cannot be read any more: this file, and the rest is still worth reading.
+        // A bad sector affects only this file, so the pass continues with the others.
         Err(Cut::Read(error)) if error.raw_os_error() == Some(libc::EIO) => {
             Ok(Err(format!("cannot be read: {error}")))
         }
@@ -280,8 +285,8 @@ pub fn read_stored(
     }
 }
 
-/// Reads an object, checks every byte of it as stored and as it was, and writes its content to `into` (a sink, when
-/// only checking).
+/// Reads an object, verifies both its stored bytes and its plaintext, and writes the plaintext to the new
+/// file `into`. With `None`, it only verifies.
 pub fn fetch(
     folder: &Folder,
     sealed: Option<&Identities>,
@@ -318,13 +323,13 @@ pub fn fetch(
             Some(identities) => copy(identities.open(&named, true, &mut raw)?, &mut content, course),
         };
         match copied {
-            // A failed decryption comes as a read error without a code of the system.
+            // A decryption failure surfaces as a read error without an OS error code.
             Err(Cut::Read(error)) if sealed.is_some() && error.raw_os_error().is_none() => {
                 return Err(damaged(format!("cannot be decrypted: {error}")));
             }
             other => other.map_err(|cut| cut.told(&place, target))?,
         }
-        // What stands behind the end of the cipher text is hashed as well.
+        // Also hash any bytes that follow the end of the ciphertext.
         io::copy(&mut raw, &mut io::sink()).map_err(BackupError::io(&place))?;
     }
     let form = (size, sum(read));

@@ -1,14 +1,16 @@
-//! The bound on how fast a backup reads and writes, so that those at the windows do not notice it.
+//! Limits the I/O rate and priority of backups, so that they do not slow down work at the service windows.
 
 use okno_storage::priority;
 use std::time::{Duration, Instant};
 
-/// A pause is taken once it is worth a sleep.
+/// The shortest pause worth sleeping for. Shorter delays accumulate until they reach it.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 
-/// Invariant: over any time since `begun`, no more than `rate` bytes a second and one piece were let through.
+/// A blocking rate limiter.
+///
+/// Invariant: the bytes let through since `begun` never exceed `rate` per second by more than one piece.
 pub struct Pace {
-    /// Bytes a second; 0: unbounded.
+    /// The limit in bytes per second; 0 means unlimited.
     rate: u64,
     begun: Instant,
     bytes: u64,
@@ -19,7 +21,7 @@ impl Pace {
         Self { rate, begun: Instant::now(), bytes: 0 }
     }
 
-    /// Takes note of bytes moved, and sleeps when they came too soon.
+    /// Records `bytes` as transferred, and sleeps if the transfer is ahead of the rate.
     pub fn moved(&mut self, bytes: usize) {
         self.bytes += bytes as u64;
         let pause = self.due().saturating_sub(self.begun.elapsed());
@@ -36,8 +38,8 @@ impl Pace {
     }
 }
 
-/// Lowers the calling thread's priority at the processor and at the disk. Where the kernel refuses, the rate still bounds
-/// the work.
+/// Lowers the calling thread's CPU and disk priority. If the kernel refuses, the rate limit still bounds the
+/// work.
 pub fn be_humble() {
     priority::lower(0);
     priority::last_at_the_disk();

@@ -1,10 +1,12 @@
-//! Restore (R-R7): from a backup and the log archive to data directories of a new cluster. Offline: nothing running is
-//! asked or touched.
+//! Restore (R-R7): creates the data directories of a new cluster from a backup and the log archive. It runs
+//! offline and contacts no node.
 //!
-//! Everything is read and checked in a folder of its own inside the first directory — files, hash chain, digest, then
-//! archived entries applied by the same code that applied them before, their hash chain compared — and only what passed
-//! becomes a node. A directory that holds anything else is refused. Until the last step a directory has no identity, so
-//! that an interrupted restore is never taken for a node.
+//! The database is assembled and verified in a work directory inside the first data directory: first the
+//! files, the hash chain and the digest. Archived entries are then replayed with the normal apply code, and
+//! the resulting hash chain is compared. Only verified data becomes a node.
+//!
+//! A directory that holds anything else is refused. The identity file is written last, so an interrupted
+//! restore is never mistaken for a node.
 
 use super::{
     BackupError, Phase, Watch,
@@ -33,28 +35,28 @@ use std::{
 };
 use uuid::Uuid;
 
-/// Where a restore works until it is complete.
+/// The name of the work directory that holds an unfinished restore.
 const WORK: &str = "restoring";
-/// Entries applied at a time.
+/// The number of entries applied per batch.
 const SLICE: usize = 512;
 
-/// How far the archive is followed.
+/// The point up to which the archived log is replayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Until {
-    /// As far as it reaches.
+    /// Replay the whole archive.
     End,
-    /// Not at all: the state of the backup.
+    /// Replay nothing, restoring the state of the backup itself.
     Backup,
-    /// Up to and including this entry.
+    /// Replay up to and including this log index.
     Index(u64),
-    /// Everything stamped at or before this replicated time, milliseconds.
+    /// Replay all entries stamped at or before this replicated time, in milliseconds since the Unix epoch.
     Time(i64),
 }
 
 impl std::str::FromStr for Until {
     type Err = String;
 
-    /// `end`, `backup`, an index, or a moment such as `2026-11-22T08:30:00+07:00`.
+    /// Parses `end`, `backup`, a log index, or a time such as `2026-11-22T08:30:00+07:00`.
     fn from_str(text: &str) -> Result<Self, String> {
         match text {
             "end" => Ok(Self::End),
@@ -73,42 +75,44 @@ impl std::str::FromStr for Until {
 
 pub struct Plan<'a> {
     pub folder: &'a Folder,
-    /// `None`: the newest that is not behind `until`.
+    /// The id of the backup to start from. `None` picks the newest one that is not later than `until`.
     pub backup: Option<&'a str>,
     pub until: Until,
     pub identities: &'a Identities,
-    /// Of the new cluster; the same on every machine that restores.
+    /// The new cluster's id, which must be the same on every host that restores it.
     pub cluster: Uuid,
-    /// All of the new cluster.
+    /// All members of the new cluster.
     pub members: Vec<Member>,
-    /// Those made here: node id and directory.
+    /// The node id and data directory of each member to create on this host.
     pub into: Vec<(u64, PathBuf)>,
 }
 
-/// What was restored.
+/// The result of a successful restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Restored {
     pub backup: String,
-    /// Where the data stand now.
+    /// The index of the last restored log entry. `term`, `time_ms` and `chain` describe the same entry.
     pub index: u64,
     pub term: u64,
     pub time_ms: i64,
     pub chain: [u8; 32],
-    /// Digest of all rows at `index`, before the new cluster's identity was written over the old one's. Equal to what
-    /// the old cluster's members had at that index, unless its members changed behind the backup.
+    /// The digest of all rows at `index`, taken before the new cluster's identity replaced the old one. It
+    /// equals the old cluster's digest at that index, unless its membership changed after the backup.
     pub digest: [u8; 32],
     pub from_cluster: Uuid,
     pub cluster: Uuid,
     pub generation: u64,
-    /// The target could not note the generation: another restore from it gets the same, and gives the same case numbers.
+    /// True if the generation could not be recorded on the target. Another restore from it would then get the
+    /// same generation and issue the same case numbers.
     pub forgotten: bool,
-    /// Feature level of the cluster, which stays.
+    /// The cluster's feature level, which a restore does not change.
     pub level: u32,
     /// Entries applied from the archive.
     pub replayed: u64,
-    /// Files beside the log that the data name. They come back afterwards, while the cluster serves.
+    /// The number of files stored outside the log that the restored state references. They are restored
+    /// later, while the cluster is serving.
     pub blobs: u64,
-    /// The archive ends before the moment asked for: changes in between are missing.
+    /// True if the archive ends before the requested time, so that any changes in between are missing.
     pub archive_ended: bool,
 }
 
@@ -136,7 +140,7 @@ pub fn restore(plan: &Plan<'_>, watch: &dyn Watch) -> Result<Restored, BackupErr
         Ok(restored)
     });
     if restored.is_err() {
-        // Back to empty, as far as that can be done; a directory without identity is no node in any case.
+        // Clean up on a best-effort basis. A directory without an identity is never taken for a node anyway.
         for (_, directory) in &plan.into {
             if let Err(error) = remove(&directory.join(WORK)) {
                 tracing::warn!(%error, "what was begun is not removed");
@@ -162,7 +166,7 @@ fn check_members(plan: &Plan<'_>) -> Result<(), BackupError> {
     Ok(())
 }
 
-/// Nothing but what an interrupted restore left may be there.
+/// Fails if the directory contains anything other than the leftovers of an interrupted restore.
 fn check_empty(directory: &Path) -> Result<(), BackupError> {
     let names = volume::contents(directory).map_err(BackupError::io(directory))?;
     match names.iter().find(|name| *name != WORK) {
@@ -174,8 +178,8 @@ fn check_empty(directory: &Path) -> Result<(), BackupError> {
     }
 }
 
-/// The backup named, or the newest that does not lie behind the moment asked for. A newer one that cannot be read is not
-/// passed over in silence.
+/// Returns the backup named in the plan, or else the newest one that is not later than `until`. An unreadable
+/// newer backup is an error, so that it is never silently skipped.
 fn choose(plan: &Plan<'_>) -> Result<Manifest, BackupError> {
     if let Some(id) = plan.backup {
         return Manifest::load(plan.folder, id);
@@ -199,7 +203,7 @@ fn choose(plan: &Plan<'_>) -> Result<Manifest, BackupError> {
     Err(BackupError::Refused("there is no backup, or none before the moment asked for".into()))
 }
 
-/// The database in `work`, checked and brought to the moment asked for.
+/// Assembles the database in `work`, verifies it, replays the archive up to `until`, and claims a generation.
 fn prepare(
     plan: &Plan<'_>,
     manifest: &Manifest,
@@ -251,9 +255,9 @@ fn prepare(
 
 #[derive(PartialEq, Eq)]
 enum Reached {
-    /// An entry that does not belong to it any more.
+    /// Replay stopped at an entry beyond the requested point.
     Limit,
-    /// The last archived one.
+    /// Replay reached the end of the archive.
     End,
 }
 
@@ -304,7 +308,7 @@ fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Res
         let applied = state.apply(slice, last)?;
         let done = usize::try_from(applied.last + 1 - applied.first).unwrap_or(usize::MAX);
         if done == 1 && slice[0].kind == EntryKind::Configuration {
-            // Who belonged to the old cluster ends with it: the new one's members are written last.
+            // Ignore the old cluster's membership changes. The new cluster's members are written at the end.
             let conf_state = state.mark().conf_state.clone();
             state.set_conf_state(conf_state)?;
         }
@@ -313,7 +317,8 @@ fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Res
     Ok(())
 }
 
-/// Makes nodes of the prepared database: copies first, the work folder itself becomes the first node's.
+/// Creates the nodes from the prepared database. It is copied for the additional nodes first, and then the
+/// work directory itself becomes the first node's database.
 fn finish(
     plan: &Plan<'_>,
     manifest: &Manifest,

@@ -1,5 +1,7 @@
-//! What is kept and what may go: the newest backup of each of the last days, weeks and months that have one, the newest
-//! one always, and everything those need.
+//! Retention and pruning of backups.
+//!
+//! The policy retains the newest backup of each of the most recent days, weeks and months that have one. The
+//! newest backup overall is always retained, as is everything that a retained backup needs.
 
 use super::{
     BackupError, Phase, Watch, archive,
@@ -12,10 +14,10 @@ use super::{
 use jiff::{Timestamp, tz::TimeZone};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many of each are kept. Days, weeks and months are those of UTC.
+/// The number of recent, daily, weekly and monthly backups to retain. Days, weeks and months are in UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Policy {
-    /// The newest ones, however close together.
+    /// The number of most recent backups to retain, regardless of their spacing.
     pub last: usize,
     pub daily: usize,
     pub weekly: usize,
@@ -28,10 +30,11 @@ impl Default for Policy {
     }
 }
 
-/// The day, week or month that a date lies in, told apart from every other.
+/// Maps a date to a key that uniquely identifies its day, week or month.
 type PeriodOf = fn(jiff::civil::Date) -> (i16, i16);
 
-/// The ids to keep of (id, time), whatever their order.
+/// Returns the ids of the backups that the policy retains. `backups` holds (id, creation time) pairs in any
+/// order.
 pub fn keep(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<String> {
     let mut newest_first: Vec<&(String, i64)> = backups.iter().collect();
     newest_first.sort_by(|a, b| (b.1, &b.0).cmp(&(a.1, &a.0)));
@@ -57,31 +60,32 @@ pub fn keep(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<String> {
     kept
 }
 
-/// What a pruning removed, or would.
+/// A summary of what [`prune`] deleted, or would delete in a dry run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Pruned {
     pub backups: Vec<String>,
     pub objects: u64,
     pub segments: u64,
-    /// Files beside the log.
+    /// The number of deleted files that are stored outside the log (scans, signatures and forms).
     pub blobs: u64,
     pub bytes: u64,
-    /// Files that no known backup needs were kept, because this backup cannot be read and may need them.
+    /// The id of an unreadable backup, if there is one. Unreferenced files were then not deleted, because
+    /// that backup may need them.
     pub held_by: Option<String>,
 }
 
-/// What can be told of a backup without reading it.
+/// The state of a backup, as far as it can be determined without reading its files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
-    /// All its files lie there in a right size. (Whether their bytes are right is [`super::verify`]'s to say.)
+    /// All its files are present with an expected size. Only [`super::verify`] checks their content.
     Complete,
     FilesMissing,
-    /// The last scrub found files of it damaged.
+    /// The last scrub found some of its files damaged.
     Damaged,
 }
 
 impl State {
-    /// In a list, for people.
+    /// Returns the label for this state in a list of backups.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Complete => "complete",
@@ -107,8 +111,9 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &Stored, damage: &Dam
     }
 }
 
-/// Removes backups the policy does not keep, then files and archive segments that no backup left needs. Only usable
-/// backups count for the policy, so that the newest usable one stays whatever lies beside it.
+/// Deletes the backups that the policy does not retain, then the files and archive segments that no remaining
+/// backup needs. Only complete backups count towards the policy, so damaged ones never displace the newest
+/// usable backup.
 pub fn prune(
     folder: &Folder,
     _held: &Held,
@@ -148,7 +153,7 @@ pub fn prune(
     Ok(pruned)
 }
 
-/// Removes the manifest first: files without one are no backup, and the next pruning removes them.
+/// Deletes a backup's manifest. Its files then belong to no backup, and pruning removes them afterwards.
 fn remove_backup(folder: &Folder, id: &str) -> Result<(), BackupError> {
     let gone = folder.tmp().join(format!("backup-removed-{id}"));
     remove(&gone)?;
@@ -190,7 +195,8 @@ fn remove_objects(
     Ok(())
 }
 
-/// Removes segments that end before the oldest remaining backup of their generation: no restore can use them.
+/// Deletes the segments that end at or before the oldest remaining backup of their generation, since no
+/// restore can use them.
 fn remove_segments(
     folder: &Folder,
     needed: &[&Manifest],
@@ -204,7 +210,8 @@ fn remove_segments(
         *index = manifest.index.min(*index);
     }
     for generation in archive::generations(folder)? {
-        // A generation without a backup has nothing to begin from; it is kept only while it may be the newest.
+        // A generation without a backup has no starting point to compare with, so its segments are left
+        // alone.
         let Some(oldest) = oldest.get(&generation) else { continue };
         let path = folder.archive(generation);
         for name in archive::segments(folder, generation)?.iter().filter(|name| name.to <= *oldest) {
