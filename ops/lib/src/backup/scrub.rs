@@ -1,12 +1,11 @@
-//! Scrubbing a target: every stored byte read again from time to time, so that damage to a copy is known before the copy
-//! is needed.
+//! Scrubbing: periodically rereads every stored byte on a target, so that corruption is found before the
+//! backup is needed.
 //!
-//! It needs no key: what is compared is each file as it lies there, against the sum that its manifest has of it; an
-//! archived segment that is not encrypted carries its own. What only the key's holder can tell is
-//! [`verify`](super::verify)'s.
+//! A scrub needs no key. It compares each stored file with the hash in its manifest, and an unencrypted
+//! archive segment with its own checksum. Checks that need the key are left to [`verify`](super::verify).
 //!
-//! Nothing is locked: a backup may be taken and others pruned meanwhile. So a file counts as damaged only if, looked at
-//! afterwards, a manifest still names it.
+//! A scrub takes no lock, so backups may be taken and pruned concurrently. A file therefore counts as damaged
+//! only if a manifest still references it after the scan.
 
 use super::{
     BackupError, Phase, Watch, archive,
@@ -24,34 +23,34 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// What the last scrub left on the target: whoever is to do the next one reads it, whichever node that is.
+/// The file on the target that records the last scrub, so that any node can tell when the next one is due.
 const FILE: &str = "scrubbed.json";
-/// Named of what is damaged; the rest is counted.
+/// The maximum number of damaged files that the record describes. The rest are only counted.
 const NAMED_MAX: usize = 20;
-/// After damage was found, the longest time until everything is read again.
+/// The maximum interval until the next scrub after damage was found.
 const DAMAGED_AGAIN: Duration = Duration::from_secs(24 * 3_600);
-/// A record larger than this was not written by a scrub.
+/// The maximum size of a scrub record. A larger file was not written by a scrub.
 const RECORD_BYTES_MAX: u64 = 64 * 1024;
 
-/// What a scrub found, as it lies on the target.
+/// The result of a scrub, as recorded on the target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scrubbed {
-    /// When it ended, milliseconds since the Unix epoch and in words.
+    /// When the scrub ended, in milliseconds since the Unix epoch (`at_ms`) and as text (`at`).
     pub at_ms: i64,
     pub at: String,
     /// Files and bytes read.
     pub files: u64,
     pub bytes: u64,
-    /// How many places are damaged, and what the first of them are.
+    /// The number of damaged files, and descriptions of the first ones in `named`.
     pub damaged: u64,
     pub named: Vec<String>,
-    /// Where the first damaged files that backups share lie, from the cluster's folder on.
+    /// The paths of the first damaged objects, relative to the cluster's folder.
     #[serde(default)]
     pub places: Vec<PathBuf>,
 }
 
-/// What the last scrub found damaged and nobody has written anew since.
+/// The objects that the last scrub found damaged. An object rewritten since then no longer counts.
 #[derive(Debug, Default)]
 pub struct Damage {
     at_ms: i64,
@@ -75,14 +74,15 @@ impl Damage {
 }
 
 impl Scrubbed {
-    /// One line for an alarm; `None` if all is whole.
+    /// Returns a one-line description of the damage for an alarm, or `None` if nothing is damaged.
     pub fn trouble(&self) -> Option<String> {
         let first = self.named.first()?;
         Some(format!("{} of {} files damaged, as {first}", self.damaged, self.files))
     }
 }
 
-/// The last scrub's record; `None` if there is none that can be read: then one is due.
+/// Reads the record of the last scrub. Returns `None` if it is missing or unreadable, which makes a scrub
+/// due.
 pub fn last(folder: &Folder) -> Option<Scrubbed> {
     let path = folder.path().join(FILE);
     if path.metadata().ok()?.len() > RECORD_BYTES_MAX {
@@ -91,20 +91,20 @@ pub fn last(folder: &Folder) -> Option<Scrubbed> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
-/// Time until the next one is due.
+/// Returns the time until the next scrub is due.
 pub fn due_in(last: Option<&Scrubbed>, every: Duration, now_ms: i64) -> Duration {
     let Some(last) = last else { return Duration::ZERO };
-    // The next backup most likely mends the damage, so look again soon instead of reporting it for a week.
+    // The next backup will probably fix the damage, so check again soon instead of reporting it for a week.
     let every = if last.damaged > 0 { every.min(DAMAGED_AGAIN) } else { every };
     // A record from the future comes from a wrong clock: do not wait for it.
     let since = Duration::from_millis(u64::try_from(now_ms - last.at_ms).unwrap_or(u64::MAX));
     every.saturating_sub(since)
 }
 
-/// Files with the forms they may have.
+/// The acceptable stored forms of each object, by path.
 type Files = BTreeMap<PathBuf, Vec<Form>>;
 
-/// Every file that a manifest names; and the manifests that cannot be read.
+/// Returns every object that a manifest references, and descriptions of the manifests that cannot be read.
 fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
     let listed = manifest::list(folder)?;
     let stored = Stored::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
@@ -118,9 +118,9 @@ fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
                     (place, stored.forms(by, &file.sha256).to_vec())
                 }));
             }
-            // Written by a newer program, which this one cannot judge.
+            // A newer binary wrote this backup, so this one cannot check it.
             Err(BackupError::Newer { .. }) => {}
-            // Pruned since it was listed.
+            // The backup was pruned after it was listed.
             Err(_) if !folder.backups().join(id).exists() => {}
             Err(error) => unread.push(format!("backup {id}: {error}")),
         }
@@ -128,7 +128,8 @@ fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
     Ok((files, unread))
 }
 
-/// Reads everything at `rate` bytes a second (0: unbounded) and writes down what was found.
+/// Reads everything in the folder at up to `rate` bytes per second (0 means unlimited), and records the
+/// result on the target.
 pub fn scrub(folder: &Folder, rate: u64, watch: &dyn Watch) -> Result<Scrubbed, BackupError> {
     let (files, mut damaged) = named(folder)?;
     let total = files.values().filter_map(|said| said.last()).map(|(size, _)| *size).sum();

@@ -7,36 +7,39 @@ use std::{path::PathBuf, time::Duration};
 section! {
     /// Backups of data and software, and the log archive between them (R-R6).
     pub struct BackupSection {
-        /// Directory on another medium, by its full path, prepared by `oknoctl backup init`; empty: this node makes no backups.
-        /// Several nodes may share one.
+        /// Absolute path of the backup directory, on a separate medium and initialized with `oknoctl backup
+        /// init`. If empty, this node takes no backups. Several nodes may share one directory.
         target: PathBuf = PathBuf::new();
-        /// Age of the newest backup at which the next one is due.
+        /// Interval between backups: the next one is due when the newest reaches this age.
         every: Duration = Duration::from_secs(12 * 3_600),
             between(Duration::from_secs(5), Duration::from_secs(23 * 3_600))
                 .because("a backup older than 24 hours is an alarm");
-        /// Public keys (age1…) that can read the backups; the secret ones never come near a node. Empty: not encrypted.
+        /// Public keys (age1…) to encrypt backups for. Never put the secret keys on a node. If empty, backups
+        /// are not encrypted.
         recipients: Vec<String> = Vec::new();
-        /// Read and written in a second at most.
+        /// Maximum number of bytes that backups read and write per second.
         rate: ByteSize = ByteSize::mib(32), at_least(ByteSize::kib(64)).or(ByteSize(0), "unbounded");
-        /// Archive the log between backups, so that any moment can be restored.
+        /// Archive the log between backups, so that the cluster can be restored to any point in time.
         archive: bool = true;
         /// How often the log is archived.
         archive_every: Duration = Duration::from_secs(2),
             between(Duration::from_millis(100), Duration::from_secs(8)).because("the archive lags at most 10 s");
-        /// How often everything on the target is read again and compared with its sums.
+        /// How often everything on the target is reread and verified against its checksums.
         scrub_every: Duration = Duration::from_secs(7 * 24 * 3_600),
             at_least(Duration::from_secs(60)).or(Duration::ZERO, "never");
-        /// Allow a target on the medium that holds the data (a lost disk then takes both); an alarm says so for as long.
+        /// Allow the target to be on the same medium as the data. Losing that disk then loses both, so an
+        /// alarm stays active while this is the case.
         same_medium: bool = false;
-        /// Newest backups kept, however close together; at least one is.
+        /// Number of most recent backups to keep, regardless of their spacing. At least one is always kept.
         keep_last: usize ["backups"] = Policy::default().last;
-        /// Of how many days the newest backup is kept. Days, weeks and months are those of UTC.
+        /// Number of days for which each day's newest backup is kept. Days, weeks and months are in UTC.
         keep_daily: usize ["days"] = Policy::default().daily;
-        /// The same for weeks.
+        /// Number of weeks for which each week's newest backup is kept.
         keep_weekly: usize ["weeks"] = Policy::default().weekly;
-        /// The same for months.
+        /// Number of months for which each month's newest backup is kept.
         keep_monthly: usize ["months"] = Policy::default().monthly;
-        /// Files kept with the data beside the programs and the settings. No keys: whoever reads a backup has them.
+        /// Additional files to include in each backup, besides the programs and settings. Do not list keys,
+        /// because anyone who can read a backup would get them.
         more_files: Vec<PathBuf> = Vec::new();
     }
     check = usable;
@@ -51,7 +54,7 @@ fn usable(backup: &BackupSection) -> Result<(), Wrong> {
 }
 
 impl BackupSection {
-    /// Which backups are kept.
+    /// Returns the retention policy defined by the `keep_*` settings.
     pub fn policy(&self) -> Policy {
         let Self { keep_last, keep_daily, keep_weekly, keep_monthly, .. } = *self;
         Policy { last: keep_last, daily: keep_daily, weekly: keep_weekly, monthly: keep_monthly }

@@ -1,9 +1,13 @@
-//! Taking a backup: a checkpoint of the live database, digested and stored file by file; the manifest comes last, so
-//! that a backup is there complete or not at all.
+//! Takes a backup. The steps are:
 //!
-//! Order: checkpoint (hard links on the node's own disk) → read-only opening, index and digest recomputed from the copy
-//! → its files that are not on the target yet → the same for the files beside the log that it names → manifest, synced, moved to its name. Whatever interrupts it, the backups
-//! before stand as they were.
+//! 1. Create a checkpoint of the live database, as hard links on the node's own disk.
+//! 2. Open it read-only, and recompute its index and digest.
+//! 3. Store those of its files that are not on the target yet.
+//! 4. Store the files outside the log (scans, signatures and forms) that it references.
+//! 5. Write and sync the manifest, and rename it into place.
+//!
+//! Because the manifest comes last, a backup is either complete or absent. An interruption never affects
+//! earlier backups.
 
 use super::{
     BackupError, Phase, Watch,
@@ -23,10 +27,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Where the copy comes from.
+/// The database to back up.
 pub trait Source {
-    /// Makes a copy of the database in a folder that is not there yet: consistent at one applied index, on the same file
-    /// system, by hard links.
+    /// Creates a checkpoint in the new directory `into`: a copy of the database that is consistent at one
+    /// applied index. It uses hard links, so `into` must be on the same file system.
     fn checkpoint(&self, into: &Path) -> Result<(), StorageError>;
 }
 
@@ -36,32 +40,34 @@ impl<F: Fn(&Path) -> Result<(), StorageError>> Source for F {
     }
 }
 
-/// What a backup is told beside the data.
+/// The information that a backup records besides the database.
 #[derive(Clone)]
 pub struct Facts {
     pub cluster_name: String,
     pub generation: u64,
-    /// h₀ of the hash chain, from the node's identity.
+    /// The initial value h₀ of the hash chain, from the node's identity.
     pub genesis: [u8; 32],
     pub node: u64,
     pub version: String,
-    /// Programs and settings files to keep with the data, by the names they shall have.
+    /// The program and settings files to include, as (name in the backup, path).
     pub software: Vec<(String, PathBuf)>,
 }
 
 pub struct Options<'a> {
     pub recipients: &'a Recipients,
-    /// Bytes a second; 0: unbounded.
+    /// The I/O limit in bytes per second; 0 means unlimited.
     pub rate: u64,
-    /// A folder of the node's own, on the file system of the data.
+    /// A directory for the checkpoint. It must belong to the node and be on the same file system as the data.
     pub work: &'a Path,
-    /// The node's files beside the log; `None` while they are closed.
+    /// The node's store of files outside the log; `None` while it is unavailable.
     pub store: Option<&'a Files>,
-    /// How long they are copied; what is left then is noted as wanted, for the archive to make up for.
+    /// The time limit for copying those files. Any that remain are recorded as wanted, and the file archive
+    /// copies them later.
     pub files_within: Duration,
 }
 
-/// Takes one. The caller holds [`super::target::Work::Backup`].
+/// Takes a backup and returns its manifest. The caller must hold the lock for
+/// [`super::target::Work::Backup`].
 pub fn take(
     folder: &Folder,
     held: &mut Held,
@@ -72,14 +78,14 @@ pub fn take(
 ) -> Result<Manifest, BackupError> {
     let begun = Instant::now();
     let copy = options.work.join("checkpoint");
-    // An interrupted one may have left it.
+    // Remove the leftovers of an interrupted backup.
     remove(&copy)?;
     remove(&options.work.join("checkpoint.tmp"))?;
     watch.step("checkpoint")?;
     watch.progress(Phase::Copy, 0, 0);
     source.checkpoint(&copy)?;
     let taken = from_copy(folder, held, &copy, facts, options, begun, watch);
-    // The hard links would keep deleted tables on the node's disk.
+    // Always remove the checkpoint, because its hard links would keep deleted tables on the node's disk.
     let removed = remove(&copy);
     let manifest = taken?;
     removed?;
@@ -117,7 +123,7 @@ fn from_copy(
         .collect();
     let mut total = 0;
     for (_, path) in database.iter().chain(&facts.software) {
-        // Read twice when new: once for its name, once for its copy.
+        // A new file is read twice: once to hash it and once to copy it.
         total += path.metadata().map_err(BackupError::io(path))?.len();
     }
     let mut course = Course { watch, pace: Pace::new(options.rate), phase: Phase::Store, done: 0, total };
@@ -180,7 +186,7 @@ fn from_copy(
     Ok(manifest)
 }
 
-/// RocksDB's own log and lock are no part of the data.
+/// Returns true if a file of the checkpoint belongs in the backup. RocksDB's info log and lock file do not.
 fn belongs(name: &str) -> bool {
     name != "LOCK" && name != "LOG" && !name.starts_with("LOG.old")
 }

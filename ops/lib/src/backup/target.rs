@@ -1,17 +1,19 @@
-//! Where backups lie: a directory on another medium, prepared once, and how a file becomes durable there.
+//! The backup target: a directory on a separate medium, and helpers for writing to it durably.
 //!
 //! ```text
-//! <target>/okno-target.json                       says that this is a target, and of which format
-//! <target>/restored/<cluster id>                  a cluster that was restored from here (`generation`)
-//! <target>/<cluster id>/backup.lock archive.lock files.lock  held by whoever writes (flock; goes with its holder)
-//!                      /objects/<recipients>/ab/<sha-256>[.age]   files, named by the content they hold
-//!                      /backups/<id>/manifest.json manifest.sha256
-//!                      /archive/<generation>/<from>-<to>-<chain>.seg[.age]
-//!                      /files/<recipients>/ab/<sha-256>[.age]     scans, signatures, printed forms (`files`)
-//!                      /tmp/                       what is not complete; emptied by the next holder of a lock
+//! <target>/okno-target.json          marks the directory as a target and gives its format
+//! <target>/restored/<cluster id>     a cluster restored from this target (see `generation`)
+//! <target>/<cluster id>/
+//!     backup.lock archive.lock files.lock       flock held by the writer; released on exit
+//!     objects/<recipients>/ab/<sha-256>[.age]   backup files, named by their content
+//!     backups/<id>/manifest.json manifest.sha256
+//!     archive/<generation>/<from>-<to>-<chain>.seg[.age]
+//!     files/<recipients>/ab/<sha-256>[.age]     scans, signatures, printed forms (see `files`)
+//!     tmp/                                      incomplete files; cleared by the next lock holder
 //! ```
-//! A target must have been prepared (`oknoctl backup init`): an empty mount point whose medium is gone is thereby told
-//! from a new target, and nothing is ever written under it.
+//!
+//! A target must be initialized with `oknoctl backup init`. This distinguishes it from an empty mount point
+//! whose medium is missing, under which nothing is ever written.
 
 use super::BackupError;
 use crate::volume;
@@ -24,7 +26,7 @@ use std::{
 };
 use uuid::Uuid;
 
-/// The newest format this program writes and reads.
+/// The newest target format that this binary writes and reads.
 pub const TARGET_FORMAT: u32 = 1;
 const MARKER: &str = "okno-target.json";
 
@@ -33,20 +35,20 @@ struct Marker {
     format: u32,
 }
 
-/// A prepared target.
+/// An initialized backup target.
 #[derive(Debug, Clone)]
 pub struct Target {
     root: PathBuf,
 }
 
-/// Kinds of work, each done by one process at a time.
+/// The kinds of write access to a cluster's folder. Each has its own lock, held by one process at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Work {
     /// Writing backups and removing them.
     Backup,
     /// Writing the log archive.
     Archive,
-    /// Writing the files that come between backups.
+    /// Archiving the files (scans and forms) that are added between backups.
     Files,
 }
 
@@ -61,7 +63,7 @@ impl Work {
 }
 
 impl Target {
-    /// Prepares a directory that is empty or not there yet.
+    /// Initializes an empty or missing directory as a target. Opens it if it already is one.
     pub fn init(root: &Path) -> Result<Self, BackupError> {
         fs::create_dir_all(root).map_err(BackupError::io(root))?;
         if root.join(MARKER).exists() {
@@ -113,13 +115,14 @@ impl Target {
         &self.root
     }
 
-    /// Is the target on another medium than `data`? A backup on the same one is lost with the data.
+    /// Returns true if the target is on a different device than `data`. A backup on the same device would be
+    /// lost together with the data.
     pub fn on_another_medium(&self, data: &Path) -> Result<bool, BackupError> {
         let device = |path: &Path| path.metadata().map(|m| m.dev()).map_err(BackupError::io(path));
         Ok(device(&self.root)? != device(data)?)
     }
 
-    /// The clusters with something here, in order of their ids.
+    /// Returns the sorted ids of the clusters that have a folder on this target.
     pub fn clusters(&self) -> Result<Vec<Uuid>, BackupError> {
         let mut found: Vec<Uuid> =
             names(&self.root)?.iter().filter_map(|n| Uuid::try_parse(n).ok()).collect();
@@ -131,7 +134,7 @@ impl Target {
         Folder { path: self.root.join(cluster.to_string()), cluster }
     }
 
-    /// The folder of the cluster named, or of the only one there is.
+    /// Returns the folder of the given cluster. With `None`, the target must hold exactly one cluster.
     pub fn choose(&self, cluster: Option<Uuid>) -> Result<Folder, BackupError> {
         let clusters = self.clusters()?;
         let list = || clusters.iter().map(Uuid::to_string).collect::<Vec<_>>().join(", ");
@@ -153,7 +156,7 @@ impl Target {
     }
 }
 
-/// What one cluster has on a target.
+/// One cluster's directory on a target.
 #[derive(Debug, Clone)]
 pub struct Folder {
     path: PathBuf,
@@ -173,7 +176,8 @@ impl Folder {
     pub fn files(&self) -> PathBuf {
         self.path.join("files")
     }
-    /// A generation's log: a forced recovery begins another history under the same or another id.
+    /// Returns the directory of a generation's log archive. Each generation has its own, because a forced
+    /// recovery starts a new history, under the same or a different cluster id.
     pub fn archive(&self, generation: u64) -> PathBuf {
         self.path.join("archive").join(generation.to_string())
     }
@@ -181,7 +185,8 @@ impl Folder {
         self.path.join("tmp")
     }
 
-    /// Takes the work on, as `holder`, and clears away what an interrupted one left.
+    /// Acquires the exclusive lock for `work`, recording `holder` in the lock file, and deletes the temporary
+    /// files of an interrupted holder.
     pub fn take_on(&self, work: Work, holder: &str) -> Result<Held, BackupError> {
         for folder in [self.path.clone(), self.backups(), self.objects(), self.tmp()] {
             make_folder(&folder)?;
@@ -195,7 +200,8 @@ impl Folder {
         Ok(held)
     }
 
-    /// Keeps writers of backups away while they are read. `None` where the medium cannot be written: then nobody can.
+    /// Acquires a shared lock that blocks backup writers while backups are being read. Returns `None` on a
+    /// read-only medium, where no lock is needed.
     pub fn hold_still(&self) -> Result<Option<Held>, BackupError> {
         match self.lock(Work::Backup, "", libc::LOCK_SH) {
             Ok(held) => Ok(Some(held)),
@@ -225,7 +231,7 @@ impl Folder {
             return Err(BackupError::Busy { holder: format!("{} ({who})", path.display()) });
         }
         if how == libc::LOCK_EX {
-            // For people alone; the lock itself is the kernel's.
+            // The holder's name is only for error messages. The kernel enforces the lock itself.
             file.set_len(0)
                 .and_then(|()| file.write_all(holder.as_bytes()))
                 .map_err(BackupError::io(&path))?;
@@ -234,7 +240,7 @@ impl Folder {
     }
 }
 
-/// The right to write; given back when dropped.
+/// A lock on one kind of [`Work`] in a folder. It is released on drop.
 #[derive(Debug)]
 pub struct Held {
     _file: File,
@@ -244,14 +250,14 @@ pub struct Held {
 }
 
 impl Held {
-    /// A name nobody else uses, for a file that is not complete.
+    /// Returns a unique path for a temporary file.
     pub fn temporary(&mut self) -> PathBuf {
         self.count += 1;
         self.temporary.join(format!("{}-{}", self.work.name(), self.count))
     }
 }
 
-/// Writes `bytes` so that `path` holds all of them or is not there.
+/// Writes `bytes` to `path` atomically and durably, by way of the file `temporary`.
 pub fn publish(temporary: &Path, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
     let mut file = File::create(temporary).map_err(BackupError::io(temporary))?;
     file.write_all(bytes).and_then(|()| file.sync_all()).map_err(BackupError::io(temporary))?;
@@ -259,7 +265,7 @@ pub fn publish(temporary: &Path, path: &Path, bytes: &[u8]) -> Result<(), Backup
     put_in_place(temporary, path)
 }
 
-/// Moves what is complete and synced to its name, durably.
+/// Renames a complete, synced file or directory to `path`, and syncs the parent directory.
 pub fn put_in_place(temporary: &Path, path: &Path) -> Result<(), BackupError> {
     fs::rename(temporary, path).map_err(BackupError::io(path))?;
     sync_folder(path.parent().unwrap_or(Path::new(".")))
@@ -269,7 +275,7 @@ pub fn sync_folder(path: &Path) -> Result<(), BackupError> {
     File::open(path).and_then(|folder| folder.sync_all()).map_err(BackupError::io(path))
 }
 
-/// Makes a folder that survives a power cut.
+/// Creates a directory and syncs its parent, so that it survives a power cut.
 pub fn make_folder(path: &Path) -> Result<(), BackupError> {
     if path.is_dir() {
         return Ok(());
@@ -278,7 +284,7 @@ pub fn make_folder(path: &Path) -> Result<(), BackupError> {
     sync_folder(path.parent().unwrap_or(Path::new(".")))
 }
 
-/// Names in a folder, sorted; none if it is not there.
+/// Returns the sorted names in a directory. A missing directory counts as empty.
 pub fn names(path: &Path) -> Result<Vec<String>, BackupError> {
     let entries = match fs::read_dir(path) {
         Ok(entries) => entries,
@@ -293,7 +299,7 @@ pub fn names(path: &Path) -> Result<Vec<String>, BackupError> {
     Ok(names)
 }
 
-/// Removes a file or a folder with everything in it.
+/// Removes a file, or a directory with its contents. A missing path is not an error.
 pub fn remove(path: &Path) -> Result<(), BackupError> {
     let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
     match removed {

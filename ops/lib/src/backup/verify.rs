@@ -1,4 +1,5 @@
-//! Verifying: every byte read and decrypted, the copy opened, the hash chain and the digest of all rows recomputed.
+//! Full verification of a backup: reads and decrypts every byte, opens the database, and recomputes the hash
+//! chain and the digest of all rows.
 
 use super::{
     BackupError, Phase, Watch, archive,
@@ -20,10 +21,11 @@ use okno_storage::{
 use std::{fs, path::Path, sync::Arc};
 use uuid::Uuid;
 
-/// Journal rows read at a time.
+/// The number of journal rows read at a time.
 const ROWS: usize = 2_000;
 
-/// A copy is read once from end to end: caches would only take memory from the node beside it.
+/// Returns RocksDB options with small caches. A snapshot is read only once, so large caches would just take
+/// memory from a node on the same host.
 pub fn small() -> RocksOptions {
     RocksOptions {
         section: StorageSection {
@@ -36,12 +38,13 @@ pub fn small() -> RocksOptions {
     }
 }
 
-/// Used only when nothing was ever applied; such a copy is refused.
+/// Returns a placeholder genesis for opening a snapshot. It would be used only if nothing was ever applied,
+/// and such a snapshot is refused.
 pub fn no_genesis() -> Genesis {
     Genesis { chain: [0; 32], conf_state: Bytes::new() }
 }
 
-/// A database opened for reading, and where it stands.
+/// A database snapshot opened read-only, with its applied position, feature level and founding record.
 pub struct Copy {
     reader: StateReader,
     pub mark: AppliedMark,
@@ -64,7 +67,7 @@ impl Copy {
         self.reader.view()
     }
 
-    /// The digest of all rows, at the course's rate.
+    /// Computes the digest of all rows, at the rate that `course` allows.
     pub fn digest(&self, mut course: Course<'_>) -> Result<[u8; 32], BackupError> {
         let mut piece = 0;
         self.reader.view().digest_with(&mut |bytes| {
@@ -77,7 +80,8 @@ impl Copy {
         })
     }
 
-    /// Every journal row's hash from the one before it, from h₀ up to the mark.
+    /// Recomputes the hash chain over all journal rows, from `genesis` up to the applied index, and compares
+    /// it at every row.
     pub fn check_chain(&self, genesis: [u8; 32], watch: &dyn Watch) -> Result<(), BackupError> {
         let view = self.reader.view();
         let damaged = |detail: String| BackupError::damaged("journal", detail);
@@ -111,7 +115,8 @@ impl Copy {
     }
 }
 
-/// Reads every file of a backup, and puts the database together in `into`, a folder made here.
+/// Reads and verifies every file of a backup, and assembles the database in the directory `into`, which it
+/// creates.
 pub fn assemble(
     folder: &Folder,
     manifest: &Manifest,
@@ -127,7 +132,7 @@ pub fn assemble(
     for file in &manifest.database {
         let path = into.join(&file.name);
         fetch(folder, sealed, &manifest.recipients_name, file, &stored, Some(&path), &mut course)?;
-        // Synced because a restore needs it; a verification loses little time by it.
+        // A restore needs the file to be durable. The sync costs a verification little time.
         fs::File::open(&path).and_then(|file| file.sync_all()).map_err(BackupError::io(&path))?;
     }
     for file in &manifest.software {
@@ -136,7 +141,8 @@ pub fn assemble(
     Ok(())
 }
 
-/// Opens a copy and holds it against what the manifest says: where it stands, whose it is, its chain and its digest.
+/// Opens a snapshot and checks it against the manifest: its cluster, position, feature level, digest and hash
+/// chain.
 pub fn examine(path: &Path, manifest: &Manifest, watch: &dyn Watch) -> Result<(), BackupError> {
     let copy = Copy::open(path)?;
     let place = format!("backup {}", manifest.id);
@@ -165,20 +171,22 @@ pub fn examine(path: &Path, manifest: &Manifest, watch: &dyn Watch) -> Result<()
     copy.check_chain(genesis, watch)
 }
 
-/// What a verification found.
+/// The result of a successful verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verified {
     pub id: String,
     pub files: usize,
     pub bytes: u64,
     pub index: u64,
-    /// The archive reaches to here from the backup without a gap; the backup's own index if there is none.
+    /// The last index that the archive reaches from this backup without a gap; the backup's own index if
+    /// nothing is archived.
     pub archived_to: u64,
-    /// The files beside the log, of the backup and of later moments.
+    /// The result for the files stored outside the log, both those of the backup and those added later.
     pub blobs: care::Read,
 }
 
-/// Verifies a backup and the archive behind it. `scratch` is a folder that holds the copy meanwhile; it is removed.
+/// Verifies a backup and the log archived after it. The database is assembled in a temporary directory under
+/// `scratch`, which is removed afterwards.
 pub fn verify(
     folder: &Folder,
     id: &str,

@@ -1,16 +1,18 @@
-//! Riding through a power cut (R-R4): what the uninterruptible supplies of this machine say, and what follows.
+//! Power failure handling (R-R4): monitors this host's uninterruptible power supplies (UPS) and decides how
+//! the node reacts.
 //!
-//! | module | holds |
+//! | Module | Contents |
 //! |---|---|
-//! | [`reading`] | what one supply says at one moment, and what of it cannot be believed |
-//! | [`watch`] | the policy: words of supplies and time in, alarms and the decision to leave out; pure |
-//! | [`settings`] | the section `[power]` of a node's settings |
-//! | [`nut`] | the protocol of Network UPS Tools' `upsd` |
-//! | [`poll`] | asks one `upsd` over and over |
+//! | [`reading`] | one UPS's status at one time, with checks for implausible values |
+//! | [`watch`] | the pure policy that turns readings and time into alarms and the decision to shut down |
+//! | [`settings`] | the `[power]` section of a node's settings |
+//! | [`nut`] | a client for the protocol of Network UPS Tools' `upsd` |
+//! | [`poll`] | the loop that polls one `upsd` |
 //!
-//! The client is our own and not the crate `rups` (0.6.1): the protocol is lines of text, `rups` reads them without a
-//! bound and without a time-out, and what matters most here — telling stale data, a driver that is gone, a refused
-//! password and an unreachable server apart — is what it folds into one error.
+//! The client is implemented here instead of using the `rups` crate (0.6.1). The protocol is simple text
+//! lines, and `rups` reads them with no length limit or timeout. It also reports stale data, a disconnected
+//! driver, a rejected password and an unreachable server as one error, and this module needs to distinguish
+//! them.
 
 pub mod nut;
 pub mod poll;

@@ -1,5 +1,5 @@
-//! The protocol of Network UPS Tools' `upsd`: a line out, lines back. Everything is bounded, because what answers may be
-//! anything: the length of a line, the number of lines, the time of an exchange.
+//! A client for the line-based request-response protocol of Network UPS Tools' `upsd`. The peer is not
+//! trusted, so the length of a line, the number of lines and the duration of an exchange are all bounded.
 
 use super::reading::Silence;
 use std::{collections::BTreeMap, fmt, str::FromStr, time::Duration};
@@ -11,17 +11,18 @@ use tokio::{
     },
 };
 
-/// Where `upsd` listens unless said otherwise.
+/// The default port of `upsd`.
 pub const PORT: u16 = 3493;
-/// Values are a line of text; NUT's own bound is 512.
+/// The maximum length of a response line. NUT's own limit is 512 bytes.
 const LINE_BYTES_MAX: u64 = 4 * 1024;
-/// A large supply has some 200 variables.
+/// The maximum number of variables in a response. A large UPS has about 200.
 const VARIABLES_MAX: usize = 2_000;
-/// One exchange, and one connection: `upsd` is on this machine or in this room. Two of them and a pause must be less than
-/// the time in which people hear of a mains loss (5 s).
+/// The timeout for connecting and for one exchange. It can be short because `upsd` runs on this host or in
+/// the same room. Two timeouts plus one polling pause must fit within the 5 s in which staff are to be
+/// notified of a mains failure.
 pub const EXCHANGE_MAX: Duration = Duration::from_secs(2);
 
-/// `name@host[:port]`, as NUT writes it.
+/// The address of a UPS in NUT's notation, `name@host[:port]`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UpsAddress {
     pub ups: String,
@@ -35,7 +36,7 @@ impl FromStr for UpsAddress {
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || format!("expected name@host or name@host:port, found {text:?}");
         let (ups, server) = text.split_once('@').ok_or_else(wrong)?;
-        // A colon inside brackets belongs to an address of IPv6.
+        // A colon inside brackets is part of an IPv6 address.
         let (host, port) = match server.rsplit_once(':') {
             Some((host, port)) if !port.contains(']') => (host, port.parse().map_err(|_| wrong())?),
             _ => (server, PORT),
@@ -60,8 +61,8 @@ impl fmt::Display for UpsAddress {
     }
 }
 
-/// A user of `upsd` (upsd.users, `upsmon secondary`): logged in, this process counts among those for whom the primary
-/// waits before it cuts the power.
+/// The credentials of a `upsd` user (`upsmon secondary` in upsd.users). While this process is logged in, the
+/// primary waits for it before cutting the power.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Login {
     pub user: String,
@@ -92,7 +93,7 @@ impl Session {
         Ok(Self { lines: BufReader::new(read), out, ups: address.ups.clone(), logged_in: false })
     }
 
-    /// Logs in, once; the login lasts as long as the connection.
+    /// Logs in, unless already logged in. The login lasts as long as the connection.
     pub async fn log_in(&mut self, Login { user, password }: &Login) -> Result<(), Silence> {
         if self.logged_in {
             return Ok(());
@@ -108,7 +109,7 @@ impl Session {
         Ok(())
     }
 
-    /// All variables of the supply, at one moment.
+    /// Fetches the current values of all the UPS's variables.
     pub async fn variables(&mut self) -> Result<BTreeMap<String, String>, Silence> {
         within(self.list()).await
     }
@@ -138,7 +139,7 @@ impl Session {
         }
     }
 
-    /// A command that is answered by `OK`.
+    /// Sends a command whose expected response is `OK`.
     async fn command(&mut self, line: &str) -> Result<(), Silence> {
         self.send(line).await?;
         let answer = self.line().await?;
@@ -171,12 +172,13 @@ async fn within<T>(exchange: impl Future<Output = Result<T, Silence>>) -> Result
         .unwrap_or_else(|_| Err(Silence::Unreachable(format!("no answer within {EXCHANGE_MAX:?}"))))
 }
 
-/// A word as `upsd` reads it.
+/// Quotes and escapes one argument for `upsd`.
 fn quoted(word: &str) -> String {
     format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
-/// The words of a line: parted by spaces, in quotes where they hold one, a backslash before what is meant literally.
+/// Splits a response line into tokens. Tokens are separated by whitespace and may be quoted; a backslash
+/// escapes the next character.
 fn words(line: &str) -> Result<Vec<String>, Silence> {
     let mut found = Vec::new();
     let mut letters = line.chars().peekable();
@@ -219,7 +221,7 @@ fn refusal(words: &[String], line: &str) -> Silence {
 }
 
 fn malformed(line: &str) -> Silence {
-    // Whatever answers may be anything: what goes into logs is short and plain.
+    // The response is untrusted and ends up in logs, so truncate it and strip control characters.
     let shown: String = line.chars().filter(|letter| !letter.is_control()).take(80).collect();
     Silence::Malformed(format!("{shown:?}"))
 }
@@ -254,7 +256,8 @@ mod tests {
         assert_eq!(parted(&quoted(r#"a "b\"#)), [r#"a "b\"#]);
     }
 
-    /// Answers the lines of each connection in turn, then closes it.
+    /// Starts a mock `upsd` that replies to each connection's lines with `answers` in order, and then closes
+    /// the connection.
     async fn server(answers: &'static [&'static [u8]]) -> UpsAddress {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
         let port = listener.local_addr().expect("bound").port();
@@ -264,7 +267,7 @@ mod tests {
                 let mut read = BufReader::new(read);
                 for answer in answers {
                     let mut line = String::new();
-                    // The client may have gone.
+                    // The client may have disconnected.
                     if !matches!(read.read_line(&mut line).await, Ok(1..))
                         || write.write_all(answer).await.is_err()
                     {

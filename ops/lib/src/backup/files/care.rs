@@ -1,4 +1,5 @@
-//! Looking after the files on a target: which may go, which are damaged, whether a backup has all of its own.
+//! Maintenance of the backed-up files on a target: pruning unreferenced files, scrubbing for damage, and
+//! verifying that a backup has all its files.
 
 use super::{
     named, open, places,
@@ -15,7 +16,7 @@ use crate::backup::{
 use okno_storage::{files::Id, state::StateView};
 use std::{collections::BTreeSet, io};
 
-/// Removes the files that were last named before the oldest of the backups that stay.
+/// Deletes the files that were last referenced before the oldest of the `staying` backups.
 pub fn prune(
     folder: &Folder,
     staying: &[&Manifest],
@@ -30,7 +31,8 @@ pub fn prune(
         return Ok(());
     };
     let (oldest, mut shelves) = (oldest.index, shelf::all(folder)?);
-    // Until all are written for new recipients, those for the earlier ones may be the only copies.
+    // After a change of recipients, the copies for the old set may be the only ones. Do not prune them until
+    // the new set is complete.
     let current = |shelf: &Shelf| shelf.is_of(&newest.recipients_name);
     if !shelves.iter().all(current) && !lacking(folder, newest, 1).is_ok_and(|count| count == 0) {
         shelves.retain(current);
@@ -52,7 +54,7 @@ pub fn prune(
             Ok(())
         };
         match shelf.index() {
-            // What it needs is not known.
+            // With a damaged index, it is unknown which files are still needed, so skip the partition.
             Err(BackupError::Damaged { .. }) => {}
             index if dry_run => sweep(&mut index?)?,
             index => {
@@ -65,8 +67,9 @@ pub fn prune(
     Ok(())
 }
 
-/// Reads every file as it lies there. A damaged one is noted on its shelf, and whoever writes next and has it writes it anew.
-/// Returns how many were read, and what is damaged.
+/// Reads every stored file and checks its hash. A damaged file is marked in its partition's index, so that
+/// the next writer that has the file rewrites it. Returns the number of files read and descriptions of any
+/// damage.
 pub fn scrub(folder: &Folder, course: &mut Course<'_>) -> Result<(u64, Vec<String>), BackupError> {
     let (mut count, mut damaged) = (0, Vec::new());
     for shelf in shelf::all(folder)? {
@@ -90,7 +93,7 @@ pub fn scrub(folder: &Folder, course: &mut Course<'_>) -> Result<(u64, Vec<Strin
                 continue;
             }
             let lies = if wrong.is_some() { Lies::Damaged(form.clone()) } else { Lies::Whole(form.clone()) };
-            // It may have been pruned or written anew since its line was read.
+            // The file may have been pruned or rewritten since its index entry was read.
             let still = shelf.change(|index| {
                 Ok(index
                     .get_mut(&id)
@@ -104,7 +107,8 @@ pub fn scrub(folder: &Folder, course: &mut Course<'_>) -> Result<(u64, Vec<Strin
     Ok((count, damaged))
 }
 
-/// How many files of the newest backup have no whole copy, as far as the shelves know. Stops counting behind `limit`.
+/// Counts the files of a backup that have no intact copy according to the indexes. Only accurate for the
+/// newest backup. Stops counting once `limit` is reached.
 pub fn lacking(folder: &Folder, manifest: &Manifest, limit: usize) -> Result<usize, BackupError> {
     let mut count = 0;
     for first in 0..=u8::MAX {
@@ -117,17 +121,19 @@ pub fn lacking(folder: &Folder, manifest: &Manifest, limit: usize) -> Result<usi
     Ok(count)
 }
 
-/// What [`verify`] read.
+/// Totals for the files that [`verify`] checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Read {
     pub files: u64,
-    /// Plain bytes.
+    /// The total plaintext size.
     pub bytes: u64,
-    /// Files that the backup names and that were never written: the node did not have them, or the archive is still at it.
+    /// The number of files that the backup references but that were never written, because the node did not
+    /// have them or the archive has not copied them yet.
     pub lacking: u64,
 }
 
-/// Decrypts every file that the backup's state names, and every file of a later moment, and holds it against its id.
+/// Decrypts every file that the backup's state references, and every file added later, and verifies each
+/// against its id.
 pub fn verify(
     folder: &Folder,
     manifest: &Manifest,
@@ -174,7 +180,7 @@ fn plain_size(
     let damaged = |detail: String| BackupError::damaged(place.display().to_string(), detail);
     let mut plain = Counting::new(io::sink());
     match objects::copy(open(place, identities)?, &mut plain, course) {
-        // A failed decryption comes as a read error without a code of the system.
+        // A decryption failure surfaces as a read error without an OS error code.
         Err(Cut::Read(error)) if error.raw_os_error().is_none() => {
             Err(damaged(format!("cannot be decrypted: {error}")))
         }

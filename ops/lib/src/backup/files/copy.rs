@@ -1,5 +1,5 @@
-//! Bringing files from a node's store to the target: plain bytes out of the one, sealed for the recipients into the other, so that
-//! a restore needs no node's key.
+//! Copies files from a node's store to the backup target. Each file is decrypted with the node's key and
+//! encrypted for the backup recipients, so a restore needs no node's key.
 
 use super::{
     named,
@@ -21,15 +21,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Files that are written before the index is: what an interruption may cost.
+/// The number of files written per index update, which bounds the work lost to an interruption.
 const BATCH: usize = 32;
 
-/// Who copies, and where to.
+/// Copies files from a node's store to one cluster's folder on the target.
 pub struct Copier<'a> {
     pub folder: &'a Folder,
     pub held: &'a mut Held,
     pub recipients: &'a Recipients,
-    /// `None`: the node's files are closed, and it can give none.
+    /// The node's file store; `None` if it is unavailable, in which case no file can be copied.
     pub store: Option<&'a Files>,
     pub course: Course<'a>,
 }
@@ -39,8 +39,9 @@ impl Copier<'_> {
         Shelf::of(self.folder, &self.recipients.name(), first)
     }
 
-    /// Every file that a backup's state names, at its entry `index`. Those that the node does not have stay wanted, and
-    /// so do those that are not begun `within` that time.
+    /// Copies every file that a backup's state references, and records them as referenced at `index`. A file
+    /// stays marked as wanted if the node does not have it, or if its copy has not started `within` the time
+    /// limit.
     pub fn all(&mut self, view: &StateView, index: u64, within: Duration) -> Result<(), BackupError> {
         let begun = Instant::now();
         for first in 0..=u8::MAX {
@@ -56,7 +57,8 @@ impl Copier<'_> {
         Ok(())
     }
 
-    /// Writes these files of one shelf, which are noted there; returns those that the node cannot give.
+    /// Copies the given files, which must already be in the partition's index. Returns those that the node
+    /// cannot supply.
     pub(super) fn bring(&mut self, shelf: &Shelf, ids: &[Id]) -> Result<Vec<Id>, BackupError> {
         let mut lacking = Vec::new();
         for batch in ids.chunks(BATCH) {
@@ -84,7 +86,7 @@ impl Copier<'_> {
                             fs::rename(&temporary, &place).map_err(BackupError::io(&place))?;
                             line.lies = Lies::Whole(form);
                         }
-                        // Backup and archive were both at it, and the other was faster.
+                        // The backup and the archive both copied this file, and the other one finished first.
                         None => remove(&temporary)?,
                     }
                 }
@@ -94,7 +96,8 @@ impl Copier<'_> {
         Ok(lacking)
     }
 
-    /// `None`: the node has no sound copy. That is its repair's affair, and holds up no other file.
+    /// Encrypts one file into `temporary` and returns its stored form. Returns `None` if the node has no
+    /// intact replica; the node's own repair deals with that, and it must not hold up other files.
     fn write(&mut self, id: &Id, temporary: &Path) -> Result<Option<Form>, BackupError> {
         let Some(Ok(reader)) = self.store.map(|store| store.read(id)) else { return Ok(None) };
         self.course.total += reader.size();
@@ -117,14 +120,16 @@ impl Copier<'_> {
     }
 }
 
-/// Notes that these files of one shelf are named at these entries; returns those of which no whole copy lies there.
+/// Records in the partition's index that each file is referenced at the given log entry. Returns the files
+/// that have no intact copy on the target.
 pub(super) fn note(shelf: &Shelf, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
     shelf.change(|index| {
         let mut wanted = Vec::new();
         for (id, at) in named {
             let line = index.entry(*id).or_insert(Line { named_at: *at, lies: Lies::Wanted });
             line.named_at = line.named_at.max(*at);
-            // Reading them all is the scrub's work: there are too many for every backup.
+            // Check only the size here. There are too many files to read for every backup, so the scrub does
+            // that.
             if let Lies::Whole(form) = &line.lies
                 && !shelf.place(id).metadata().is_ok_and(|found| found.len() == form.0)
             {

@@ -1,7 +1,9 @@
-//! The archive of files: one node follows its journal and brings every new file to the target, so that a restore to a moment
-//! between backups has the files of that moment. It works beside the archive of the log, which a large file must not hold up.
+//! The file archive: one node follows its journal and copies every new file to the target, so that a restore
+//! to a point between backups has the files of that point. It runs separately from the log archive, so that a
+//! large file cannot delay the log.
 //!
-//! Invariant: every file that an entry up to [`reached`] brought lies on the target, or a backup has noted it as wanted.
+//! Invariant: every file added by an entry up to [`reached`] is on the target, or a backup has recorded it as
+//! wanted.
 
 use super::{
     copy::{Copier, note},
@@ -14,37 +16,41 @@ use crate::backup::{
 use okno_storage::{files::Id, state::StateView};
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
-/// Journal rows read at a time, and how often in one turn.
+/// The number of journal rows per page, and (`PAGES_MAX`) the number of pages per turn.
 const ROWS: usize = 1_024;
 const PAGES_MAX: usize = 256;
-/// New files that wait for the node to have them. Beyond it the journal is not read on.
+/// The maximum number of new files waiting to be copied, for example because the node does not have them yet.
+/// At this limit, reading the journal pauses.
 const WAITING_MAX: usize = 10_000;
-/// Files of older times that one turn makes up for, so that new ones do not wait long.
+/// The maximum number of older missing files copied per turn, so that new files do not wait long.
 const MADE_UP_MAX: usize = 64;
 
 fn mark(folder: &Folder) -> PathBuf {
     folder.files().join("archived")
 }
 
-/// The entry up to which the archive has its files; 0: it has not begun.
+/// Returns the log index up to which all new files are archived; 0 if the file archive has not started.
 pub fn reached(folder: &Folder) -> u64 {
     fs::read_to_string(mark(folder)).ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0)
 }
 
-/// What the writer knows between turns.
+/// The state of the file archive's writer between turns.
 #[derive(Debug, Default)]
 pub struct Follower {
-    /// The journal was read up to here.
+    /// The log index up to which the journal has been read.
     read: u64,
-    /// New files that are not on the target yet, and the entry that brought each.
+    /// The new files that are not on the target yet, each with the log entry that added it.
     waiting: BTreeMap<Id, u64>,
-    /// The shelf at which wanted and damaged files are looked for next.
+    /// The next partition to check for wanted and damaged files.
     shelf: u8,
 }
 
 impl Follower {
-    /// Brings what is new. No `view` is held while files are written: it would keep old tables on the node's disk. `backup` is the entry of the newest backup, which answers for all before it. Returns the
-    /// entry reached. After an error, begin with another follower.
+    /// Copies the files added since the last turn, and returns the log index reached. `backup` is the index
+    /// of the newest backup, which covers all earlier files. After an error, continue with a new `Follower`.
+    ///
+    /// The `view` is dropped before files are written, because holding it would keep old tables on the node's
+    /// disk.
     pub fn turn(
         &mut self,
         view: impl FnOnce() -> StateView,
@@ -92,11 +98,12 @@ impl Follower {
         Ok(())
     }
 
-    /// One shelf a turn: what a backup had to leave out, and what a scrub found damaged, as far as the node has it now.
+    /// Backfills one partition per turn: copies the files that a backup had to omit or that a scrub found
+    /// damaged, if the node has them now.
     fn make_up(&mut self, copier: &mut Copier<'_>) -> Result<(), BackupError> {
         let shelf = copier.shelf(self.shelf);
         let index = match shelf.index() {
-            // The next change begins it anew.
+            // The next update rebuilds a damaged index.
             Err(BackupError::Damaged { .. }) => BTreeMap::new(),
             other => other?,
         };

@@ -1,11 +1,17 @@
-//! The files beside the log (scans, signatures, printed forms) on a target: each lies there once for all backups and the archive.
+//! Backup of the files that are stored outside the Raft log: scans, signatures and printed forms. Each file
+//! is stored once on the target and shared by all backups and the archive.
 //!
-//! `shelf` how they lie and what is noted of each · `copy` bringing them there · `follow` the same between backups, behind the
-//! journal · `care` pruning, scrubbing, verifying · `named` which files a state names.
+//! - `shelf`: the on-disk layout, and the index of each partition.
+//! - [`copy`]: copying files to the target during a backup.
+//! - [`follow`]: copying new files between backups, by following the journal.
+//! - [`care`]: pruning, scrubbing and verification.
+//! - [`named`]: finding the files that a state references.
 //!
-//! No manifest lists them, because there are millions: the database of a backup says which it needs, and a shelf notes of each the
-//! last entry at which it was known to be named. Every backup notes its own entry at all its files, and the archive notes the entry
-//! that brought a new one. So a file whose note is older than the oldest backup is named at no moment that can be restored.
+//! Manifests do not list these files, because there are millions. A backup's database determines which ones
+//! it needs, and a partition's index records the last log entry at which each file was known to be
+//! referenced. A backup records its own index for all its files, and the archive records the entry that added
+//! a new file. So a file whose recorded entry precedes the oldest backup is not referenced at any restorable
+//! point, and can be deleted.
 
 pub mod care;
 pub mod copy;
@@ -22,7 +28,8 @@ use std::{
     path::PathBuf,
 };
 
-/// Where copies of a file lie: one for every set of recipients that it was written for. Needs no shelf's index.
+/// Returns the paths of a file's stored copies, one for each recipient set that it was written for. Works
+/// without the partition indexes.
 pub fn places(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
     let sets = shelf::sets(folder)?;
     Ok(sets
@@ -32,7 +39,8 @@ pub fn places(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
         .collect())
 }
 
-/// The plain bytes of the copy at one of the [`places`]. The caller holds them against the file's id.
+/// Opens one of the [`places`] and returns a reader of its plaintext. The caller must verify the content
+/// against the file's id.
 pub fn open(place: &std::path::Path, identities: &Identities) -> Result<Box<dyn Read>, BackupError> {
     let file = io::BufReader::new(File::open(place).map_err(BackupError::io(place))?);
     let sealed = place.extension().is_some_and(|extension| extension == "age");

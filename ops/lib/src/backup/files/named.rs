@@ -1,14 +1,16 @@
-//! Which files a state names, read without the domain: each has one row without key or value, and its entity is `file/<SHA-256>`.
+//! Finds the files that a replicated state references, without depending on the domain crate. Each referenced
+//! file has one row with an empty key and value, which belongs to the entity `file/<SHA-256>`.
 
 use okno_storage::{commit::EntityKey, error::StorageError, files::Id, state::StateView};
 
-/// The domain's table of these rows, and its kind of entity. The node holds both against the domain's own.
+/// The domain's table number for file rows, and (`KIND`) its entity kind. The node checks that both match the
+/// domain's definitions.
 pub const TABLE: u16 = 44;
 pub const KIND: &str = "file";
-/// Rows read at a time.
+/// The number of rows read at a time.
 const PAGE: usize = 1_024;
 
-/// The file that this entity knows.
+/// Returns the id of the file that an entity represents, or `None` if it is not a file entity.
 pub fn id_of(entity: &EntityKey) -> Option<Id> {
     let mut id = [0; 32];
     (entity.kind() == KIND && hex::decode_to_slice(entity.id(), &mut id).is_ok()).then_some(id)
@@ -22,12 +24,12 @@ pub fn is(view: &StateView, id: &Id) -> Result<bool, StorageError> {
     Ok(view.row(TABLE, &[], &key(id))?.is_some())
 }
 
-/// The log entry at which it was last stored, held or released.
+/// Returns the log index at which a file was last stored, held or released.
 pub fn touched_at(view: &StateView, id: &Id) -> Result<u64, StorageError> {
     Ok(view.root(&key(id))?.map_or(0, |(index, _)| index))
 }
 
-/// The next `limit` behind `after`, in the order of their ids.
+/// Returns up to `limit` referenced files with ids greater than `after`, in id order.
 pub fn page(view: &StateView, after: Option<&Id>, limit: usize) -> Result<Vec<Id>, StorageError> {
     behind(view, after.map(|id| key(id)), limit)
 }
@@ -37,7 +39,7 @@ fn behind(view: &StateView, after: Option<EntityKey>, limit: usize) -> Result<Ve
     Ok(rows.iter().filter_map(|(_, entity)| id_of(entity)).collect())
 }
 
-/// Those whose ids begin with this byte.
+/// Returns the referenced files whose ids start with the byte `first`.
 pub fn on_shelf(view: &StateView, first: u8) -> Result<Vec<Id>, StorageError> {
     let (mut found, mut after) = (Vec::new(), key(&[first]));
     loop {
@@ -50,7 +52,7 @@ pub fn on_shelf(view: &StateView, first: u8) -> Result<Vec<Id>, StorageError> {
     }
 }
 
-/// Visits them all, in the order of their ids.
+/// Calls `visit` for every referenced file, in id order.
 pub fn each(view: &StateView, mut visit: impl FnMut(&Id)) -> Result<(), StorageError> {
     let mut after = None;
     loop {

@@ -1,12 +1,17 @@
-//! A shelf: the files whose ids begin with one byte, for one set of recipients, and their index. All work goes shelf by shelf, so
-//! that memory holds a 256th of the list.
+//! A partition of the backed-up files: those of one recipient set whose ids start with the same byte,
+//! together with their index. All operations work on one partition at a time, so only 1/256 of the file list
+//! is in memory.
 //!
 //! ```text
-//! files/<recipients>/ab/<sha-256>[.age]
-//!                      /index    a line a file: id, entry, state[, size and SHA-256 as stored]; last the SHA-256 of all lines
-//!                      /lock     held while the index changes, and with it what it speaks of
+//! files/<recipients>/ab/
+//!     <sha-256>[.age]   one stored file
+//!     index             one line per file: id, log entry, state[, stored size and SHA-256];
+//!                       the last line is the SHA-256 of all the others
+//!     lock              held while the index, and the files it describes, are changed
 //! ```
-//! Invariant: a file has its line before it has its place, so that nothing lies there that pruning does not know.
+//!
+//! Invariant: a file is added to the index before it is moved into place, so pruning knows about every stored
+//! file.
 
 use crate::backup::{
     BackupError,
@@ -25,22 +30,23 @@ use std::{
 };
 
 const INDEX: &str = "index";
-/// Some 400,000 lines: a hundred million files on all shelves. A larger index is damaged.
+/// The maximum size of an index; a larger one is treated as damaged. It fits about 400,000 lines, or a
+/// hundred million files over all partitions.
 const INDEX_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-/// What lies on the target of one file.
+/// The state of one file on the target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Lies {
-    /// Nothing yet: the node that noted it did not have it, or was interrupted.
+    /// The file is needed but not stored yet, because the node did not have it or was interrupted.
     Wanted,
     Whole(Form),
-    /// It was written in this form and is not found so.
+    /// The file was written in this form, but the stored bytes no longer match it.
     Damaged(Form),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// The last log entry at which the file was known to be named.
+    /// The last log index at which the file was known to be referenced.
     pub named_at: u64,
     pub lies: Lies,
 }
@@ -58,14 +64,14 @@ pub struct Shelf {
     sealed: bool,
 }
 
-/// The sets of recipients that files were written for.
+/// Returns the names of the recipient sets for which files have been written.
 pub fn sets(folder: &Folder) -> Result<Vec<String>, BackupError> {
     let mut all = names(&folder.files())?;
     all.retain(|name| folder.files().join(name).is_dir());
     Ok(all)
 }
 
-/// Every shelf that is there.
+/// Returns every existing partition of every recipient set.
 pub fn all(folder: &Folder) -> Result<Vec<Shelf>, BackupError> {
     let sets = sets(folder)?;
     let shelves = sets.iter().flat_map(|set| (0..=u8::MAX).map(move |first| Shelf::of(folder, set, first)));
@@ -89,7 +95,7 @@ impl Shelf {
         self.path.join(format!("{}{}", hex::encode(id), if self.sealed { ".age" } else { "" }))
     }
 
-    /// Empty if there is none.
+    /// Reads the partition's index. A missing index counts as empty.
     pub fn index(&self) -> Result<Index, BackupError> {
         let path = self.path.join(INDEX);
         let damaged = || BackupError::damaged(path.display().to_string(), "does not match its SHA-256");
@@ -100,8 +106,11 @@ impl Shelf {
         }
     }
 
-    /// Changes the index, with nobody else at the shelf. `change` must be short: others wait for it. A damaged index is begun
-    /// anew; the next backup then writes again the files that are still named, and the others stay for good.
+    /// Updates the index while holding the partition's lock. `change` must be quick, because other writers
+    /// wait for it.
+    ///
+    /// A damaged index is replaced by an empty one. The next backup then rewrites the files that are still
+    /// referenced; the others are never pruned.
     pub fn change<T>(
         &self,
         change: impl FnOnce(&mut Index) -> Result<T, BackupError>,
@@ -135,7 +144,7 @@ fn encode(index: &Index) -> String {
             Lies::Whole((size, sum)) => format!("whole {size} {sum}"),
             Lies::Damaged((size, sum)) => format!("damaged {size} {sum}"),
         };
-        // A string takes whatever is written to it.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{} {named_at} {lies}", hex::encode(id));
     }
     let sum = hex::encode(Sha256::digest(&text));

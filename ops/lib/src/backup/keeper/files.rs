@@ -1,4 +1,5 @@
-//! A node's part in the archive of files: whoever writes the archive of the log writes this one too, on another thread.
+//! The background task for the file archive. The node that writes the log archive also writes this one, on a
+//! separate thread.
 
 use super::{Keeper, Node, Stopping, Trouble};
 use crate::backup::{
@@ -10,9 +11,10 @@ use crate::backup::{
 };
 use std::time::{Duration, Instant};
 
-/// A new file that is not on the target after so long is an alarm. The node may have to fetch it from another member first.
+/// The delay in archiving a new file above which an alarm is raised. It allows for the node having to fetch
+/// the file from another member first.
 const LAG_MAX: Duration = Duration::from_secs(300);
-/// Files that a backup lacks are counted up to about this many.
+/// The approximate limit at which counting a backup's missing files stops.
 const COUNTED_MAX: usize = 1_000;
 
 impl<N: Node> Keeper<N> {
@@ -23,7 +25,7 @@ impl<N: Node> Keeper<N> {
         }
         pace::be_humble();
         let mut writer = None;
-        // An entry that the archive has yet to reach, and since when.
+        // A log index that the archive has yet to reach, and the time at which it became the goal.
         let mut aim = (0, Instant::now());
         while self.pause(self.settings.archive_every) {
             let applied = self.node.applied();
@@ -44,7 +46,8 @@ impl<N: Node> Keeper<N> {
         }
     }
 
-    /// The entry reached; `None`: it is not this node's work now.
+    /// Runs one cycle of the file archive. Returns the log index reached, or `None` if this node is not
+    /// currently the writer.
     fn files_turn(&self, writer: &mut Option<(Held, Follower)>) -> Result<Option<u64>, BackupError> {
         let backup = {
             let state = self.state();
@@ -70,8 +73,10 @@ impl<N: Node> Keeper<N> {
         follower.turn(|| self.node.view(), backup, &mut copier).map(Some)
     }
 
-    /// A backup is made though files are lacking: all the rest must not wait for them. The alarm stands until the archive has
-    /// made up for them, or a later backup does not name them.
+    /// Raises or clears the alarm for files that the newest backup is missing.
+    ///
+    /// A backup completes even if some files are missing, so that they do not hold up everything else. The
+    /// alarm stays active until the archive has copied them or a later backup no longer references them.
     pub(super) fn tell_lacking(&self, folder: &Folder) {
         let Some(newest) = self.state().newest.clone() else { return };
         let reason = match care::lacking(folder, &newest, COUNTED_MAX) {

@@ -1,14 +1,17 @@
-//! Automatic backups of a node: takes one when it is due, archives the log in between, prunes, and reports the age of the
-//! newest.
+//! A node's automatic backup tasks: they take a backup when one is due, archive the log in between, prune,
+//! and report the age of the newest backup.
 //!
-//! Nodes need not agree on whose turn it is. Each ranks itself by what it sees: connected followers by id, the leader last.
-//! Rank 0 acts when something is due, each further rank some time later, so that a node that is away or cannot reach the
-//! target is replaced. Different views do no harm: on a shared target a lock lets one node write at a time, and the node
-//! that gets it first checks whether the work was done meanwhile. A node without a target never takes part; nodes with
-//! targets of their own each keep theirs.
+//! Nodes do not need to agree on which of them does the work. Each node ranks itself from its own view:
+//! connected followers by id, then the leader. Rank 0 acts as soon as work is due, and each further rank
+//! waits longer, so a node that is down or cannot reach the target is replaced.
 //!
-//! Blocking, on four threads of its own ([`Keeper::keep_backups`], [`Keeper::keep_archive`], [`Keeper::keep_files`],
-//! [`Keeper::keep_scrubbed`]): a target that hangs delays nothing else, and the process ends without waiting for these threads.
+//! Conflicting views are harmless. On a shared target, a lock admits one writer at a time, and the node that
+//! acquires it first checks whether the work has been done in the meantime. A node without a target never
+//! takes part, and nodes with separate targets each maintain their own.
+//!
+//! The tasks block and run on four dedicated threads ([`Keeper::keep_backups`], [`Keeper::keep_archive`],
+//! [`Keeper::keep_files`], [`Keeper::keep_scrubbed`]). A hung target therefore delays nothing else, and the
+//! process exits without waiting for these threads.
 
 mod files;
 
@@ -37,33 +40,36 @@ use std::{
 };
 use uuid::Uuid;
 
-/// A backup older than this is an alarm (R-R6).
+/// The age of the newest backup above which an alarm is raised (R-R6).
 pub const AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// An archive further behind than this is an alarm; 10 s is what is promised.
+/// The archive lag above which an alarm is raised. The promised lag is 10 s.
 pub const LAG_MAX: Duration = Duration::from_secs(30);
-/// How often a node looks whether a backup is due.
+/// The interval at which a node checks whether a backup is due.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// How much later each further rank takes a due backup, or takes over an archive that nobody writes.
+/// The extra delay per rank before a node takes a due backup, and (`ARCHIVE_PATIENCE`) before it takes over
+/// an archive that has no writer.
 const BACKUP_PATIENCE: Duration = Duration::from_secs(120);
 const ARCHIVE_PATIENCE: Duration = Duration::from_secs(4);
-/// Pause after a backup that failed, and between two that were taken because the archive has a gap.
+/// The pause after a failed backup, and between backups taken because the archive has a gap.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
-/// How often a node looks whether the target is due to be scrubbed; also the pause after a scrub that failed.
+/// The interval at which a node checks whether a scrub is due. It is also the pause after a failed scrub.
 const SCRUB_LOOK_EVERY: Duration = Duration::from_secs(600);
-/// How long a backup copies files if the archive can do the rest. All of them, to a new target, may take days, and the state must
-/// not be without a backup and an archive for so long.
+/// The time limit for copying files during a backup, if the archive can copy the rest later. Copying all
+/// files to a new target may take days, and the database must not be without a backup and an archive for that
+/// long.
 const FILES_WITHIN: Duration = Duration::from_secs(600);
 
-/// The members as this node sees them.
+/// This node's view of the cluster's members, from which it computes its [`rank`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sight {
     pub own: u64,
     pub leader: Option<u64>,
-    /// Members it is connected to, itself included.
+    /// The members that this node is connected to, including itself.
     pub connected: Vec<u64>,
 }
 
-/// This node's place among those who could do the work; `None` without a leader: then nothing is begun.
+/// Returns this node's position in the order in which nodes take on backup work, starting at 0. Returns
+/// `None` if there is no leader, in which case no work is started.
 pub fn rank(sight: &Sight) -> Option<u32> {
     let leader = sight.leader?;
     let mut order: Vec<u64> = sight.connected.clone();
@@ -72,7 +78,7 @@ pub fn rank(sight: &Sight) -> Option<u32> {
     order.iter().position(|id| *id == sight.own).and_then(|place| u32::try_from(place).ok())
 }
 
-/// Kinds of trouble, for the node's alarms.
+/// The alarms that the backup tasks can raise on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Trouble {
     Target,
@@ -82,32 +88,33 @@ pub enum Trouble {
     ArchiveBehind,
 }
 
-/// The node as this sees it.
+/// The interface through which the backup tasks access their node.
 pub trait Node: LogSource + Source {
     fn cluster(&self) -> Uuid;
     fn generation(&self) -> u64;
     fn sight(&self) -> Sight;
     fn facts(&self) -> Facts;
-    /// Its data directory.
+    /// Returns the node's data directory.
     fn data(&self) -> PathBuf;
-    /// Its files beside the log; `None` while they are closed.
+    /// Returns the node's store of files outside the log, or `None` while it is unavailable.
     fn store(&self) -> Option<&Files>;
-    /// What it has applied by now.
+    /// Returns a view of the currently applied state.
     fn view(&self) -> StateView;
-    /// The log after this entry is not archived yet: keep it as far as there is room.
+    /// Asks the node to retain the log after the index `behind`, as far as space allows, because it is not
+    /// archived yet.
     fn keep_log(&self, behind: u64);
-    /// Raises the alarm with a reason, clears it with none.
+    /// Raises an alarm with the given reason, or clears it if the reason is `None`.
     fn trouble(&self, trouble: Trouble, reason: Option<String>);
 }
 
-/// For metrics.
+/// The current values of the backup metrics.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Figures {
-    /// Seconds since the newest backup; `None`: there is none, or the target was never reached.
+    /// The age of the newest backup in seconds; `None` if there is none or the target has never been reached.
     pub age: Option<f64>,
-    /// Seconds the newest took.
+    /// The duration of the newest backup in seconds.
     pub last_duration: f64,
-    /// Bytes of the newest, and of its new files.
+    /// The total size of the newest backup, and the size of the files that it added to the target.
     pub bytes: f64,
     pub new_bytes: f64,
     pub taken_total: f64,
@@ -116,9 +123,9 @@ pub struct Figures {
     pub archived_index: f64,
     /// 1 while this node writes the archive.
     pub archiving: f64,
-    /// Seconds since the target was last read whole; `None`: never.
+    /// The seconds since the last completed scrub; `None` if there has been none.
     pub scrub_age: Option<f64>,
-    /// Files found damaged then.
+    /// The number of damaged files that the last scrub found.
     pub damaged: f64,
 }
 
@@ -127,20 +134,20 @@ struct State {
     newest: Option<Manifest>,
     taken: u64,
     failed: u64,
-    /// When the last attempt began, unless it succeeded.
+    /// The time of the last backup attempt; `None` if it succeeded.
     tried: Option<Instant>,
-    /// The archive has a gap, and goes on only after a new backup.
+    /// A description of the archive's gap, if it has one. Archiving resumes only after a new backup.
     gap: Option<String>,
     archived: u64,
-    /// Applied index when the node started: an archive that does not exist yet may begin here.
+    /// The applied index at startup. An archive that does not exist yet may start here.
     unarchived: u64,
-    /// The archive had everything applied here at that time.
+    /// The last time at which the archive contained everything that this node had applied.
     caught_up: Option<Instant>,
     archiving: bool,
     scrubbed: Option<Scrubbed>,
-    /// Why the archive of files is behind, as its writer sees it.
+    /// The reason why the file archive is lagging, if this node writes it and it is.
     files_behind: Option<String>,
-    /// When the newest backup was last found to lack files.
+    /// The last time at which the newest backup was found to be missing files.
     lacked: Option<Instant>,
 }
 
@@ -154,7 +161,7 @@ pub struct Keeper<N> {
     wake: (Mutex<()>, Condvar),
 }
 
-/// Ends work when the node stops, and passes progress on.
+/// A [`Watch`] that cancels the operation when the node stops, and forwards everything else to `beside`.
 struct Stopping<'a> {
     stop: &'a AtomicBool,
     beside: &'a dyn Watch,
@@ -177,7 +184,8 @@ impl<N: Node> Keeper<N> {
         let recipients = Recipients::parse(&settings.recipients)?;
         let applied = node.applied();
         if settings.archive {
-            // Before anything else: when the first backup is complete, the log after it must still exist.
+            // Retain the log from the start, so that the entries after the first backup still exist when it
+            // completes.
             node.keep_log(applied);
         }
         Ok(Arc::new(Self {
@@ -192,18 +200,19 @@ impl<N: Node> Keeper<N> {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Only figures and times, which stay valid even if a thread panicked while it held the lock.
+        // The state holds only counters and times, which stay valid even if a thread panicked while holding
+        // the lock.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ends both loops and the work under way at its next step.
+    /// Stops all task loops, and cancels any running operation at its next step.
     pub fn stop(&self) {
         self.stop.store(true, Ordering::Relaxed);
         let _guard = self.wake.0.lock().unwrap_or_else(PoisonError::into_inner);
         self.wake.1.notify_all();
     }
 
-    /// False when stopped.
+    /// Sleeps for `time`. Returns false, possibly early, if the tasks have been stopped.
     fn pause(&self, time: Duration) -> bool {
         let until = Instant::now() + time;
         let mut guard = self.wake.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -217,7 +226,8 @@ impl<N: Node> Keeper<N> {
         false
     }
 
-    /// The target, as far as it may be written.
+    /// Opens this cluster's folder on the target. Fails if the target shares a medium with the data and the
+    /// settings do not allow that.
     fn folder(&self) -> Result<Folder, BackupError> {
         let target = Target::open(&self.settings.target)?;
         if !self.settings.same_medium && !target.on_another_medium(&self.node.data())? {
@@ -230,7 +240,7 @@ impl<N: Node> Keeper<N> {
         Ok(target.folder(self.node.cluster()))
     }
 
-    /// Looks for due backups until stopped.
+    /// Takes backups whenever they are due, until stopped.
     pub fn keep_backups(&self) {
         pace::be_humble();
         while self.pause(LOOK_EVERY.min(self.settings.every / 4)) {
@@ -238,7 +248,8 @@ impl<N: Node> Keeper<N> {
         }
     }
 
-    /// One check: reads the target's state, takes a backup if it is this node's turn.
+    /// Runs one check: reads the target's state, updates the alarms, and takes a backup if one is due on this
+    /// node.
     pub fn look(&self) {
         let folder = match self.folder() {
             Ok(folder) => folder,
@@ -278,7 +289,7 @@ impl<N: Node> Keeper<N> {
         self.tell_age();
     }
 
-    /// The newest backup that can be read, from the target: it survives a restart of the node.
+    /// Loads the newest readable manifest from the target, so that it is known even after the node restarts.
     fn refresh(&self, folder: &Folder) -> Result<(), BackupError> {
         let ids = super::target::names(&folder.backups())?;
         let known = self.state().newest.as_ref().map(|m| m.id.clone());
@@ -305,7 +316,7 @@ impl<N: Node> Keeper<N> {
             Some(newest) if Self::age(&newest) > AGE_MAX => {
                 Some(format!("the newest backup is of {}", newest.created))
             }
-            // A new cluster may be without a backup for a while.
+            // A new cluster is allowed some time without a backup.
             None if self.begun.elapsed() > AGE_MAX => Some("there is no backup".to_owned()),
             Some(_) | None => None,
         };
@@ -326,7 +337,7 @@ impl<N: Node> Keeper<N> {
         }
     }
 
-    /// A backup now, because somebody asks.
+    /// Takes a backup immediately, on an operator's request.
     pub fn create(&self, watch: &dyn Watch) -> Result<Manifest, BackupError> {
         let folder = self.folder()?;
         match self.run(&folder, None, watch)? {
@@ -335,8 +346,11 @@ impl<N: Node> Keeper<N> {
         }
     }
 
-    /// Takes a backup and prunes. `unless_newer`, for a due backup: does nothing and returns `None` if the target has a
-    /// newer one than this id (empty: any), because another node took it meanwhile.
+    /// Takes a backup and then prunes.
+    ///
+    /// For a scheduled backup, `unless_newer` is the id of the newest known backup, or empty if there is
+    /// none. If the target has a newer one, another node has done the work in the meantime, and this returns
+    /// `None`.
     fn run(
         &self,
         folder: &Folder,
@@ -379,7 +393,7 @@ impl<N: Node> Keeper<N> {
                 match retention::prune(folder, &held, &self.settings.policy(), false, &watch) {
                     Ok(pruned) if pruned == Pruned::default() => {}
                     Ok(pruned) => tracing::info!(?pruned, "backups pruned"),
-                    // The backup is good all the same; the next one prunes.
+                    // The backup itself succeeded, and the next one will prune.
                     Err(error) => tracing::warn!(%error, "backups are not pruned"),
                 }
             }
@@ -395,7 +409,7 @@ impl<N: Node> Keeper<N> {
         taken.map(Some)
     }
 
-    /// Reads the target again whenever that is due, until stopped.
+    /// Scrubs the target whenever a scrub is due, until stopped.
     pub fn keep_scrubbed(&self) {
         if self.settings.scrub_every.is_zero() {
             return;
@@ -406,10 +420,10 @@ impl<N: Node> Keeper<N> {
         }
     }
 
-    /// One check: reads what the last scrub found, and scrubs if it is due and this node's turn. Two nodes may scrub at
-    /// once: they only read twice.
+    /// Runs one check: reads the last scrub's record, and scrubs if one is due and this node has rank 0. Two
+    /// nodes may scrub at the same time, which only duplicates reads.
     pub fn scrub_turn(&self, watch: &dyn Watch) {
-        // A target that is away has its own alarm.
+        // An unavailable target has its own alarm.
         let Ok(folder) = self.folder() else { return };
         let known = scrub::last(&folder);
         let due = scrub::due_in(known.as_ref(), self.settings.scrub_every, now_ms()).is_zero();
@@ -445,7 +459,8 @@ impl<N: Node> Keeper<N> {
         }
     }
 
-    /// One turn: writes if this node holds the archive's lock, or takes the archive over when it is its turn.
+    /// Runs one archive cycle: appends to the archive if this node holds its lock, or takes the archive over
+    /// if its rank says so. `led` remembers whether the node was the leader in the previous cycle.
     pub fn archive_turn(&self, writer: &mut Option<Archiver>, led: &mut bool) {
         let sight = self.node.sight();
         let leads = sight.leader == Some(sight.own);
@@ -482,13 +497,14 @@ impl<N: Node> Keeper<N> {
         };
         let files_behind = state.files_behind.clone();
         drop(state);
-        // On every node: the one that takes the archive over needs the log from where it ended.
+        // Every node retains the unarchived log, because any of them may have to take over the archive.
         self.node.keep_log(behind);
         let reason = (lag > LAG_MAX).then(|| format!("nothing was archived for {} s", lag.as_secs()));
         self.node.trouble(Trouble::ArchiveBehind, reason.or(files_behind));
     }
 
-    /// `None`: another node writes.
+    /// Appends to the archive, first acquiring its lock if this node should take over. Returns `None` if this
+    /// node is not the writer.
     fn write_archive(
         &self,
         writer: &mut Option<Archiver>,
@@ -498,7 +514,7 @@ impl<N: Node> Keeper<N> {
         let watch = Stopping { stop: &self.stop, beside: &super::Silent };
         if writer.is_none() {
             let generation = self.node.generation();
-            // An archive that grows, or reaches what was applied here, is being written by another node.
+            // If the archive has grown, or covers everything applied here, another node is writing it.
             let applied = self.node.applied();
             let archived = archive::segments(&folder, generation)?.last().map_or(0, |name| name.to);
             let reaches = archived > 0 && {
@@ -537,8 +553,8 @@ impl<N: Node> Keeper<N> {
         state.caught_up.unwrap_or(self.begun).elapsed()
     }
 
-    /// The backups on the target, oldest first: id, and the manifest with the state of its files, or why it cannot be
-    /// read.
+    /// Lists the backups on the target, oldest first. Each id comes with its manifest and state, or with the
+    /// error from reading it.
     #[expect(clippy::type_complexity, reason = "one list, made here and shown at once")]
     pub fn list(
         &self,
