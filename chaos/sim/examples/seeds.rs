@@ -1,5 +1,5 @@
-//! Plays seeds and prints what came of them: `seeds [LINE…]`, each word `key=value` as of a recorded seed, and
-//! `first=`, `count=`, `threads=`, `trace=1`, `twice=1`.
+//! Runs seeds and prints the results. Usage: `seeds [ARG…]`, where each argument is a `key=value` pair of a
+//! recorded seed, or one of `first=`, `count=`, `threads=`, `trace=1`, `twice=1`.
 
 #![allow(clippy::disallowed_methods, reason = "how long it took is shown to people")]
 

@@ -1,4 +1,4 @@
-//! Many seeds on a few threads, with everything counted together.
+//! Runs many seeds on a few threads and aggregates their results.
 
 use crate::{
     config::{Config, Kind},
@@ -13,27 +13,29 @@ use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 
-/// Failing runs kept in full; further ones are counted.
+/// The number of failed runs retained in a report. Further failures are only counted.
 pub const FAILURES_MAX: usize = 64;
-/// Under this share of operations that succeeded a batch says nothing about a working cluster.
+/// The minimum share of operations that must succeed. Below it, a batch proves nothing about a working
+/// cluster.
 const SUCCEEDED_MIN: f64 = 0.5;
-/// Fewer runs than this cannot be expected to meet every kind of fault.
+/// The minimum number of runs from which a batch must have injected every enabled kind of fault.
 pub const KINDS_FROM_RUNS: u64 = 200;
 
-/// The same of runs with an office, for its kinds.
+/// The minimum number of office runs from which a batch must have injected every enabled office fault.
 const OFFICES_FROM_RUNS: u64 = 60;
 
-/// And fewer than this to see what happens once in some hundred.
+/// The minimum number of runs from which a batch must have seen the rare events (one in several hundred
+/// runs).
 const SELDOM_FROM_RUNS: u64 = 2_000;
 
 #[derive(Debug, Clone)]
 pub struct BatchConfig {
-    /// Of every run but its seed.
+    /// The configuration of every run. Its seed is ignored.
     pub run: Config,
     pub first_seed: u64,
     pub seeds: u64,
     pub threads: usize,
-    /// Ends at the first failure.
+    /// Stops the batch at the first failure.
     pub until_failure: bool,
 }
 
@@ -50,29 +52,29 @@ pub struct BatchReport {
     pub steps: u64,
     pub virtual_ms: u64,
     pub operations: u64,
-    /// Operations of clients by how they ended.
+    /// The number of client operations by outcome.
     pub outcomes: BTreeMap<String, u64>,
     pub injected: BTreeMap<Kind, u64>,
-    /// Kinds that could happen.
+    /// The kinds of fault that were enabled.
     pub kinds: BTreeSet<Kind>,
-    /// Runs in which an invariant was judged to hold.
+    /// The number of runs in which each invariant was checked and held.
     pub held: BTreeMap<Invariant, u64>,
     pub figures: Figures,
-    /// Of halls, channels and offices.
+    /// Event counts for halls, channels and offices.
     pub facts: Facts,
-    /// Name → highest seen and bound.
+    /// The highest size seen and the limit of each bounded resource, by name.
     pub peaks: BTreeMap<&'static str, (usize, usize)>,
-    /// By seed, the first [`FAILURES_MAX`].
+    /// The [`FAILURES_MAX`] failed runs with the lowest seeds, in seed order.
     pub failed: Vec<Failed>,
     pub failures: u64,
-    /// What the batch as a whole lacks.
+    /// Coverage gaps: descriptions of what should have happened in the batch but did not.
     pub lacks: Vec<String>,
-    /// The fewest steps a run had.
+    /// The step count of the shortest run.
     pub steps_min: u64,
 }
 
 impl BatchReport {
-    /// Every invariant held in every run and everything configured happened.
+    /// Returns true if every invariant held in every run and the batch has no coverage gaps.
     pub fn held(&self) -> bool {
         self.failures == 0 && self.lacks.is_empty()
     }
@@ -110,7 +112,7 @@ impl BatchReport {
         }
     }
 
-    /// Adds another batch of the same kind of runs; what that one lacked this one may have.
+    /// Merges in the report of another batch of the same kind of runs, and recomputes the coverage gaps.
     pub fn merge(&mut self, other: Self) {
         self.steps_min = match (self.runs, other.runs) {
             (0, _) => other.steps_min,
@@ -148,7 +150,7 @@ impl BatchReport {
         self.lacks = self.lacking();
     }
 
-    /// What the batch as a whole lacks.
+    /// Returns the coverage gaps: faults never injected, events never seen, or too few successful operations.
     fn lacking(&self) -> Vec<String> {
         let mut lacks = Vec::new();
         let office = &self.facts.office;
@@ -217,7 +219,8 @@ impl BatchReport {
     }
 }
 
-/// Plays seeds `first_seed..` and adds up what came of them. Which thread plays a seed changes nothing about it.
+/// Runs the seeds from `first_seed` on and aggregates the results. A run does not depend on which thread
+/// executes it.
 pub fn batch(config: &BatchConfig, progress: impl Fn(u64) + Sync) -> BatchReport {
     let next = AtomicU64::new(0);
     let stop = AtomicBool::new(false);

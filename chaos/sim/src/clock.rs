@@ -1,16 +1,17 @@
-//! The clocks of machines: wall and monotonic, with skew, drift and jumps. True time is the world's virtual time.
+//! The wall and monotonic clocks of a simulated host, with skew, drift and jumps. "True time" is the world's
+//! virtual time.
 
-/// What the world's clocks show when a run begins: 10:00 at UTC+7 on Monday 2 March 2026.
+/// The wall time at the start of a run: 10:00 at UTC+7 on Monday 2 March 2026.
 pub const START_MS: i64 = 1_772_420_400_000;
 
-/// Invariant: monotonic time never goes back; wall time does whatever faults make it do.
+/// A host's clocks. Monotonic time never goes back; faults may move wall time in either direction.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Clock {
-    /// Beyond true time.
+    /// The offset of the wall clock from true time, excluding drift.
     pub offset_ms: i64,
-    /// Parts per million by which both clocks run fast.
+    /// The rate at which both clocks run fast, in parts per million.
     pub drift_ppm: i64,
-    /// True time at which the drift began, and what it came to before.
+    /// The true time at which the current drift began. `gained_us` is the drift accumulated before that.
     since_us: u64,
     gained_us: i64,
 }
@@ -26,29 +27,30 @@ impl Clock {
         (self.since_us, self.drift_ppm) = (now_us, ppm);
     }
 
-    /// Monotonic, microseconds since the machine began.
+    /// Returns monotonic time, in microseconds since the host started.
     pub fn mono_us(&self, now_us: u64) -> u64 {
         now_us.saturating_add_signed(self.gained(now_us))
     }
 
-    /// `together_ms`: by how much all clocks of the world have jumped.
+    /// Returns wall time. `together_ms` is the amount by which all clocks in the world have jumped together.
     pub fn wall_ms(&self, now_us: u64, together_ms: i64) -> i64 {
         let true_ms = START_MS + i64::try_from(now_us / 1_000).unwrap_or(i64::MAX) + together_ms;
         true_ms + self.offset_ms + self.gained(now_us) / 1_000
     }
 
-    /// True time a span of this clock takes.
+    /// Converts a duration measured on this clock to true time.
     pub fn span_us(&self, span_us: u64) -> u64 {
         let slow = span_us.saturating_mul(1_000_000);
         slow / (1_000_000u64.saturating_add_signed(self.drift_ppm)).max(1)
     }
 
-    /// How far the wall clock is from true time.
+    /// Returns the difference between the wall clock and true time.
     pub fn error_ms(&self, now_us: u64) -> i64 {
         self.offset_ms + self.gained(now_us) / 1_000
     }
 
-    /// Set right again, as time synchronisation does. The monotonic clock keeps what it gained.
+    /// Corrects the wall clock and stops the drift, as time synchronisation does. The monotonic clock retains
+    /// its accumulated drift.
     pub fn mend(&mut self, now_us: u64) {
         self.set_drift(now_us, 0);
         self.offset_ms = -self.gained_us / 1_000;

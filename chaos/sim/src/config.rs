@@ -1,4 +1,4 @@
-//! What a run is made of: seed, length, and which kinds of faults may happen in it.
+//! The configuration of a run: its seed, its length and the kinds of fault that may be injected.
 
 use okno_storage::planted::Mutant;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, fmt, str::FromStr};
 
 macro_rules! kinds {
     ($($(#[$doc:meta])* $name:ident $id:literal;)+) => {
-        /// A kind of fault. The name is what reports and the command line say.
+        /// A kind of fault. Reports and the command line refer to it by its id.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         pub enum Kind {
             $($(#[$doc])* #[serde(rename = $id)] $name,)+
@@ -36,7 +36,7 @@ kinds! {
     Loss "loss";
     /// Raft messages arrive twice, up to 50 %.
     Duplicate "duplicate";
-    /// Raft messages overtake each other.
+    /// Raft messages are reordered.
     Reorder "reorder";
     /// Links between nodes are slow, with jitter.
     Delay "delay";
@@ -46,37 +46,37 @@ kinds! {
     PartialCut "partial-cut";
     /// One node is cut off from all others.
     Isolate "isolate";
-    /// Links are cut one after the other and healed one after the other.
+    /// Links are cut one by one, then healed one by one.
     Swizzle "swizzle";
-    /// Connections between nodes break: what is in flight is gone.
+    /// A connection between nodes is reset, losing the messages in flight.
     Reset "reset";
-    /// A raft message of long ago arrives again.
+    /// An old raft message is delivered again.
     Stale "stale";
     /// A client and a node cannot reach each other.
     ClientCut "client-cut";
-    /// Connections of clients break.
+    /// Client connections are reset.
     ClientReset "client-reset";
-    /// A process is killed and started again; what it wrote stays in the operating system.
+    /// A process is killed and restarted. Its unsynced writes survive in the operating system.
     Crash "crash";
-    /// A machine loses power: what was not synced may be gone.
+    /// A host loses power. Unsynced writes may be lost.
     PowerLoss "power-loss";
-    /// All machines lose power at once.
+    /// All hosts lose power at once.
     PowerLossAll "power-loss-all";
-    /// The power goes while an identity slot is written.
+    /// Power fails while a slot of the identity file is being written.
     TornIdentity "torn-identity";
-    /// A process is told to stop, hands leadership over, and is started again.
+    /// A process shuts down gracefully, transferring leadership, and is restarted.
     Stop "stop";
-    /// Appends take up to a second and more.
+    /// Log appends are slow, taking up to a second or more.
     SlowDisk "slow-disk";
     /// An fsync fails.
     FailedFsync "failed-fsync";
-    /// An append does not return for a while, or not before the watchdog.
+    /// A log append hangs, sometimes long enough to trigger the watchdog.
     HungDisk "hung-disk";
     /// A byte of a stored value is flipped on one node.
     Rot "rot";
-    /// A node's data are removed and `okno init` is run again: the id is the same, the incarnation is not.
+    /// A node's data is deleted and `okno init` is run again, giving the same node id with a new incarnation.
     Wipe "wipe";
-    /// A byte of one identity slot is flipped.
+    /// A byte is flipped in one slot of the identity file.
     IdentityRot "identity-rot";
     /// A node's clock is off by seconds to hours.
     ClockSkew "clock-skew";
@@ -84,81 +84,84 @@ kinds! {
     ClockDrift "clock-drift";
     /// A node's clock jumps.
     ClockJump "clock-jump";
-    /// A node's clock jumps to and fro.
+    /// A node's clock repeatedly jumps forward and back.
     ClockStrobe "clock-strobe";
-    /// All clocks jump forward by hours or days, as after a long stop: deadlines come due.
+    /// All clocks jump forward by hours or days, as after a long outage, so deadlines come due.
     ClocksTogether "clocks-together";
-    /// A process stands still; messages pile up.
+    /// A process is paused, and messages for it accumulate.
     Pause "pause";
-    /// Somebody asks for leadership to be handed over.
+    /// A leadership transfer is requested.
     Transfer "transfer";
     /// An entity panics.
     Panic "panic";
-    /// The actor of an entity is gone without a word.
+    /// An entity's actor dies without notice.
     ActorDies "actor-dies";
-    /// Apply is held back.
+    /// Applying committed entries is delayed.
     SlowApply "slow-apply";
-    /// Threads get no processor: turns, decisions and notices are late.
+    /// Threads are starved of CPU, delaying raft turns, decisions and notifications.
     Starve "starve";
-    /// What applied reaches courier and scanner too fast: they must read storage again.
+    /// The courier and the timer scanner fall behind the feed of applied entries and must reread storage.
     MissedFeed "missed-feed";
-    /// All members digest their rows at a marker.
+    /// A marker is committed, at which all members compute a digest of their rows.
     Marker "marker";
-    /// The log is kept short from now on: who is away for a moment is sent a copy of the database.
+    /// Log retention becomes short for the rest of the run, so even a briefly absent member needs a snapshot.
     CutLog "cut-log";
-    /// A machine joins the cluster as a learner and becomes a voter by itself.
+    /// A host joins the cluster as a learner and is promoted to voter automatically.
     Join "join";
-    /// A member is taken out.
+    /// A member is removed.
     Leave "leave";
-    /// A member's machine is lost; another one joins under a new id, and the lost one is taken out.
+    /// A member's host is lost. Another host joins under a new id, and the lost member is removed.
     Replace "replace";
-    /// A member is away for so long that the log it lacks is cut.
+    /// A member is absent until the log entries it needs have been truncated.
     Away "away";
-    /// A member needs a copy, and having installed it, at once another one.
+    /// A member installs a snapshot and immediately needs another one.
     TwoCopies "two-copies";
-    /// The receiver of a copy ends while it is on its way.
+    /// The receiver of a snapshot stops during the transfer.
     CutCopy "cut-copy";
-    /// The end comes while a copy is installed, before `identity` names it.
+    /// A process stops while installing a snapshot, before the `identity` file refers to it.
     InstallUnnamed "install-unnamed";
-    /// The end comes in the one write of `identity` that names an installed copy.
+    /// A process stops during the write that makes the `identity` file refer to an installed snapshot.
     InstallTorn "install-torn";
-    /// The end comes right after `identity` has named an installed copy.
+    /// A process stops right after the `identity` file starts to refer to an installed snapshot.
     InstallNamed "install-named";
-    /// All members but one are given up, and the survivor is made a cluster of its own; others join it.
+    /// Forced recovery: all members but one are abandoned, the survivor forms a new cluster, and others join
+    /// it.
     Recover "recover";
-    /// An entity under load is closed by quarantine and released at once: commits between the two are fenced, and what
-    /// was decided on them must be too.
+    /// A busy entity is quarantined and immediately released. Commits in between are fenced, and commits that
+    /// were decided on top of them must be fenced too.
     CloseAndOpen "close-and-open";
-    /// Files are uploaded: from disk to disk, then committed; others fetch them, and they go when their days are over.
+    /// Files are uploaded: replicated between disks, committed, fetched by other members, and removed on
+    /// expiry.
     Upload "upload";
-    /// The power goes between a file's first byte on a disk and its commit.
+    /// Power fails after a file's first byte is written but before the file is committed.
     FilePowerLoss "file-power-loss";
-    // From here on: in runs with an office.
-    /// An office's line is cut behind some message, also within a reunion.
+    // The remaining kinds occur only in runs with an office.
+    /// An office's link is cut after a random message, possibly while the office is syncing after an outage.
     LineCut "line-cut";
-    /// The same in one direction.
+    /// An office's link is cut in one direction.
     LineOneWay "line-one-way";
-    /// The line comes and goes.
+    /// An office's link repeatedly goes down and up.
     LineFlaps "line-flaps";
-    /// An answer is lost on the line.
+    /// A response is lost on an office's link.
     LostAnswer "lost-answer";
-    /// An ask or a call comes to its node seconds late, when it was given up.
+    /// An office's sync request or call reaches its node seconds late, after the office gave up on it.
     LateAsk "late-ask";
-    /// An office's machine stops: what was not synced may be gone.
+    /// An office server crashes. Unsynced writes may be lost.
     OfficeCrash "office-crash";
-    /// The same between two writes of one step.
+    /// An office server crashes between two writes of one step.
     OfficeTorn "office-torn";
-    /// Its clock is set back or ahead, by seconds to days.
+    /// An office server's clock is set back or forward by seconds to days.
     OfficeClock "office-clock";
-    /// Minutes to eleven days go by while the line is cut.
+    /// Between minutes and eleven days pass while an office is offline.
     DaysAlone "days-alone";
-    /// A service ends, comes back, or gets another term.
+    /// A service is discontinued, is reinstated, or gets a different processing term.
     ServiceChanges "service-changes";
-    /// A case of the office is closed by quarantine for seconds: what is told of it waits.
+    /// One of the office's cases is quarantined for some seconds, so its synced actions must wait.
     CaseClosed "case-closed";
-    /// Another machine is invited; the one before works on until it hears of it, and is admitted later.
+    /// A replacement office server is invited. The old one keeps working until it learns of this, and is
+    /// admitted later.
     MachineGivenUp "machine-given-up";
-    /// An image of the machine's disk is started beside it.
+    /// A second office server is started from an image of the first one's disk.
     DiskCopied "disk-copied";
 }
 
@@ -168,26 +171,26 @@ impl fmt::Display for Kind {
     }
 }
 
-/// Steps before the faults end, by default.
+/// The default number of steps before faults stop.
 pub const STEPS: u64 = 3_000;
 
-/// One run. Everything else about it is drawn from the seed.
+/// The configuration of one run. Everything not given here is derived from the seed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
     pub seed: u64,
-    /// Events handed to cores before the faults end.
+    /// The number of events delivered to the state machines before faults stop.
     pub steps: u64,
-    /// Kinds of faults that may happen; the seed chooses among them.
+    /// The kinds of fault that are enabled. The seed selects a subset.
     pub kinds: BTreeSet<Kind>,
-    /// Members; `None`: drawn, mostly three.
+    /// The number of cluster members. If `None`, the seed chooses it, usually three.
     pub nodes: Option<usize>,
-    /// Clients; `None`: drawn.
+    /// The number of clients. If `None`, the seed chooses it.
     pub clients: Option<usize>,
-    /// An office with a machine of its own takes the place of all other clients; `None`: drawn.
+    /// If true, an office with its own server replaces all other clients. If `None`, the seed decides.
     pub office: Option<bool>,
-    /// The planted fault. It holds for the whole process, so runs side by side must agree on it.
+    /// The mutant (injected bug) to enable. It is process-wide, so concurrent runs must use the same one.
     pub mutant: Option<Mutant>,
-    /// Write the trace a person can follow.
+    /// Records a human-readable trace.
     pub trace: bool,
 }
 
@@ -206,7 +209,7 @@ impl Config {
     }
 }
 
-/// One line: `seed=7 steps=3000 kinds=all nodes=3 clients=4`.
+/// Formats the configuration as one line: `seed=7 steps=3000 kinds=all nodes=3 clients=4`.
 impl fmt::Display for Config {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "seed={} steps={}", self.seed, self.steps)?;
@@ -234,7 +237,7 @@ impl fmt::Display for Config {
     }
 }
 
-/// A line that is not a run.
+/// An error from parsing a run's configuration line.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ConfigError(String);
@@ -272,7 +275,7 @@ impl FromStr for Config {
     }
 }
 
-/// `all`, `none`, or names separated by commas.
+/// Parses a set of fault kinds: `all`, `none`, or comma-separated ids.
 pub fn kinds_of(text: &str) -> Result<BTreeSet<Kind>, ConfigError> {
     match text {
         "all" => Ok(Kind::ALL.iter().copied().collect()),

@@ -1,4 +1,5 @@
-//! What everything in a run shares: time, the queue, randomness, the network, the trace, the observations.
+//! State shared by all parts of a run: virtual time, the event queue, randomness, the network, the trace and
+//! the invariant monitor.
 
 use crate::{
     clock::START_MS,
@@ -19,8 +20,8 @@ use rand_chacha::ChaCha8Rng;
 use std::{collections::BTreeMap, sync::Arc};
 use uuid::Uuid;
 
-/// One stream of randomness for each concern, so that leaving out one kind of fault changes the others little: a smaller run
-/// that still fails can be found.
+/// Independent random streams, one per concern. Disabling one kind of fault then barely affects the rest of
+/// the run, which makes it possible to minimise a failing run.
 #[derive(Debug)]
 pub struct Streams {
     pub net: ChaCha8Rng,
@@ -44,26 +45,26 @@ impl Streams {
 /// How a process ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
-    /// Killed, or ended by itself: the operating system keeps what was written.
+    /// The process was killed or exited. The operating system retains its writes.
     Killed,
-    /// The machine lost power: any suffix of what was not synced is gone.
+    /// The host lost power. Any suffix of the unsynced writes may be lost.
     PowerLost,
-    /// An fsync failed: what it was to sync may be there or not.
+    /// An fsync failed. The writes it covered may or may not be durable.
     FsyncFailed,
 }
 
-/// A process that ends after the present event.
+/// A process exit that takes effect after the current event.
 #[derive(Debug)]
 pub struct Exit {
     pub node: usize,
     pub how: End,
     pub reason: String,
-    /// A fault of the run explains it; else it is the product's.
+    /// True if an injected fault explains the exit. Otherwise the exit is a bug in the product.
     pub expected: bool,
 }
 
 pub struct Core {
-    /// Virtual time, microseconds.
+    /// Virtual time in microseconds.
     pub now: u64,
     pub queue: Queue,
     pub rng: Streams,
@@ -71,45 +72,48 @@ pub struct Core {
     pub trace: Trace,
     pub watch: Watch,
     pub tune: Tune,
-    /// Present life of each node; `None`: it is down.
+    /// The boot number of each node's running process, or `None` if the node is down.
     pub boots: Vec<Option<u32>>,
-    /// By how much all clocks have jumped.
+    /// The amount by which all clocks have jumped forward together.
     pub together_ms: i64,
     pub injected: BTreeMap<Kind, u64>,
     pub exits: Vec<Exit>,
-    /// Nodes are starved of processor time until then.
+    /// The time until which each node is starved of CPU.
     pub starved_until: Vec<u64>,
     pub apply_held_until: Vec<u64>,
-    /// Nodes that began an append in this event.
+    /// The nodes that started a log append during the current event.
     pub appends: Vec<usize>,
-    /// A stored value was damaged there.
+    /// True for each node whose stored data was corrupted.
     pub damaged: Vec<bool>,
-    /// The next slice finds courier and scanner too far behind.
+    /// True for each node whose courier and timer scanner will miss the next slice of applied entries.
     pub missed: Vec<bool>,
-    /// Until when a node's clock counts as wrong: as long as it is, and as long as others may remember what it said.
+    /// The time until which each node's clock counts as faulty. This includes the time for which peers may
+    /// remember its bad readings.
     pub clock_bad_until: Vec<u64>,
-    /// How calls ended at the node that took them.
+    /// The number of calls by outcome, as seen by the node that received them.
     pub outcomes: BTreeMap<&'static str, u64>,
-    /// How much of the log is kept, and for members heard within how many milliseconds.
+    /// The log retention limits, and how recently (in milliseconds) a member must have been heard for the log
+    /// to be retained for it.
     pub retention: (Retention, u64),
-    /// The present cluster: the one the run began with, or the one recovered from it.
+    /// The id of the current cluster: the initial one, or the one created from it by forced recovery.
     pub cluster: Uuid,
-    /// Which cluster each machine's `identity` names.
+    /// The cluster id in each host's `identity` file.
     pub of: Vec<Uuid>,
-    /// Machines whose data were removed and made anew under the old id.
+    /// True for each host whose data was deleted and reinitialised under the old node id.
     pub wiped: Vec<bool>,
-    /// The members of the cluster, by the node that has applied most.
+    /// The most recent member table that any node has applied.
     pub table: Arc<MemberTable>,
-    /// Learners that became voters in this event, and by which entry.
+    /// The learners promoted to voter during the current event, each with the index of the promoting entry.
     pub promoted: Vec<(usize, u64)>,
-    /// What nodes have come to in this event with the tags of [`crate::office`].
+    /// The results that nodes produced during the current event for requests of [`crate::office`], by request
+    /// tag.
     pub told: Vec<(u64, Told)>,
     next_id: u64,
 }
 
-/// How far from true time a clock may be that counts as right.
+/// The maximum error of a clock that still counts as correct.
 pub const CLOCK_GOOD_MS: i64 = 300;
-/// By how much the fault `clock-drift` lets a clock run fast or slow at most.
+/// The maximum drift, in either direction, of the `clock-drift` fault.
 pub const DRIFT_MAX_PPM: i64 = 200_000;
 
 impl Core {
@@ -153,7 +157,7 @@ impl Core {
         *self.injected.entry(kind).or_default() += 1;
     }
 
-    /// How long a thread takes to notice that there is something to do.
+    /// Returns a random delay for a thread of the node to wake up and notice pending work.
     pub fn wake_us(&mut self, node: usize) -> u64 {
         let rng = &mut self.rng.threads;
         if self.starved_until[node] > self.now {
@@ -170,12 +174,12 @@ impl Core {
         self.queue.push(self.now + after_us, To::Node { node, boot }, what);
     }
 
-    /// Places of the voters.
+    /// Returns the host indexes of the voters.
     pub fn voters(&self) -> Vec<usize> {
         self.table.voters().filter_map(|id| usize::try_from(id - 1).ok()).collect()
     }
 
-    /// A node has applied a table of members.
+    /// Records that a node applied a member table.
     pub fn members(&mut self, node: usize, table: &Arc<MemberTable>) {
         if self.of[node] == self.cluster && table.changed_index >= self.table.changed_index {
             self.table = table.clone();
@@ -190,7 +194,7 @@ impl Core {
         (0..self.clock_bad_until.len()).filter(|node| self.is_bad_clock(*node)).count()
     }
 
-    /// It is off, or was a moment ago.
+    /// Returns true if the node's clock is faulty or was faulty recently.
     pub fn is_bad_clock(&self, node: usize) -> bool {
         self.clock_bad_until[node] > self.now
     }
@@ -213,7 +217,7 @@ impl Core {
         *self.outcomes.entry(if seen { "read" } else { "read_failed" }).or_default() += 1;
     }
 
-    // What a node says about itself and others, judged.
+    // The following methods check what a node reports about itself and its peers.
 
     pub fn watch_quarantine(&mut self, node: usize, damaged: bool, reason: &str) {
         if self.trace.on() {
@@ -244,14 +248,14 @@ impl Core {
         self.watch.breach(Invariant::StopsWhenWrong, detail);
     }
 
-    /// `by`: the node that accepted it.
+    /// Reports a violation: node `by` accepted the wiped `node` under its old id.
     pub fn watch_wiped(&mut self, by: usize, node: usize) {
         let detail =
             format!("node {} takes in node {} under its old id though its data were wiped", by + 1, node + 1);
         self.watch.breach(Invariant::StopsWhenWrong, detail);
     }
 
-    /// A node closes itself because it was removed.
+    /// Checks that a node that shuts down as removed really was removed.
     pub fn watch_left(&mut self, node: usize) {
         if !self.table.is_removed(node as u64 + 1) {
             let detail = format!("node {} takes itself for removed, and is a member", node + 1);

@@ -1,8 +1,11 @@
-//! The faults of a run: which, when, where and for how long, all drawn from the seed before the run begins.
+//! Fault injection. The kind, time, target and duration of each fault derive from a plan drawn from the seed
+//! before the run starts.
 //!
-//! Invariants
-//! - Every kind has its own randomness: leaving one out, or adding one, changes nothing about the others.
-//! - At most a minority of nodes is ever damaged; everything else ends by itself or with the run's faults.
+//! Invariants:
+//! - Each kind has its own random stream, so enabling or disabling one kind does not change the plan for the
+//!   others.
+//! - At most a minority of nodes is ever permanently damaged. All other faults end by themselves or when the
+//!   fault phase ends.
 
 use crate::{
     config::{Config, Kind},
@@ -17,20 +20,22 @@ use okno_storage::commit::{EntityKey, SystemOp};
 use rand::{Rng, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-/// Chance that a kind is among those of a run.
+/// The probability that an enabled kind of fault is selected for a run.
 const CHOSEN: f64 = 0.35;
-/// Steps between two faults of one kind.
+/// The range of the number of steps between two faults of one kind.
 const GAP: (u64, u64) = (30, 4_000);
-/// Others remember what a clock said for 2 s. Before that it may lie for some seconds on the way to a node that is held up.
+/// How long a corrected clock still counts as faulty. Peers remember a reading for 2 s, and the reading may
+/// first spend several seconds in transit to a stalled node.
 const CLOCK_REMEMBERED_US: u64 = 8_000_000;
 const MS: u64 = 1_000;
 const SECOND_MS: i64 = 1_000;
 const HOUR_MS: i64 = 3_600 * SECOND_MS;
 
-/// The streams of randomness of kinds begin here; those below are others'.
+/// The first random stream number for fault kinds. Lower numbers serve other purposes.
 const KINDS_FROM: u64 = 1 << 32;
 
-/// Names a kind's stream: the same whatever other kinds there are, so that recorded seeds stay what they are when one is added.
+/// Returns the random stream number of a kind. It is a hash of the id, so adding a kind does not change
+/// recorded seeds.
 fn number(kind: Kind) -> u64 {
     kind.id()
         .bytes()
@@ -44,13 +49,13 @@ struct Planned {
     seed: u64,
 }
 
-/// How a fault ends, or goes on.
+/// A scheduled action that ends or continues a fault.
 #[derive(Debug, Clone)]
 pub enum Undo {
-    /// Links are as they were.
+    /// Restores these links.
     Links(Vec<(usize, usize)>),
     ClientCut(Vec<(usize, usize)>),
-    /// One after the other is cut, then one after the other healed.
+    /// Cuts the links one by one, then heals them one by one.
     Swizzle {
         ways: Vec<(usize, usize)>,
         next: usize,
@@ -58,22 +63,22 @@ pub enum Undo {
     },
     Disk(usize),
     Clock(usize),
-    /// Operators look after the members, so many times more.
+    /// Runs the operators' membership maintenance, `looks` more times.
     Tend {
         looks: u32,
     },
-    /// The next step of an upload.
+    /// Runs the next step of an upload.
     Upload(usize),
-    /// Members look after their files.
+    /// Runs file repair and removal on all members.
     Files,
-    /// A member is away, or back.
+    /// Continues a member's absence or return.
     Absent(Absence),
-    /// A machine of a cluster that was given up comes back, or goes.
+    /// Starts or stops a host of the cluster that forced recovery abandoned.
     Ghost {
         node: usize,
         over: bool,
     },
-    /// An entity is closed and opened by turns.
+    /// Alternately quarantines and releases an entity.
     CloseAndOpen {
         entity: EntityKey,
         left: u32,
@@ -111,13 +116,13 @@ impl Faults {
         let longer = if with_office { office::LONGER } else { 1 };
         for kind in config.kinds.iter().filter(|kind| with_office || !kind.is_of_office()) {
             let mut rng = stream(config.seed, KINDS_FROM + number(*kind));
-            // An office that keeps its line shows nothing.
+            // Link cuts are always selected, because an office that stays online tests nothing.
             if !rng.gen_bool(CHOSEN) && *kind != Kind::LineCut {
                 continue;
             }
             let mut step = 0;
             loop {
-                // The cluster has as many faults as in another run.
+                // Scale the gaps so that the cluster gets as many faults as in a run without an office.
                 let stretch =
                     if kind.is_of_office() { 1 + u64::from(*kind != Kind::LineCut) } else { slower * longer };
                 step += rng.gen_range(GAP.0..=GAP.1) * stretch;
@@ -132,12 +137,12 @@ impl Faults {
         Self { plan, next: 0, under_way: Vec::new(), client_offsets_ms }
     }
 
-    /// Will this run cause faults of the kind, if they can be?
+    /// Returns true if this run selects the given kind of fault.
     pub fn plans(config: &Config, kind: Kind) -> bool {
         config.kinds.contains(&kind) && stream(config.seed, KINDS_FROM + number(kind)).gen_bool(CHOSEN)
     }
 
-    /// Messages must be remembered to arrive again.
+    /// Returns true if the network must retain old messages for the `stale` fault.
     pub fn wants_old(&self) -> bool {
         self.plan.iter().any(|planned| planned.kind == Kind::Stale)
     }
@@ -148,12 +153,12 @@ impl Faults {
 }
 
 impl World {
-    /// A member is on its way to needing a copy, or to having installed it.
+    /// Returns true while a fault is making a member fall behind or install a snapshot.
     pub fn is_somebody_away(&self) -> bool {
         self.faults.under_way.iter().flatten().any(|undo| matches!(undo, Undo::Absent(_)))
     }
 
-    /// Causes the faults whose step has come.
+    /// Injects the planned faults that are due at the current step.
     pub fn cause_faults(&mut self) {
         while let Some(planned) = self.faults.plan.get(self.faults.next).filter(|p| p.step <= self.steps) {
             let Planned { kind, seed, .. } = *planned;
@@ -176,14 +181,14 @@ impl World {
         self.w.queue.push(at, To::World, What::Fault(place));
     }
 
-    /// A node, the leader as often as not.
+    /// Picks a node: the leader half of the time, otherwise any initialised node.
     fn pick(&self, rng: &mut ChaCha8Rng) -> usize {
         let made: Vec<usize> = (0..self.machines.len()).filter(|n| !self.w.of[*n].is_nil()).collect();
         let any = made[rng.gen_range(0..made.len())];
         if rng.gen_bool(0.5) { self.ready_leader().unwrap_or(any) } else { any }
     }
 
-    /// Two different nodes.
+    /// Picks two different nodes.
     fn pair(&self, rng: &mut ChaCha8Rng) -> Option<(usize, usize)> {
         if self.machines.len() < 2 {
             return None;
@@ -198,7 +203,7 @@ impl World {
         (0..count).flat_map(|a| (0..count).map(move |b| (a, b))).filter(|(a, b)| a != b).collect()
     }
 
-    /// All ways, or the half of them.
+    /// Picks either all directed links or a random half of them.
     fn some_ways(&self, rng: &mut ChaCha8Rng) -> Vec<(usize, usize)> {
         let mut ways = self.ways();
         if rng.gen_bool(0.5) {
@@ -218,7 +223,8 @@ impl World {
         (0..self.machines.len()).filter(|node| self.machines[*node].live.is_some())
     }
 
-    /// Causes one fault. `None`: it could not be, and does not count.
+    /// Injects one fault and returns its description, or `None` if it is not possible now and must not be
+    /// counted.
     fn cause(&mut self, kind: Kind, mut rng: ChaCha8Rng) -> Option<String> {
         let r = &mut rng;
         match kind {
@@ -331,7 +337,7 @@ impl World {
                 let live = self.machines[leader].live.as_mut()?;
                 let entity = live.busiest()?;
                 let detail = format!("{entity} at n{}", leader + 1);
-                // Behind a slow append commits of the entity and of both operations gather in one batch.
+                // A slow append makes the entity's commits, the quarantine and the release land in one batch.
                 let low = r.gen_range(MS..40 * MS);
                 self.machines[leader].disk.slow_us = Some((low, 2 * low));
                 self.later(r.gen_range(50 * MS..400 * MS), Undo::Disk(leader));
@@ -414,7 +420,7 @@ impl World {
             self.note_clocks();
             return Some(format!("{} h", jump / HOUR_MS));
         }
-        // With more than a minority of wrong clocks nobody can tell who is right.
+        // Only a minority of clocks may be faulty, or nobody can determine the correct time.
         let voters = self.w.voters();
         let bad = voters.iter().filter(|n| **n != node && self.w.is_bad_clock(**n));
         if bad.count() + 1 > voters.len().saturating_sub(1) / 2 && voters.len() > 1 || !voters.contains(&node)
@@ -422,7 +428,7 @@ impl World {
             return None;
         }
         if voters.len() == 1 && offset_ms > 0 {
-            // One voter agrees with itself: its clock is the cluster's, and may not be far ahead of the clients'.
+            // A sole voter's clock is the cluster's clock, and must not be far ahead of the clients' clocks.
             return None;
         }
         self.w.clock_bad_until[node] = u64::MAX;
@@ -499,7 +505,8 @@ impl World {
         self.machines[node].live.as_ref()?;
         match kind {
             Kind::Wipe => {
-                // A sole founder needs nobody to begin: made anew under the same cluster id it is a cluster of its own.
+                // A sole founder starts without peers, so after a wipe it would form a new cluster with the
+                // same id.
                 let votes = self.w.voters().contains(&node) && self.tending.founders.len() > 1;
                 if self.w.tune.from_nothing || !votes || !self.may_damage() {
                     return None;
@@ -513,7 +520,7 @@ impl World {
             Kind::Crash | Kind::PowerLoss => {
                 let how = if kind == Kind::Crash { End::Killed } else { End::PowerLost };
                 if r.gen_bool(0.5) {
-                    // The worst moment: between what was told and what is on disk.
+                    // Stop at the worst moment: after messages were sent but before the append is durable.
                     self.machines[node].disk.cut = Some(how);
                     return Some(format!("n{} at its next append", node + 1));
                 }
@@ -541,7 +548,7 @@ impl World {
         Some(format!("n{}", node + 1))
     }
 
-    /// A fault ends or goes on.
+    /// Runs the scheduled follow-up action with the given index.
     pub fn go_on(&mut self, place: usize) {
         let Some(undo) = self.faults.under_way.get_mut(place).and_then(Option::take) else { return };
         match undo {
@@ -608,7 +615,7 @@ impl World {
         }
     }
 
-    /// All faults end. What was damaged is taken out: it cannot be mended by itself.
+    /// Ends all faults. Damaged nodes are taken out of service, because they cannot repair themselves.
     pub fn heal(&mut self) {
         if self.w.trace.on() {
             self.w.trace.say(self.w.now, format_args!("all faults end"));
@@ -635,7 +642,8 @@ impl World {
         }
     }
 
-    /// Releases what repeated panics have closed, as an operator does.
+    /// Releases quarantined entities, as an operator would after repeated panics. Returns true if there were
+    /// any.
     pub fn release(&mut self) -> bool {
         let Some(leader) = self.ready_leader() else { return false };
         let Some(live) = self.machines[leader].live.as_mut() else { return false };

@@ -1,12 +1,15 @@
-//! Files beside the log during a run: uploads that go from disk to disk and end in a commit, power that fails in between, members
-//! that fetch what they lack and drop what is named no more.
+//! Simulates files stored outside the log: uploads that replicate between disks and end in a commit, power
+//! loss during an upload, and members that fetch missing files and delete unreferenced ones.
 //!
-//! The entity, its commits and its timer are production's, and so are the rules when a file may be committed and when a copy may go
-//! ([`okno_runtime::files`]). Carrying bytes is the simulator's own, because production does that in tasks of `okno-node`: a copy is
-//! its name and whether it is synced, and it passes every link that is not cut.
+//! The file entity, its commits and timer, and the rules for when a file may be committed and a replica
+//! deleted ([`okno_runtime::files`]) are production code. The transfer is simulated, because production
+//! performs it in tasks of `okno-node`: a replica is just an id and a synced flag, and it can cross any link
+//! that is not cut.
 //!
-//! Judged: a commit names only holders that have the file for good, and they are most of the voters; they keep it for as long as it
-//! is named; in the end every member has every file that one of them has.
+//! Checked invariants:
+//! - A commit lists only holders that store the file durably, and they are a majority of the voters.
+//! - Holders retain the file for as long as it is referenced.
+//! - At the end, every member has every file that any member has.
 
 use crate::{
     config::Kind,
@@ -33,38 +36,40 @@ use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Files of a run: so few that the same one comes twice at once, and again after it was removed.
+/// The number of distinct files in a run. It is small so that the same file is uploaded concurrently, and
+/// again after removal.
 const POOL: u8 = 4;
-/// From one step of an upload to the next, microseconds, and how many it takes before it gives up.
+/// The range of delays between upload steps, in microseconds. An upload gives up after `STEPS_MAX` steps.
 const STEP_US: (u64, u64) = (200, 6_000);
 const STEPS_MAX: u32 = 100;
-/// How often members compare their disks with the state.
+/// The interval at which members reconcile their disks with the replicated state.
 const TEND_EVERY_US: u64 = 150_000;
-/// Production's default.
+/// How long an unreferenced replica is retained. This is the production default.
 const ORPHANS_KEPT_MS: i64 = 7 * DAY_MS;
 
-/// One machine's copy of a file.
+/// One host's replica of a file.
 #[derive(Debug, Clone, Copy)]
 pub struct Blob {
     synced: bool,
     written_ms: i64,
 }
 
-/// When the power goes.
+/// The point in an upload at which power fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cut {
-    /// A copy is written and not synced.
+    /// A replica is written but not yet synced.
     Writing,
-    /// The file is on a quorum, and the command not given.
+    /// A quorum stores the file, but the command has not been submitted.
     Placed,
-    /// The command is on its way.
+    /// The command has been submitted and is in flight.
     Asked,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Stage {
     Placing,
-    /// Under this request id, with the voters as its node knew them. It may be committed at any later time.
+    /// The command was submitted with this request id while the node knew these voters. It may commit at any
+    /// later time.
     Asked(Uuid, Vec<u64>),
     Over,
 }
@@ -74,7 +79,7 @@ struct Upload {
     id: FileId,
     node: usize,
     boot: u32,
-    /// Where it is written and not synced yet: machine and process.
+    /// The host and boot number of each replica that is written but not yet synced.
     writing: Vec<(usize, u32)>,
     holders: Vec<u64>,
     cut: Option<Cut>,
@@ -86,7 +91,7 @@ struct Upload {
 pub struct Files {
     rng: ChaCha8Rng,
     uploads: Vec<Upload>,
-    /// What the applied commits name, with the holders of the last.
+    /// The files that applied commits refer to, each with the holders listed in its latest commit.
     named: BTreeMap<FileId, Vec<u64>>,
 }
 
@@ -97,7 +102,8 @@ impl Files {
 }
 
 impl World {
-    /// Begins a few uploads; with [`Kind::FilePowerLoss`] the first one meets a loss of power, and is counted then.
+    /// Starts a few uploads. With [`Kind::FilePowerLoss`], power fails during the first one, and the fault is
+    /// counted at that point.
     pub fn upload(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         let serving: Vec<usize> =
             (0..self.machines.len()).filter(|node| self.keeps_files(*node).is_some()).collect();
@@ -124,7 +130,7 @@ impl World {
         (kind == Kind::Upload).then(|| format!("{count} files"))
     }
 
-    /// The process of a member that runs and is open.
+    /// Returns the node's process if the node is a member that is running, open and not paused.
     fn keeps_files(&self, node: usize) -> Option<&Live> {
         let machine = &self.machines[node];
         machine
@@ -144,13 +150,13 @@ impl World {
         self.machines[node].blobs.entry(id).or_insert(Blob { synced: false, written_ms });
     }
 
-    /// Returns whether the copy is there.
+    /// Syncs a replica. Returns false if it does not exist.
     fn sync_blob(&mut self, node: usize, id: FileId) -> bool {
         let blob = self.machines[node].blobs.get_mut(&id);
         blob.map(|blob| blob.synced |= !planted::is(Mutant::SkipFileFsync)).is_some()
     }
 
-    /// One step of an upload.
+    /// Runs one step of an upload.
     pub fn upload_on(&mut self, place: usize) {
         let Upload { id, node, boot, cut, ref stage, .. } = self.files.uploads[place];
         if *stage != Stage::Placing {
@@ -187,7 +193,7 @@ impl World {
         self.later(after, Undo::Upload(place));
     }
 
-    /// Its own disk first; then the voters fetch it, each in its own time.
+    /// Writes the file to the receiving node's disk first, then to the voters at random times.
     fn spread(&mut self, place: usize, voters: &[u64]) {
         let Upload { id, node, ref holders, .. } = self.files.uploads[place];
         let lacking = voters.iter().filter(|voter| !holders.contains(voter)).map(|voter| *voter as usize - 1);
@@ -225,7 +231,7 @@ impl World {
         }
     }
 
-    /// The power goes: everywhere, at the node of the upload, or at one other.
+    /// Cuts power on all hosts, on the uploading node, or on that node and one other.
     fn cut_upload(&mut self, place: usize) {
         let upload = &mut self.files.uploads[place];
         let between = upload.stage != Stage::Over;
@@ -251,7 +257,7 @@ impl World {
         }
     }
 
-    /// A process has ended: without power, what was not synced is mostly gone.
+    /// Handles a process exit. Unless the process was merely killed, most unsynced replicas are lost.
     pub fn files_down(&mut self, node: usize, how: End) {
         if how == End::Killed {
             return;
@@ -263,7 +269,7 @@ impl World {
         self.judge_holders();
     }
 
-    /// Every member drops what may go and fetches what it lacks.
+    /// Makes every member delete the replicas it no longer needs and fetch the ones it lacks.
     pub fn tend_files(&mut self) {
         if self.files.uploads.is_empty() {
             return;
@@ -272,12 +278,12 @@ impl World {
             (0..self.machines.len()).flat_map(|node| (0..POOL).map(move |n| (node, FileId([n; 32]))))
         {
             let Some(live) = self.keeps_files(node) else { continue };
-            // A damaged node may not be able to tell; then all stays as it is.
+            // A damaged node may be unable to read the file's status. It then changes nothing.
             let Ok(standing) = Snapshot::of(live.reader.view()).and_then(|state| state.file_standing(id))
             else {
                 continue;
             };
-            // What a ReadIndex makes sure of.
+            // Production establishes this with a ReadIndex request.
             let current = live.applied() >= self.w.watch.last();
             match self.machines[node].blobs.get(&id) {
                 Some(blob) => {
@@ -310,13 +316,13 @@ impl World {
         self.judge_holders();
     }
 
-    /// The same again and again, until the faults end.
+    /// Runs file maintenance and schedules it again, until the faults end.
     pub fn tend_files_on(&mut self) {
         self.tend_files();
         self.later(TEND_EVERY_US, Undo::Files);
     }
 
-    /// Every member that runs has every named file that one of them has.
+    /// Returns true if every running member has every referenced file that any of them has.
     pub fn files_at_rest(&self) -> bool {
         let members = || (0..self.machines.len()).filter(|node| self.keeps_files(*node).is_some());
         self.files.named.keys().all(|id| {
@@ -325,7 +331,7 @@ impl World {
         })
     }
 
-    /// Takes in the commits of files that were applied for the first time.
+    /// Processes the file commits that were newly applied.
     pub fn look_at_files(&mut self) {
         for (index, commit) in std::mem::take(&mut self.w.watch.of_files) {
             let Some(id) = FileId::parse(commit.entity.id()) else { continue };
@@ -370,7 +376,7 @@ impl World {
         self.judge_holders();
     }
 
-    /// Only a disk that was wiped is excused.
+    /// Checks that every listed holder has the file, unless its disk was wiped.
     fn judge_holders(&mut self) {
         for (id, holders) in &self.files.named {
             for holder in holders {

@@ -1,4 +1,5 @@
-//! The end of a run: faults end, clients come to an end, and everything is compared with everything.
+//! The final phase of a run: faults stop, clients finish, the cluster settles, and all stores are compared
+//! with each other and with the observed history.
 
 use crate::{
     clients::{exchange::Exchange, hall::StationSeen, places, translate},
@@ -12,28 +13,29 @@ use okno_checks::{history::Final, invariants::Invariant};
 use okno_storage::{chain_step, error::StorageError, state::JournalEntry};
 use std::collections::BTreeSet;
 
-/// Virtual time within which everybody must be answered and all nodes equally far, once faults have ended. An election, the
-/// longest pause of the courier (30 s), a shard's question and a client's patience fit into it.
+/// The virtual time within which, after faults stop, all calls must be answered and all nodes must catch up.
+/// It covers an election, the courier's longest backoff (30 s), a shard's query and a client's timeout.
 pub const SETTLE_US: u64 = 120_000_000;
-/// Within so much of it every window knows whether its workstation lives.
+/// The time after faults stop within which every window must know whether its workstation is connected.
 const ATTENDED_US: u64 = 30_000_000;
-/// In the end so much time goes by that whoever was put off is due, and every grace time over.
+/// The final clock jump, long enough for all postponed visitors to be due and all grace periods to expire.
 const LATER_MS: i64 = (places::PUT_OFF_MINUTES_MAX as i64 + 3) * 60_000;
-/// Beyond the time that was stamped: longer than a channel paces, tries again, or keeps its breaker open.
+/// A margin added to the latest timestamp. It exceeds a channel's pacing, retry and circuit breaker delays.
 const PAUSES_MS: i64 = 5_000;
-/// Replicated time may lag behind the clocks by a minute while nothing happens.
+/// The allowed lag of replicated time behind the clocks, which is up to a minute in an idle cluster.
 const LAG_MS: i64 = 62_000;
-/// How often the end is looked for.
+/// The interval between checks of whether the cluster has settled.
 const LOOK_EVERY_US: u64 = 100_000;
-/// Outcome codes of an entry a caller may have been told of: applied, duplicate.
+/// The outcome codes of entries that may have been acknowledged to a caller: applied and duplicate.
 const TOLD: [u8; 2] = [1, 2];
 const PAGE: usize = 4_096;
-/// Such a stamp is of a leader from before the faults ended: one for each that led then, and some. A cluster that runs ahead of
-/// exact clocks again and again is left behind, and has not come to rest in time.
+/// The maximum number of clock jumps to catch up with future timestamps. Such timestamps come from leaders of
+/// the fault phase, so this allows one per leader plus a margin. A cluster that keeps running ahead of
+/// correct clocks exceeds the limit and fails to settle.
 const CATCH_UPS_MAX: u32 = 16;
 
 impl World {
-    /// Runs until everything has come to rest. False: it did not in time.
+    /// Runs until the cluster has settled. Returns false, and records a violation, on timeout.
     pub fn settle(&mut self) -> bool {
         self.clients.wind_down();
         let (until, attended) = (self.w.now + SETTLE_US, self.w.now + ATTENDED_US);
@@ -64,9 +66,11 @@ impl World {
         false
     }
 
-    /// A leader that heard fewer than three clocks may have stamped times far in the future. Pauses of channels and grace
-    /// times then last until the clocks get there. Such a stamp may be applied only now, after the faults. Returns whether
-    /// it had to wait.
+    /// Advances the clocks past the latest applied timestamp, and returns true if that was necessary.
+    ///
+    /// A leader that heard fewer than three clocks may have stamped times far in the future, and such an
+    /// entry may be applied after the faults stop. Channel pauses and grace periods then last until the
+    /// clocks reach that time.
     fn catch_up(&mut self) -> bool {
         let behind_ms = self.stamped_ms() - self.w.true_ms();
         let waits = behind_ms > 0 && (self.clients.hall.is_some() || self.clients.exchange.is_some());
@@ -76,7 +80,7 @@ impl World {
         waits
     }
 
-    /// The latest time that any node has applied.
+    /// Returns the latest timestamp that any node has applied.
     fn stamped_ms(&self) -> i64 {
         let lives = self.machines.iter().filter_map(|machine| machine.live.as_ref());
         lives.map(|live| live.reader.applied().1).max().unwrap_or_default()
@@ -91,7 +95,7 @@ impl World {
             && self.ready_leader().is_some_and(|leader| self.drained(leader) && self.services_rest(leader))
     }
 
-    /// Windows that do not know yet whether their workstations are connected.
+    /// Returns the windows that do not yet know whether their workstations are connected.
     fn unheard_of(&self) -> Vec<StationSeen> {
         match (&self.w.watch.services, &self.clients.hall) {
             (Some(services), Some(hall)) => services.unheard_of(hall.stations()),
@@ -99,7 +103,7 @@ impl World {
         }
     }
 
-    /// Windows know in time what became of their workstations (R-R1).
+    /// Checks that windows learn the connection status of their workstations by the deadline `by` (R-R1).
     fn judge_stations(&mut self, by: u64) {
         if self.w.now < by || self.w.watch.broken() {
             return;
@@ -113,7 +117,8 @@ impl World {
         }
     }
 
-    /// Who was put off is back, windows are attended or left, channels are empty.
+    /// Returns true if postponed visitors are back in the queue, every window is attended or vacated, and
+    /// channels are empty.
     fn services_rest(&self, leader: usize) -> bool {
         let Some(live) = self.machines[leader].live.as_ref().filter(|_| self.w.watch.services.is_some())
         else {
@@ -137,7 +142,7 @@ impl World {
         format!("not heard of {:?}, replicated time {behind} ms behind{running}", self.unheard_of())
     }
 
-    /// No message waits and no timer is due.
+    /// Returns true if the node has no pending message and no due timer.
     fn drained(&self, node: usize) -> bool {
         let Some(live) = &self.machines[node].live else { return false };
         let view = live.reader.view();
@@ -181,7 +186,7 @@ impl World {
         why.join(", ")
     }
 
-    /// Compares the stores of all nodes that run with each other and with what was seen.
+    /// Compares the stores of all running members with each other and with the observed history.
     pub fn compare(&mut self) {
         let mut digests = BTreeSet::new();
         let members: Vec<bool> = (0..self.machines.len()).map(|node| self.is_member(node)).collect();
@@ -205,7 +210,7 @@ impl World {
         }
     }
 
-    /// Compares what the stores hold of hall and channels with what happened to them.
+    /// Compares the stored state of the hall and the channels with their observed events.
     fn compare_services(&mut self) {
         let Some(mut services) = self.w.watch.services.take() else { return };
         for node in 0..self.machines.len() {
@@ -222,7 +227,7 @@ impl World {
         self.w.watch.judge_services();
     }
 
-    /// What the stores hold of these offices, in the checkers' words.
+    /// Returns each running member's stored state for these offices, in the checkers' format.
     pub fn finals(&mut self, offices: &[&str]) -> Vec<Final> {
         let mut finals = Vec::new();
         for machine in &self.machines {
@@ -236,7 +241,7 @@ impl World {
     }
 }
 
-/// One node's store against what was seen; its digest.
+/// Checks one node's store against the observed history and returns its digest.
 fn judge(live: &Live, w: &mut Core) -> Result<[u8; 32], StorageError> {
     let view = live.reader.view();
     let name = live.ix + 1;
@@ -283,7 +288,7 @@ fn journal(live: &Live) -> Result<Vec<JournalEntry>, StorageError> {
     }
 }
 
-/// Every row follows from the one before.
+/// Checks the journal's hash chain: every row must follow from the previous one.
 fn chain_holds(journal: &[JournalEntry], w: &mut Core, name: usize) {
     for pair in journal.windows(2) {
         let [before, row] = pair else { continue };

@@ -1,5 +1,5 @@
-//! The state every run begins with — founded, with a catalogue and a directory — prepared once per size of cluster by
-//! running a quiet world, and copied for each run.
+//! The initial disk image of a run: a founded cluster with a catalogue and a directory. It is built once per
+//! cluster size by running a fault-free world, and copied for each run.
 
 use crate::{clients::fixtures, node::Machine, tune::Tune, world::World};
 use okno_domain::entity::Origin;
@@ -12,17 +12,17 @@ use parking_lot::Mutex;
 use std::{collections::BTreeMap, sync::Arc};
 use uuid::Uuid;
 
-/// The image is made so long before a run begins: replicated time must not be ahead of the clocks.
+/// How long before the start of a run the image is built, so that replicated time is not ahead of the clocks.
 const BEFORE_MS: i64 = 60_000;
-/// Virtual time within which a quiet cluster is founded and furnished.
+/// The virtual time within which a fault-free cluster must be founded and loaded with fixtures.
 const WITHIN_US: u64 = 30_000_000;
 
-/// What the disks hold.
+/// The disk contents of every node of a cluster.
 pub struct Image {
     disks: Vec<(MemoryEngine, IdentityRecord)>,
 }
 
-/// A member as `okno init` makes it.
+/// Returns the identity record that `okno init` creates for a founding member.
 pub fn record(node: usize, nodes: usize) -> IdentityRecord {
     let id = node as u64 + 1;
     IdentityRecord::new(
@@ -35,7 +35,7 @@ pub fn record(node: usize, nodes: usize) -> IdentityRecord {
     )
 }
 
-/// As `okno init --join` makes it, of a cluster with these founders.
+/// Returns the identity record that `okno init --join` creates for a cluster with these founders.
 pub fn joining(node: usize, cluster: Uuid, founders: &[Member]) -> IdentityRecord {
     let mut joins = record(node, 1);
     (joins.cluster, joins.members) = (cluster, founders.to_vec());
@@ -43,24 +43,24 @@ pub fn joining(node: usize, cluster: Uuid, founders: &[Member]) -> IdentityRecor
     joins
 }
 
-/// Where a node is reached.
+/// Returns a node's peer address.
 pub fn address(node: usize) -> String {
     format!("n{}.test:7401", node + 1)
 }
 
-/// A machine on which nothing has been made yet.
+/// Returns a spare host that is not yet in use.
 pub fn spare(node: usize) -> Machine {
     let mut machine = Machine::new(MemoryEngine::new(), record(node, node + 1));
     machine.gone = true;
     machine
 }
 
-/// Machines on which `okno init` has run and nothing else.
+/// Returns hosts on which only `okno init` has been run.
 pub fn empty(nodes: usize) -> Vec<Machine> {
     (0..nodes).map(|node| Machine::new(MemoryEngine::new(), record(node, nodes))).collect()
 }
 
-/// The image for so many nodes. The usual sizes are made together, by whoever asks first.
+/// Returns the image for a cluster of `nodes` nodes. The first call builds the images for all usual sizes.
 pub fn image(nodes: usize) -> Arc<Image> {
     static IMAGES: Mutex<BTreeMap<usize, Arc<Image>>> = Mutex::new(BTreeMap::new());
     let mut images = IMAGES.lock();
@@ -74,10 +74,10 @@ pub fn image(nodes: usize) -> Arc<Image> {
     Arc::clone(&images[&nodes])
 }
 
-/// Sizes that are drawn.
+/// The cluster sizes that a seed can choose.
 const USUAL: [usize; 3] = [1, 3, 5];
 
-/// Without the planted fault, if one is chosen: runs of every fault begin with the same state.
+/// Runs `make` with the mutant disabled, so that runs of all mutants start from the same state.
 #[cfg(feature = "mutants")]
 fn sound(make: impl FnOnce()) {
     use okno_storage::planted::{self, Mutant};
@@ -98,7 +98,8 @@ impl Image {
     }
 }
 
-/// Founds and furnishes a cluster. A fault here is one of the simulator or of the founding itself.
+/// Builds an image by founding a cluster and loading the fixtures. A failure here is a bug in the simulator
+/// or in founding.
 fn make(nodes: usize) -> Image {
     let mut world = World::quiet(Tune::plain(nodes));
     world.w.together_ms = -BEFORE_MS;
@@ -117,7 +118,7 @@ fn make(nodes: usize) -> Image {
     Image { disks }
 }
 
-/// Runs a world until it is founded and holds the fixtures everywhere.
+/// Runs a world until the cluster is founded and every node has applied the fixtures.
 pub fn furnish(world: &mut World) {
     let until = world.w.now + WITHIN_US;
     let run = |world: &mut World, what: &str, done: &mut dyn FnMut(&mut World) -> bool| {

@@ -1,8 +1,8 @@
-//! The clients' side of a run's verdict: what `okno-checks` says of the history.
+//! Checks the clients' history of a run with `okno-checks`.
 
 use okno_checks::{examine::examine, history::History, invariants::Verdict};
 
-/// One verdict for each invariant that is checked on histories.
+/// Returns one result for each invariant that is checked on histories.
 pub fn judge(history: &History) -> Vec<Verdict> {
     examine(history).verdicts
 }

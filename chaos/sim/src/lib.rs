@@ -1,18 +1,10 @@
-//! The seeded simulator: whole clusters of production code in one thread and in virtual time.
+//! A deterministic simulator that runs whole clusters of production code on one thread in virtual time.
 //!
-//! | module | holds |
-//! |---|---|
-//! | [`config`] | what a run is made of; kinds of faults |
-//! | [`run`], [`batch`], [`minimise`] | one seed, many seeds, the smallest run that still fails |
-//! | [`world`], [`faults`], [`members`], [`finish`] | the events of a run, what goes wrong in it, who joins and leaves, how it ends |
-//! | [`node`] | a machine and the process on it, made of production's cores |
-//! | [`files`] | files beside the log: uploads, their commits, repair and removal |
-//! | [`office`] | an office with a machine of its own, its line, and its people |
-//! | [`net`], [`clock`], [`queue`], [`core`] | network, clocks, events in virtual time, what all share |
-//! | [`watch`], [`services`], [`judge`] | invariants seen from outside, of halls and channels, and from the clients' histories |
-//! | [`image`], [`tune`] | the state runs begin with; what differs between them |
-//! | [`clients`], [`port`] | simulated clients, and what passes between them and the world |
-//! | [`trace`] | the hash of everything that happened, and its readable lines |
+//! A [`Run`] is fully determined by its [`Config`]: the seed chooses the workload, the faults and all
+//! timings, so any failure can be reproduced. The [`world`] delivers events to simulated nodes and clients
+//! and injects [`faults`], while [`watch`] checks invariants. At the end the faults stop, the cluster must
+//! settle, and the nodes' stores and the clients' histories are checked. [`batch()`] runs many seeds, and
+//! [`minimise`] shrinks a failing run.
 
 #![deny(
     clippy::iter_over_hash_type,
