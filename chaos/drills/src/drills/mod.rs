@@ -187,7 +187,7 @@ mod tests {
     #[test]
     fn the_page_of_drills_names_each_fault_with_its_drills() {
         let page = include_str!("../../../../docs/operator/drills.md");
-        let (list, figures) = page.split_once("## What the service felt").expect("two chapters");
+        let (list, figures) = page.split_once("## Results").expect("two chapters");
         let rows: Vec<Vec<&str>> = list
             .lines()
             .map(|line| line.split('|').map(str::trim).collect::<Vec<_>>())
