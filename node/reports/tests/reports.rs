@@ -285,7 +285,7 @@ fn the_script_and_the_manual_know_every_figure_and_the_script_counts_alike() {
     let (folder, store) = stored(&journal.facts_after(0));
     let (file, root) = (folder.path().join("export"), concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
     fs::write(&file, journal.entries().flat_map(export::lines).collect::<Vec<_>>().join("\n")).unwrap();
-    let manual = fs::read_to_string(format!("{root}/docs/reports.md")).unwrap();
+    let manual = fs::read_to_string(format!("{root}/docs/administrator/reports.md")).unwrap();
     for period in [MARCH, Period::day(march(13)), Period::day(march(14))] {
         let mut script = Command::new("python3");
         script

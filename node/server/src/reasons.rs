@@ -247,7 +247,7 @@ pub fn markdown() -> String {
         let told = if row.tell { "yes" } else { "" };
         let _ = writeln!(
             text,
-            "| `{kind}` | {severity} | {told} | [{runbook}](runbooks/{runbook}.md) | {} |",
+            "| `{kind}` | {severity} | {told} | [{runbook}](../runbooks/{runbook}.md) | {} |",
             row.text_ru
         );
     }

@@ -63,7 +63,7 @@ fn every_alert_was_tried_and_has_its_page() {
 fn every_alarm_of_a_node_has_its_page() {
     let reasons = read("docs/client-developer/reasons.md");
     let links: BTreeSet<&str> = reasons
-        .split("](runbooks/")
+        .split("](../runbooks/")
         .skip(1)
         .filter_map(|rest| rest.split_once(')').map(|(page, _)| page))
         .collect();

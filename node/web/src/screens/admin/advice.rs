@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn every_alarm_has_advice() {
         let reasons = include_str!("../../../../../docs/client-developer/reasons.md");
-        let runbooks = reasons.split("](runbooks/").skip(1).filter_map(|rest| rest.split(".md").next());
+        let runbooks = reasons.split("](../runbooks/").skip(1).filter_map(|rest| rest.split(".md").next());
         for runbook in runbooks {
             assert_eq!(of(runbook).runbook, runbook);
         }
