@@ -1,14 +1,14 @@
-# Alert rules for Okno. Load them into Prometheus beside a scrape job for each cluster, with every node as a target and a
-# name that begins with `okno`:
+# Alert rules for Okno. Give each cluster a scrape job whose name begins with `okno` and whose targets are all its nodes:
 #
 #   scrape_configs:
 #     - job_name: okno
 #       scrape_interval: 15s
 #       static_configs: [{targets: ["node-1:7402", "node-2:7402", "node-3:7402"]}]
 #
-# Rules group by job. Runbooks are linked where the package puts them, so that they can be read on any
-# node without a network; where your people read them elsewhere, put that address in place of
-# file:///usr/share/doc/okno/. Tested by rules_test.yml; every family named here is in docs/operator/metrics.md (a test compares).
+# The rules group by job. Every alert has a Russian summary and runbook (`summary_ru`, `runbook_url_ru`) for use in
+# Alertmanager templates. The links point to the files that the package installs, so that runbooks can be read on any node
+# without a network. If you publish them elsewhere, replace file:///usr/share/doc/okno/ with that address.
+# rules_test.yml tests the rules, and another test checks that docs/operator/metrics.md lists every metric used here.
 groups:
   - name: okno-cluster
     rules:
@@ -17,100 +17,126 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A node does not answer
+          summary: A node is down
+          summary_ru: Узел не отвечает
           description: '{{ $labels.instance }} has not answered Prometheus for a minute.'
           runbook_url: file:///usr/share/doc/okno/runbooks/member-down.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/member-down.md
       - alert: OknoNoLeader
         expr: '(max by (job) (okno_cluster_leader) or max by (job) (up{job=~"okno.*"})) == 0'
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: The cluster has no leader
-          description: 'Nothing can be changed until a leader is elected; nodes that are up still answer reads with consistency LOCAL.'
+          summary_ru: В кластере нет лидера
+          description: 'Writes are stopped until a leader is elected; running nodes still serve reads with consistency LOCAL.'
           runbook_url: file:///usr/share/doc/okno/runbooks/no-leader.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/no-leader.md
       - alert: OknoMemberDisconnected
         expr: 'okno_cluster_member_connected == 0'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Two members do not hear each other
+          summary: Two members are disconnected
+          summary_ru: Нет связи между двумя узлами
           description: '{{ $labels.instance }} has no connection to member {{ $labels.member }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/member-down.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/member-down.md
       - alert: OknoQuorumAtRisk
         expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) okno_cluster_phase{phase="quarantined"} == 1) <= floor(max by (job) (okno_cluster_members) / 2) + 1 and on (job) max by (job) (okno_cluster_members) > 1'
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: One more lost node stops the work
-          description: 'Nodes that answer and have not closed themselves: {{ $value }}, a bare majority or less.'
+          summary: Quorum is at risk
+          summary_ru: Кворум под угрозой
+          description: 'Only {{ $value }} nodes are up and not quarantined, which is a bare majority or less.'
           runbook_url: file:///usr/share/doc/okno/runbooks/quorum-at-risk.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/quorum-at-risk.md
       - alert: OknoNodeQuarantined
         expr: 'okno_cluster_phase{phase="quarantined"} == 1'
         labels: {severity: critical}
         annotations:
-          summary: A node closed itself
-          description: '{{ $labels.instance }} found its data wrong and takes no part; oknoctl status shows reason and remedy.'
+          summary: A node is quarantined
+          summary_ru: Узел в карантине
+          description: '{{ $labels.instance }} found its data invalid and neither votes nor serves clients; oknoctl status shows the reason and remedy.'
           runbook_url: file:///usr/share/doc/okno/runbooks/node-quarantined.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/node-quarantined.md
       - alert: OknoNodeNotServing
         expr: 'okno_cluster_phase{phase=~"starting|pinning"} == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A node does not get ready
+          summary: A node is not becoming ready
+          summary_ru: Узел не переходит в рабочее состояние
           description: '{{ $labels.instance }} has been {{ $labels.phase }} for five minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/node-not-serving.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/node-not-serving.md
       - alert: OknoApplyLag
         expr: 'max by (job) (okno_cluster_commit_index) - on (job) group_right () okno_cluster_applied_index > 20000'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A node falls behind
+          summary: A node is lagging
+          summary_ru: Узел отстаёт
           description: '{{ $labels.instance }} is {{ $value }} entries behind.'
           runbook_url: file:///usr/share/doc/okno/runbooks/apply-lag.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/apply-lag.md
       - alert: OknoLeaderChanges
         expr: 'changes(okno_cluster_term[15m]) > 3'
         labels: {severity: warning}
         annotations:
-          summary: Leadership changes again and again
-          description: '{{ $value }} new terms within 15 minutes on {{ $labels.instance }}.'
+          summary: The leader changes frequently
+          summary_ru: Лидер часто меняется
+          description: '{{ $labels.instance }} saw {{ $value }} new Raft terms within 15 minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/leader-changes.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/leader-changes.md
       - alert: OknoClockDeviates
         expr: 'okno_alarm{kind="CLOCK_DEVIATES"} == 1'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A clock is off
-          description: 'The clock of {{ $labels.instance }} is off the other members'' by more than 500 ms.'
+          summary: A node's clock is skewed
+          summary_ru: Часы узла расходятся с остальными
+          description: 'The clock of {{ $labels.instance }} differs from the median of all members by more than 500 ms.'
           runbook_url: file:///usr/share/doc/okno/runbooks/clock-deviates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/clock-deviates.md
       - alert: OknoClocksApart
         expr: 'okno_alarm{kind="CLOCK_STEP"} == 1'
         labels: {severity: critical}
         annotations:
-          summary: Changes are refused because clocks do not agree
-          description: 'The leader {{ $labels.instance }} can stamp nothing: clocks went ahead by more than 10 minutes and no majority of them agrees.'
+          summary: Writes are refused because clocks disagree
+          summary_ru: Изменения отклоняются из-за расхождения часов
+          description: 'The leader {{ $labels.instance }} cannot assign timestamps: clocks jumped ahead by more than 10 minutes and no majority of them agrees.'
           runbook_url: file:///usr/share/doc/okno/runbooks/clock-deviates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/clock-deviates.md
       - alert: OknoDataDiffers
         expr: 'okno_alarm{kind=~"HASH_DIFFERS|HASH_TIE|SCRUB_DAMAGE"} == 1'
         labels: {severity: critical}
         annotations:
-          summary: Data of the nodes differ or are damaged
-          description: '{{ $labels.kind }} stands on {{ $labels.instance }}.'
+          summary: Node data has diverged or is corrupt
+          summary_ru: Данные узлов расходятся или повреждены
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/damaged-data.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/damaged-data.md
       - alert: OknoFilesAtRisk
         expr: 'okno_alarm{kind=~"FILES_CLOSED|FILES_LOST"} == 1'
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: A node keeps no files, or a file has no sound copy
-          description: '{{ $labels.kind }} stands on {{ $labels.instance }}.'
+          summary: A node cannot use its file key, or a file has no intact replica
+          summary_ru: Узлу недоступен ключ файлов либо у файла нет целой реплики
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/files.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/files.md
       - alert: OknoFilesLacking
         expr: 'okno_alarm{kind="FILES_LACKING"} == 1'
         labels: {severity: warning}
         annotations:
-          summary: A node lacks files
-          description: '{{ $labels.instance }} has not fetched some files for ten minutes.'
+          summary: A node is missing files
+          summary_ru: На узле не хватает файлов
+          description: '{{ $labels.instance }} has failed to fetch some files for ten minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/files.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/files.md
   - name: okno-service
     rules:
       - alert: OknoCallsFailing
@@ -118,137 +144,171 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Calls fail
-          description: '{{ $value | humanizePercentage }} of calls end without a result.'
+          summary: Calls are failing
+          summary_ru: Вызовы завершаются ошибками
+          description: '{{ $value | humanizePercentage }} of calls fail.'
           runbook_url: file:///usr/share/doc/okno/runbooks/calls-failing.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/calls-failing.md
       - alert: OknoUnknownOutcomes
         expr: 'sum by (job) (rate(okno_runtime_calls_unknown_total[5m])) > 0.1'
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Outcomes of changes are unknown
-          description: '{{ $value }} changes a second end without anybody knowing their outcome.'
+          summary: Writes end with unknown outcomes
+          summary_ru: Результат изменений остаётся неизвестным
+          description: '{{ $value }} writes per second end with an unknown outcome.'
           runbook_url: file:///usr/share/doc/okno/runbooks/calls-failing.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/calls-failing.md
       - alert: OknoSlowCalls
         expr: 'histogram_quantile(0.99, sum by (job, le) (rate(okno_call_seconds_bucket{method=~".*/(OpenCase|AddDocument|AdvanceCase|TakeTicket|CallNext|BeginService|FinishService)"}[5m]))) > 1'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Changes take long
-          description: 'p99 of changes is {{ $value }} s.'
+          summary: Write latency is high
+          summary_ru: Изменения выполняются медленно
+          description: 'The p99 latency of writes is {{ $value }} s.'
           runbook_url: file:///usr/share/doc/okno/runbooks/slow-calls.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/slow-calls.md
       - alert: OknoVisitorsWaitLong
         expr: 'max by (job) (okno_queue_oldest_waiting_seconds) > 900'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A visitor waits more than 15 minutes
-          description: 'The visitor who waits longest has waited {{ $value | humanizeDuration }}.'
+          summary: A visitor has waited over 15 minutes
+          summary_ru: Посетитель ждёт дольше 15 минут
+          description: 'The longest current wait is {{ $value | humanizeDuration }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/visitors-wait.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/visitors-wait.md
       - alert: OknoEntityQuarantined
         expr: 'max by (job) (okno_entities_quarantined) > 0'
         labels: {severity: warning}
         annotations:
-          summary: Entities are closed after repeated failures
-          description: '{{ $value }} entities are closed until an administrator releases them.'
+          summary: Entities are quarantined after repeated panics
+          summary_ru: Сущности в карантине после повторных сбоев
+          description: '{{ $value }} entities are quarantined until an administrator releases them.'
           runbook_url: file:///usr/share/doc/okno/runbooks/entity-quarantined.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/entity-quarantined.md
       - alert: OknoDeadLetters
         expr: 'max by (job) (okno_dead_letters) > 0'
         labels: {severity: warning}
         annotations:
-          summary: Messages between entities were given up
-          description: '{{ $value }} messages lie among the dead letters.'
+          summary: Messages between entities were not delivered
+          summary_ru: Не доставлены сообщения между сущностями
+          description: '{{ $value }} messages are dead letters.'
           runbook_url: file:///usr/share/doc/okno/runbooks/dead-letters.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/dead-letters.md
       - alert: OknoTimersOverdue
         expr: 'max by (job) (okno_runtime_timers_overdue_seconds) > 300'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Timers do not fire
-          description: 'The oldest due timer is {{ $value | humanizeDuration }} late: deadlines of cases may be marked late.'
+          summary: Timers are overdue
+          summary_ru: Таймеры запаздывают
+          description: 'The oldest due timer is {{ $value | humanizeDuration }} late, so case deadlines may be marked late.'
           runbook_url: file:///usr/share/doc/okno/runbooks/timers-overdue.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/timers-overdue.md
       - alert: OknoConnectionsTurnedAway
         expr: 'rate(okno_clients_connections_turned_away_total[5m]) > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Clients are turned away
-          description: '{{ $labels.instance }} has as many connections as it may.'
+          summary: Client connections are rejected
+          summary_ru: Узел отклоняет подключения клиентов
+          description: '{{ $labels.instance }} has reached its connection limit.'
           runbook_url: file:///usr/share/doc/okno/runbooks/connections.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/connections.md
       - alert: OknoSecurityLogFailed
         expr: 'okno_security_log_failed == 1'
         labels: {severity: critical}
         annotations:
           summary: The security log cannot be written
+          summary_ru: Не пишется журнал безопасности
           description: '{{ $labels.instance }} refuses reads of personal data, because they cannot be recorded.'
           runbook_url: file:///usr/share/doc/okno/runbooks/security-log.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/security-log.md
   - name: okno-queue-channels
     rules:
       - alert: OknoWindowUnattended
-        # Windows that nobody closed for the night are no trouble: somebody must be waiting.
+        # A window left open overnight is harmless, so the alert also requires a waiting visitor.
         expr: 'max by (job) (okno_queue_windows{state="unattended"}) > 0 and on (job) sum by (job) (max by (job, state) (okno_queue_tickets{state=~"waiting|called"})) > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Windows stand unattended while visitors wait
+          summary: Windows are unattended while visitors wait
+          summary_ru: Окна без рабочих мест, а посетители ждут
           description: '{{ $value }} windows have lost their workstations.'
           runbook_url: file:///usr/share/doc/okno/runbooks/window-unattended.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/window-unattended.md
       - alert: OknoChannelBreakerOpen
         expr: 'max by (job, channel) (okno_channel_breaker) > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: An outside system fails again and again
-          description: 'The breaker of channel {{ $labels.channel }} has not been closed for five minutes.'
+          summary: A channel's circuit breaker is open
+          summary_ru: Сработал предохранитель канала, внешняя система даёт сбои
+          description: 'The circuit breaker of channel {{ $labels.channel }} has not closed for five minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/channel-breaker.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-breaker.md
       - alert: OknoChannelBehind
-        # Messages that a connector works on for days are not meant: others must be waiting.
+        # A connector may work on one message for days, so the alert also requires waiting messages.
         expr: 'max by (job, channel) (okno_channel_oldest_seconds) > 4 * 3600 and on (job, channel) max by (job, channel) (okno_channel_messages{state="waiting"}) > 0'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Requests to an outside system are old
+          summary: A channel has an old backlog
+          summary_ru: В канале скопились старые сообщения
           description: 'The oldest message of channel {{ $labels.channel }} is {{ $value | humanizeDuration }} old.'
           runbook_url: file:///usr/share/doc/okno/runbooks/channel-behind.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-behind.md
       - alert: OknoChannelUnserved
-        # A pause and an open breaker are told by themselves; what is out shows that somebody works.
+        # A pause and an open breaker have their own alerts; a message in flight shows that a connector is working.
         expr: 'max by (job, channel) (okno_channel_messages{state="waiting"}) > 0 unless on (job, channel) (max by (job, channel) (okno_channel_messages{state="out"}) > 0 or max by (job, channel) (increase(okno_channel_handed_out_total[15m])) > 0 or max by (job, channel) (okno_channel_paused) > 0 or max by (job, channel) (okno_channel_breaker) > 0)'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Nobody takes a channel's messages
-          description: '{{ $value }} messages of channel {{ $labels.channel }} wait and none has been handed out for a quarter of an hour.'
+          summary: No connector serves a channel
+          summary_ru: Канал не обслуживается коннектором
+          description: '{{ $value }} messages are waiting in channel {{ $labels.channel }}, and none has been dispatched for 15 minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/channel-unserved.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-unserved.md
       - alert: OknoChannelPaused
         expr: 'min_over_time((max by (job, channel) (okno_channel_paused))[4h:1m]) > 0'
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: A channel has been paused for hours
-          description: 'Channel {{ $labels.channel }} has been paused or drained for four hours: was it forgotten?'
+          summary_ru: Канал приостановлен уже несколько часов
+          description: 'Channel {{ $labels.channel }} has been paused or draining for four hours and may have been forgotten.'
           runbook_url: file:///usr/share/doc/okno/runbooks/channel-unserved.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-unserved.md
       - alert: OknoChannelDeadLetters
         expr: 'max by (job, channel) (okno_channel_messages{state="dead"}) > 0'
         labels: {severity: warning}
         annotations:
-          summary: Requests to an outside system were given up
-          description: '{{ $value }} messages of channel {{ $labels.channel }} lie among the dead letters.'
+          summary: A channel has dead letters
+          summary_ru: В канале есть недоставленные сообщения
+          description: '{{ $value }} messages of channel {{ $labels.channel }} are dead letters.'
           runbook_url: file:///usr/share/doc/okno/runbooks/channel-dead-letters.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/channel-dead-letters.md
       - alert: OknoConnectorDown
         expr: 'okno_connector_running == 0'
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: A connector beside a node does not run
+          summary: A local connector is not running
+          summary_ru: Локальный коннектор не работает
           description: 'Connector {{ $labels.connector }} of {{ $labels.instance }} has not run for three minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/connector-fails.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/connector-fails.md
       - alert: OknoConnectorRestarts
         expr: 'increase(okno_connector_starts_total[15m]) > 5'
         labels: {severity: warning}
         annotations:
-          summary: A connector is started again and again
+          summary: A local connector keeps restarting
+          summary_ru: Локальный коннектор постоянно перезапускается
           description: 'Connector {{ $labels.connector }} of {{ $labels.instance }} was started {{ $value | humanize }} times within 15 minutes.'
           runbook_url: file:///usr/share/doc/okno/runbooks/connector-fails.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/connector-fails.md
   - name: okno-storage
     rules:
       - alert: OknoDiskLow
@@ -256,57 +316,71 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Little room on a disk
-          description: '{{ $labels.instance }} has little room left.'
+          summary: Disk space is low
+          summary_ru: На диске мало места
+          description: '{{ $labels.instance }} is low on disk space.'
           runbook_url: file:///usr/share/doc/okno/runbooks/disk-space.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/disk-space.md
       - alert: OknoDiskFull
         expr: 'okno_disk_level >= 2'
         labels: {severity: critical}
         annotations:
-          summary: No room on a disk
-          description: '{{ $labels.instance }} takes no new work (level {{ $value }}).'
+          summary: A disk is full
+          summary_ru: Диск заполнен
+          description: '{{ $labels.instance }} refuses new work (level {{ $value }}).'
           runbook_url: file:///usr/share/doc/okno/runbooks/disk-space.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/disk-space.md
       - alert: OknoDiskFillsUp
-        # A young node writes its first files: that says nothing of the day to come.
+        # The first hour is ignored, because the initial files of a new node do not predict its growth.
         expr: 'predict_linear(okno_disk_free_bytes[6h], 86400) < 0 and okno_disk_free_bytes offset 1h'
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: A disk will be full within a day
-          description: '{{ $labels.instance }} runs out of room within 24 hours at this rate.'
+          summary_ru: Диск заполнится в течение суток
+          description: 'At this rate {{ $labels.instance }} will run out of disk space within 24 hours.'
           runbook_url: file:///usr/share/doc/okno/runbooks/disk-space.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/disk-space.md
       - alert: OknoDiskSlow
         expr: 'rate(okno_cluster_raft_persist_seconds_total[5m]) / rate(okno_cluster_raft_fsyncs_total[5m]) > 0.1'
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A disk is slow
-          description: 'A write of the log takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
+          summary_ru: Диск работает медленно
+          description: 'A log write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/disk-slow.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/disk-slow.md
       - alert: OknoDatabaseStalled
         expr: 'okno_storage_rocksdb_write_stopped == 1 or okno_storage_rocksdb_delayed_write_bytes_per_second > 0'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The database slows writes down
+          summary: The database is stalling writes
+          summary_ru: База данных задерживает запись
           description: 'Compaction does not keep up on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/database-stalled.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/database-stalled.md
       - alert: OknoDatabaseErrors
         expr: 'increase(okno_storage_rocksdb_background_errors_total[10m]) > 0'
         labels: {severity: critical}
         annotations:
-          summary: The database has errors in the background
+          summary: The database has background errors
+          summary_ru: Фоновые ошибки базы данных
           description: 'Flushes or compactions failed on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/database-stalled.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/database-stalled.md
       - alert: OknoDescriptorsLow
-        # With none left a node cannot even count them: what it told last stands.
+        # A node without free descriptors cannot count them, so the rule uses the last reported values.
         expr: 'last_over_time(process_open_fds{job=~"okno.*"}[15m]) / last_over_time(process_max_fds{job=~"okno.*"}[15m]) > 0.8'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: File descriptors run out
+          summary: File descriptors are running out
+          summary_ru: Заканчиваются файловые дескрипторы
           description: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its descriptors.'
           runbook_url: file:///usr/share/doc/okno/runbooks/descriptors.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/descriptors.md
   - name: okno-safety
     rules:
       - alert: OknoBackupOverdue
@@ -314,89 +388,113 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No backup within 24 hours
-          description: 'The newest whole backup is {{ $value | humanizeDuration }} old.'
+          summary: No backup has completed in 24 hours
+          summary_ru: Нет резервной копии за 24 часа
+          description: 'The newest complete backup is {{ $value | humanizeDuration }} old.'
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-overdue.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-overdue.md
       - alert: OknoBackupAbsent
         expr: 'count by (job) (up{job=~"okno.*"} == 1) unless on (job) okno_backup_age_seconds'
         for: 2h
         labels: {severity: warning}
         annotations:
           summary: No node makes backups
-          description: 'Nothing is known of backups: is a target configured?'
+          summary_ru: Ни один узел не делает резервных копий
+          description: 'No node reports a backup; check that a target is configured.'
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-overdue.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-overdue.md
       - alert: OknoBackupDamaged
         expr: 'max by (job) (okno_backup_damaged_files) > 0'
         labels: {severity: critical}
         annotations:
-          summary: Backups are damaged
-          description: '{{ $value }} files of the backup target do not match their sums.'
+          summary: Backups are corrupt
+          summary_ru: Резервные копии повреждены
+          description: '{{ $value }} files on the backup target do not match their checksums.'
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-damaged.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-damaged.md
       - alert: OknoArchiveBehind
         expr: 'max by (job) (okno_archive_lag_seconds) > 60 unless on (job) (okno_archive_lag_seconds <= 60 and on (job, instance) okno_archive_writes == 1)'
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The archive of the log is behind
-          description: '{{ $value | humanizeDuration }} of changes could not be restored if all nodes were lost now.'
+          summary: The log archive is lagging
+          summary_ru: Архив журнала отстаёт
+          description: 'The last {{ $value | humanizeDuration }} of writes could not be restored if all nodes were lost now.'
           runbook_url: file:///usr/share/doc/okno/runbooks/archive-behind.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/archive-behind.md
       - alert: OknoOnBattery
         expr: 'okno_alarm{kind="ON_BATTERY"} == 1'
         labels: {severity: warning}
         annotations:
-          summary: Mains lost
-          description: '{{ $labels.instance }} runs on battery.'
+          summary: Mains power is lost
+          summary_ru: Пропало сетевое питание
+          description: '{{ $labels.instance }} is running on battery.'
           runbook_url: file:///usr/share/doc/okno/runbooks/on-battery.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/on-battery.md
       - alert: OknoBatteryLow
-        # A node whose battery is low is gone within seconds; the alert does not end with it.
+        # A node with a low battery shuts down within seconds; the alert must outlast it.
         expr: 'last_over_time(okno_alarm{kind="BATTERY_LOW"}[15m]) == 1'
         labels: {severity: critical}
         annotations:
-          summary: Battery low
-          description: '{{ $labels.instance }} stops intake and goes down in order.'
+          summary: The UPS battery is low
+          summary_ru: Батарея ИБП разряжена
+          description: '{{ $labels.instance }} refuses new work and is shutting down cleanly.'
           runbook_url: file:///usr/share/doc/okno/runbooks/battery-low.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/battery-low.md
       - alert: OknoUpsUnreachable
         expr: 'okno_alarm{kind="UPS_UNREACHABLE"} == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The UPS does not answer
-          description: '{{ $labels.instance }} would not learn of a power cut.'
+          summary: The UPS is unreachable
+          summary_ru: ИБП не отвечает
+          description: '{{ $labels.instance }} would get no warning of a power cut.'
           runbook_url: file:///usr/share/doc/okno/runbooks/ups-unreachable.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/ups-unreachable.md
       - alert: OknoCertificateExpires
         expr: 'min by (job, instance) ({__name__=~"okno_(clients|peers)_certificate_expiry_timestamp_seconds"}) - time() < 14 * 86400'
         labels: {severity: warning}
         annotations:
-          summary: A certificate ends soon
-          description: 'A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
+          summary: A node certificate expires soon
+          summary_ru: Скоро истечёт сертификат узла
+          description: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/certificates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/certificates.md
       - alert: OknoCertificateFiles
         expr: 'okno_alarm{kind=~"TLS_.*_(FILES|CERTIFICATE)"} == 1'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Certificate files are not right
-          description: '{{ $labels.kind }} stands on {{ $labels.instance }}.'
+          summary: Certificate files are invalid or expiring
+          summary_ru: Файлы сертификатов непригодны или истекают
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/certificates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/certificates.md
       - alert: OknoCallerCertificateEnds
         expr: 'okno_alarm{kind="TLS_CLIENTS_CALLERS"} == 1'
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: A caller's certificate ends soon
-          description: 'Somebody who calls {{ $labels.instance }} will not be let in soon: oknoctl certificate list.'
+          summary: A client certificate expires soon
+          summary_ru: Скоро истечёт сертификат клиента
+          description: 'A client of {{ $labels.instance }} will soon be rejected; run oknoctl certificate list.'
           runbook_url: file:///usr/share/doc/okno/runbooks/certificates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/certificates.md
       - alert: OknoRevocationListOver
         expr: 'okno_alarm{kind=~"TLS_.*_REVOCATION_LISTS"} == 1'
         labels: {severity: critical}
         annotations:
-          summary: A revocation list is over
-          description: '{{ $labels.kind }} stands on {{ $labels.instance }}: it takes no new connections on that side.'
+          summary: A revocation list has expired
+          summary_ru: Список отзыва сертификатов просрочен
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}, which rejects new connections on that listener.'
           runbook_url: file:///usr/share/doc/okno/runbooks/certificates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/certificates.md
       - alert: OknoRevocationListEnds
         expr: 'okno_alarm{kind=~"TLS_.*_REVOCATION_ENDS"} == 1'
         labels: {severity: warning}
         annotations:
-          summary: A revocation list ends soon
-          description: '{{ $labels.kind }} stands on {{ $labels.instance }}: once the list is over it takes no new connections on that side.'
+          summary: A revocation list expires soon
+          summary_ru: Скоро истечёт список отзыва сертификатов
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}, which will reject new connections on that listener once the list expires.'
           runbook_url: file:///usr/share/doc/okno/runbooks/certificates.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/certificates.md

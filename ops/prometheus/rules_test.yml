@@ -1,4 +1,4 @@
-# `promtool test rules rules_test.yml`: every alert fires on its trouble, and on nothing else.
+# `promtool test rules rules_test.yml`: every alert fires on its fault and on nothing else.
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:
