@@ -4,7 +4,27 @@
 use crate::root;
 use clap::{Parser, error::ErrorKind};
 use okno_ctl::cli::Cli;
-use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+const INSTALLED_RUNBOOKS: &str = "file:///usr/share/doc/okno/runbooks/";
+
+/// The sections of every runbook, in English and in Russian.
+const HEADINGS: [&str; 5] = ["Meaning", "Impact", "Diagnosis", "Mitigation", "Testing"];
+const HEADINGS_RU: [&str; 5] =
+    ["Что произошло", "Последствия", "Диагностика", "Что делать", "Как проверялось"];
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(2)
+        .expect("the crate is in the workspace")
+        .to_path_buf()
+}
 
 fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -44,14 +64,22 @@ fn every_alert_was_tried_and_has_its_page() {
     for alert in &alerts {
         assert!(tried.contains(&format!("alertname=\"{alert}\"")), "{alert} is tried nowhere");
     }
-    let pages: Vec<&str> = values(&rules, "runbook_url:").collect();
-    assert_eq!(pages.len(), alerts.len(), "every alert has a runbook");
-    for page in pages {
-        let path =
-            page.strip_prefix("file:///usr/share/doc/okno/").expect("a page that the package installs");
-        let text = read(&format!("docs/{path}"));
-        for part in ["## Meaning", "## Impact", "## How to look", "## What to do", "## How it was tried"] {
-            assert!(text.contains(part), "{path} has no {part}");
+    for rule in rules.split("- alert: ").skip(1) {
+        let alert = rule.lines().next().expect("a name");
+        let annotation = |key: &'static str| {
+            values(rule, key).next().unwrap_or_else(|| panic!("{alert} has no {key}")).to_owned()
+        };
+        let russian = annotation("summary_ru:").chars().any(|character| ('а'..='я').contains(&character));
+        assert!(russian, "the summary_ru of {alert} is not in Russian");
+        let url = annotation("runbook_url:");
+        let page = url.strip_prefix(INSTALLED_RUNBOOKS).expect("a page that the package installs");
+        assert_eq!(annotation("runbook_url_ru:"), format!("{INSTALLED_RUNBOOKS}ru/{page}"));
+        for (folder, headings) in [("docs/runbooks", HEADINGS), ("docs/runbooks/ru", HEADINGS_RU)] {
+            let text = read(&format!("{folder}/{page}"));
+            assert!(text.contains(&format!("`{alert}`")), "{folder}/{page} does not name {alert}");
+            for heading in headings {
+                assert!(text.contains(&format!("\n## {heading}\n")), "{folder}/{page} has no {heading}");
+            }
         }
     }
     for severity in rules.lines().filter_map(|line| line.trim().strip_prefix("labels: {severity: ")) {
@@ -271,4 +299,52 @@ fn commands_are_found_and_wrong_ones_are_told() {
     assert!(told[0], "no such command");
     assert!(!told[1], "arguments may be left out in running text");
     assert_eq!((told[3], told[4], told[5]), (false, true, true));
+}
+
+/// Returns the names of the Markdown files directly in `folder`.
+fn page_names(folder: &str) -> BTreeSet<String> {
+    let entries = fs::read_dir(root().join(folder)).unwrap_or_else(|error| panic!("{folder}: {error}"));
+    entries
+        .map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned())
+        .filter(|name| name.ends_with(".md"))
+        .collect()
+}
+
+/// Returns the code spans of a page: its commands, settings, metrics, alarms and quoted output.
+fn code_spans(page: &str) -> BTreeSet<&str> {
+    page.lines().flat_map(|line| line.split('`').skip(1).step_by(2)).collect()
+}
+
+#[test]
+fn every_runbook_has_a_russian_version_with_the_same_commands() {
+    let names = page_names("docs/runbooks");
+    assert_eq!(names, page_names("docs/runbooks/ru"));
+    for name in names {
+        let english = read(&format!("docs/runbooks/{name}"));
+        let russian = read(&format!("docs/runbooks/ru/{name}"));
+        assert!(english.contains(&format!("](ru/{name})")), "{name} has no link to its Russian version");
+        assert!(russian.contains(&format!("](../{name})")), "ru/{name} has no link to its English version");
+        assert_eq!(code_spans(&english), code_spans(&russian), "{name}");
+    }
+}
+
+/// Returns the commands of Okno's programs that a page shows, split into words and without comments.
+fn command_lines(page: &str) -> BTreeSet<Vec<String>> {
+    ["oknoctl", "okno", "okno-office"]
+        .into_iter()
+        .flat_map(|program| commands(page, program))
+        .map(|command| words(&command.text))
+        .collect()
+}
+
+/// A Russian page may add commands, because it also covers pages that exist only in English.
+#[test]
+fn russian_operator_pages_have_every_command_of_the_english_ones() {
+    for name in ["install.md", "running.md", "operations.md", "certificates.md", "office.md"] {
+        let english = command_lines(&read(&format!("docs/operator/{name}")));
+        let russian = command_lines(&read(&format!("docs/operator/ru/{name}")));
+        assert!(!english.is_empty(), "{name} shows no commands");
+        let missing: Vec<&Vec<String>> = english.difference(&russian).collect();
+        assert!(missing.is_empty(), "docs/operator/ru/{name} lacks {missing:?}");
+    }
 }
