@@ -144,8 +144,16 @@ fn write(rows: &[&[Colour]]) -> Vec<u8> {
 #[test]
 fn the_manual_speaks_as_the_pages_do() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let part = |name| std::fs::read_to_string(root.join(name)).expect("the manual");
-    let manual = part("docs/clerk/README.md") + &part("docs/clerk/documents.md");
+    let part = |name: &str| std::fs::read_to_string(root.join(name)).expect("the manual");
+    let guides = [
+        "docs/clerk/README.md",
+        "docs/clerk/documents.md",
+        "docs/clerk/offline.md",
+        "docs/clerk/requests.md",
+        "docs/head/README.md",
+        "docs/administrator/ru/README.md",
+    ];
+    let manual: String = guides.into_iter().map(part).collect();
     let sources = walkdir::WalkDir::new(root.join("node")).into_iter().map(|entry| entry.expect("a source"));
     let sources = sources.filter(|entry| entry.path().extension().is_some_and(|kind| kind == "rs"));
     let pages: String =
