@@ -4,12 +4,7 @@
 use crate::root;
 use clap::{Parser, error::ErrorKind};
 use okno_ctl::cli::Cli;
-use std::{
-    collections::BTreeSet,
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
 
 const INSTALLED_RUNBOOKS: &str = "file:///usr/share/doc/okno/runbooks/";
 
@@ -17,14 +12,6 @@ const INSTALLED_RUNBOOKS: &str = "file:///usr/share/doc/okno/runbooks/";
 const HEADINGS: [&str; 5] = ["Meaning", "Impact", "Diagnosis", "Mitigation", "Testing"];
 const HEADINGS_RU: [&str; 5] =
     ["Что произошло", "Последствия", "Диагностика", "Что делать", "Как проверялось"];
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .ancestors()
-        .nth(2)
-        .expect("the crate is in the workspace")
-        .to_path_buf()
-}
 
 fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
