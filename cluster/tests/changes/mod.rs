@@ -1,4 +1,5 @@
-//! Changes of members and copies of the database on virtual clusters of drivers: reviewed transcripts, and random steps.
+//! Tests membership changes and snapshots on virtual clusters of drivers, with golden scripts and random
+//! steps.
 
 mod random;
 mod scripts;

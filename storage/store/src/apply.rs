@@ -1,9 +1,9 @@
 //! The apply step: (state, entry) → outcome and changes.
 //!
-//! A [`Step`] stages the changes of one batch. What it decides depends on the state before the batch and the
-//! entries in it alone: checks read through an overlay of what is staged, so that any split into batches gives
-//! the same state, outcomes and chain. Nothing outside changes until the batch is written; an error leaves the
-//! state as it was.
+//! A [`Step`] stages the changes of one batch. Its results depend only on the state before the batch and on
+//! the entries. Checks read through an overlay of the staged changes, so any split of the log into batches
+//! gives the same state, outcomes and hash chain. Nothing is visible until the batch is written, and an error
+//! leaves the state unchanged.
 
 use crate::{
     cache::{ApplyCaches, RequestFilter},
@@ -29,8 +29,9 @@ pub(crate) fn hash(bytes: &[u8]) -> [u8; 32] {
     Sha256::digest(bytes).into()
 }
 
-/// One link of the hash chain: hᵢ = SHA-256(hᵢ₋₁ ‖ index ‖ term ‖ outcome ‖ H(events) ‖ H(rest)). `events` is the
-/// section of that name, `rest` everything before it, header included. An entry that is no commit is all `rest`.
+/// Computes one link of the hash chain: hᵢ = SHA-256(hᵢ₋₁ ‖ index ‖ term ‖ outcome ‖ H(events) ‖ H(rest)).
+/// `events` is the hash of the commit's events section, and `rest` the hash of everything before it,
+/// including the header. For an entry that is not a commit, `rest` covers all its data.
 pub fn chain_step(
     previous: &[u8; 32],
     index: u64,
@@ -49,7 +50,7 @@ pub fn chain_step(
     hash.finalize().into()
 }
 
-/// Where the chain, the log and replicated time stand while a batch is staged.
+/// The log position, hash chain and replicated time after the last staged entry.
 #[derive(Clone)]
 pub(crate) struct Position {
     pub index: u64,
@@ -60,13 +61,13 @@ pub(crate) struct Position {
     pub level: u32,
 }
 
-/// What this batch changed, as far as the checks of its later entries need it.
+/// The staged changes of the current batch that later entries' checks must see.
 pub(crate) struct Overlay {
     pub heads: BTreeMap<EntityKey, Head>,
     pub requests: BTreeMap<Vec<u8>, Bytes>,
-    /// Requests below this key were purged in this batch; only `requests` holds any of them.
+    /// The key below which this batch purged requests. Such a request exists only if it is in `requests`.
     pub purged_below: Option<Vec<u8>>,
-    /// Outbox rows; `None` was deleted.
+    /// The staged outbox rows. `None` marks a deletion.
     pub outbox: BTreeMap<Vec<u8>, Option<Bytes>>,
     pub timers: BTreeMap<Vec<u8>, bool>,
     pub quarantines: BTreeMap<EntityKey, bool>,
@@ -96,7 +97,7 @@ pub(crate) struct Step<'a> {
     pub batch: Batch,
 }
 
-/// An entry applied, and whether it asks for a digest of all rows.
+/// The result of applying one entry, and whether it is a marker that triggers a digest of all rows.
 pub(crate) struct Applied {
     pub entry: AppliedEntry,
     pub marker: bool,
@@ -112,7 +113,7 @@ impl<'a> Step<'a> {
         Self { read, caches, requests, at, overlay: Overlay::EMPTY, batch: Batch::default() }
     }
 
-    /// Stages one entry; it must follow the one before.
+    /// Stages one entry, which must directly follow the previous one.
     pub fn apply(&mut self, entry: &LogEntry) -> Result<Applied, StorageError> {
         if entry.index != self.at.index + 1 || entry.term < self.at.term {
             return Err(corrupt(
@@ -139,7 +140,8 @@ impl<'a> Step<'a> {
         Ok(Applied { entry: applied_entry(entry, outcome, Some(commit)), marker })
     }
 
-    /// Advances index, term and chain, and writes the journal row: for every entry, whatever its outcome.
+    /// Advances index, term and hash chain, and writes the journal row. It runs for every entry, whatever its
+    /// outcome.
     fn conclude(
         &mut self,
         entry: &LogEntry,
@@ -168,7 +170,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// The checks. Their order is frozen: it decides the outcome, which is part of the hash chain.
+    /// Decides a commit's outcome. The order of the checks is frozen, because the outcome is part of the hash
+    /// chain.
     fn judge(&mut self, commit: &Commit, entry_term: u64) -> Result<Outcome, StorageError> {
         for request in commit.requests() {
             if let Some(known) = self.request(&request.key)? {
@@ -198,7 +201,8 @@ impl<'a> Step<'a> {
             Some(SystemOp::BuryMessage { message, .. }) => Some(message),
             _ => None,
         };
-        // The planted fault `DeliverTwice`: the courier sends a message twice, and here it may be consumed twice.
+        // Under the mutant `DeliverTwice` the courier sends each message twice, and this lets it be consumed
+        // twice.
         let unchecked = if planted::is(Mutant::DeliverTwice) { commit.consumed.len() } else { 0 };
         for message in commit.consumed.iter().skip(unchecked).chain(buried) {
             if !self.in_outbox(message)? {
@@ -215,7 +219,7 @@ impl<'a> Step<'a> {
         Ok(Outcome::Applied)
     }
 
-    /// What the checks see of this batch.
+    /// Returns the staged changes that the checks see.
     fn staged(&self) -> &Overlay {
         if planted::is(Mutant::FenceWithoutOverlay) {
             return const { &Overlay::EMPTY };
@@ -273,7 +277,7 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Stages everything an applied commit changes, but for its journal row.
+    /// Stages all changes of an applied commit, except its journal row.
     fn take_effect(&mut self, commit: &Commit, index: u64) -> Result<(), StorageError> {
         if let Some(op) = &commit.system {
             self.system(op)?;
@@ -342,7 +346,7 @@ impl<'a> Step<'a> {
 
     fn system(&mut self, op: &SystemOp) -> Result<(), StorageError> {
         match op {
-            // A second leader may have proposed the founding as well: the first one counts.
+            // A second leader may also have proposed a founding commit. The first one wins.
             SystemOp::Found { cluster, members } => {
                 if !self.overlay.founded && self.read.get(Cf::Meta, keys::FOUNDING)?.is_none() {
                     self.overlay.founded = true;
@@ -381,20 +385,20 @@ impl<'a> Step<'a> {
                     Some(level) => level,
                     None => self.read.get(Cf::Meta, keys::LEVEL)?.map_or(Ok(0), |b| rows::parse_level(&b))?,
                 };
-                // The level never falls, because records written at it must stay readable.
+                // The level never decreases, because records written at it must stay readable.
                 if *level > current {
                     (self.overlay.level, self.at.level) = (Some(*level), *level);
                     self.batch.put(Cf::Meta, keys::LEVEL.to_vec(), rows::level(*level)?);
                 }
             }
-            // A note's words are the commit's event, which the journal keeps like any other.
+            // A note's record is the commit's event, which the journal stores like any other.
             SystemOp::Marker | SystemOp::Time | SystemOp::Note { .. } => {}
         }
         Ok(())
     }
 }
 
-/// Moves what a written batch changed into the caches.
+/// Updates the caches with the changes of a batch that has been written.
 pub(crate) fn settle(
     overlay: Overlay,
     now_ms: i64,
@@ -420,7 +424,8 @@ pub(crate) fn settle(
     filter.expire(now_ms);
 }
 
-/// A remembered request by its stored key: through the filter, then by one read.
+/// Looks up a request record by its storage key. It reads the store only if the filter cannot rule the
+/// request out.
 pub(crate) fn remembered(
     read: &dyn Read,
     filter: &RwLock<RequestFilter>,

@@ -1,8 +1,8 @@
-//! What apply keeps in memory, so that it usually reads nothing: reads would double the CPU time of an apply.
+//! Apply's in-memory caches. They let it avoid most reads, which would double its CPU time.
 //!
-//! Each cache answers exactly or says that it does not know; then one read decides. So the contents of a cache never
-//! change an outcome. Changes of a batch enter after the batch is written; until then they are seen through the
-//! overlay in `apply`.
+//! Each cache either answers exactly or reports a miss, which one read then resolves, so cache contents never
+//! affect an outcome. A batch's changes enter the caches after it is written; until then the overlay in
+//! `apply` holds them.
 
 use crate::{
     commit::EntityKey,
@@ -20,24 +20,30 @@ use std::{
     ops::ControlFlow,
 };
 
-/// Entity heads kept: every entity that moves in a few minutes of full load; some 20 MiB.
+/// The capacity of the entity head cache, about 20 MiB. It covers every entity changed in a few minutes at
+/// full load.
 const HEADS_MAX: usize = 131_072;
-/// Outbox and timer rows known to be there: the ones set recently are the ones consumed, fired or cleared next.
+/// The capacity of the outbox and timer key caches. Recently written rows are the likeliest to be consumed,
+/// fired or cleared next.
 const PRESENT_MAX: usize = 32_768;
-/// Quarantined entities kept; each needs an operator, so beyond this something else is wrong and reads will do.
+/// The capacity of the quarantine cache. Each quarantine needs an operator, so more indicate a larger
+/// problem, and reads are then acceptable.
 const QUARANTINES_MAX: usize = 65_536;
-/// How far back request ids are kept complete, in replicated time: retries come within minutes.
+/// The span of replicated time that the request filter covers. Retries arrive within minutes.
 const REQUEST_WINDOW_MS: i64 = 10 * 60 * 1000;
-/// Request fingerprints kept, 8 bytes each and the table's slack; when more come in the window, it shortens.
+/// The capacity of the request filter, at 8 bytes per fingerprint plus table overhead. On overflow its window
+/// shrinks.
 const REQUESTS_MAX: usize = 2 * 1024 * 1024;
-/// Rows read at start to fill the window again: about a second. What is older is read when asked for.
+/// The maximum number of rows read at startup to refill the request filter (about a second). Older requests
+/// are read on demand.
 const REQUESTS_LOADED_MAX: usize = 400_000;
 const REQUEST_BUCKET_MS: i64 = 10_000;
 
-/// Request ids seen in the window.
+/// A filter of recently executed requests, which lets deduplication skip the read for a new one.
 ///
-/// Holds fingerprints of whole keys, in buckets by the time in the id. Invariant: of every remembered request
-/// made at or after `complete_from_ms` the fingerprint is here, so that one not found was never carried out.
+/// It holds fingerprints of request keys, bucketed by the time in the request id. Invariant: it contains
+/// every stored request created at or after `complete_from_ms`, so such a request that is absent was never
+/// executed.
 pub(crate) struct RequestFilter {
     buckets: BTreeMap<i64, HashSet<u64, RandomState>>,
     count: usize,
@@ -46,9 +52,9 @@ pub(crate) struct RequestFilter {
 }
 
 impl RequestFilter {
-    /// Fills the window from the store, as of replicated time `now_ms`.
+    /// Fills the filter from the store, as of replicated time `now_ms`.
     pub fn load(read: &dyn Read, now_ms: i64) -> Result<Self, StorageError> {
-        // Fixed seeds: a false find costs a read and changes nothing, and runs stay reproducible.
+        // Fixed seeds keep runs reproducible. A false positive only costs a read.
         let hasher = RandomState::with_seeds(0x6f6b_6e6f, 0x7265_7175, 0x6573_7473, 0x6669_6c74);
         let from_ms = now_ms.saturating_sub(REQUEST_WINDOW_MS);
         let mut filter = Self { buckets: BTreeMap::new(), count: 0, complete_from_ms: from_ms, hasher };
@@ -90,7 +96,7 @@ impl RequestFilter {
         }
     }
 
-    /// Forgets what has left the window.
+    /// Drops the buckets that have left the window.
     pub fn expire(&mut self, now_ms: i64) {
         let from = now_ms.saturating_sub(REQUEST_WINDOW_MS).div_euclid(REQUEST_BUCKET_MS);
         while self.buckets.first_key_value().is_some_and(|(bucket, _)| *bucket < from) {
@@ -98,7 +104,7 @@ impl RequestFilter {
         }
     }
 
-    /// False: the request was never carried out. True: it may have been, so read the store.
+    /// Returns false if the request was certainly never executed. If it returns true, read the store.
     pub fn may_hold(&self, key: &[u8]) -> bool {
         let ms = keys::request_time(key);
         ms < self.complete_from_ms
@@ -109,7 +115,7 @@ impl RequestFilter {
     }
 }
 
-/// Quarantined entities; `complete` unless there are too many to keep.
+/// A cache of the quarantined entities. It is `complete` unless it has overflowed.
 pub(crate) struct Quarantines {
     set: BTreeSet<EntityKey>,
     complete: bool,
@@ -159,8 +165,8 @@ impl Quarantines {
     }
 }
 
-/// The most recently used, at most `max`. It grows as it fills: [`LruCache::new`] would take all of its memory at once,
-/// which a simulator that opens stores by the thousand notices.
+/// An LRU cache of at most `max` entries that allocates as it fills. [`LruCache::new`] allocates everything
+/// up front, which is costly for a simulator that opens thousands of stores.
 pub(crate) struct Bounded<K: Hash + Eq, V> {
     cache: LruCache<K, V>,
     max: usize,
@@ -196,7 +202,7 @@ impl<K: Hash + Eq, V> Bounded<K, V> {
     }
 }
 
-/// Keys of rows known to be there.
+/// A cache of the keys of rows known to exist.
 pub(crate) struct Present(Bounded<Vec<u8>, ()>);
 
 impl Present {
@@ -215,7 +221,7 @@ impl Present {
     }
 }
 
-/// Caches that only the apply thread touches.
+/// The caches that only the apply thread uses.
 pub(crate) struct ApplyCaches {
     pub heads: Bounded<EntityKey, Head>,
     pub outbox: Present,

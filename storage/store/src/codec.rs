@@ -1,11 +1,12 @@
-//! The one place that turns durable records into bytes and back (docs/contributor/rules.md, "frozen formats").
+//! The only module that encodes and decodes durable records (docs/contributor/rules.md, "frozen formats").
 //!
-//! Every durable record is a *frame*: a header — magic, record type, schema version, payload length, crc32c over
-//! all of these and the payload — and a payload. The header's form never changes, so a frame of a newer schema is
-//! recognised as such ([`StorageError::Newer`]) and never mistaken for damage or skipped.
+//! Every durable record is a *frame*: a header and a payload. The header holds a magic number, the record
+//! type, the schema version, the payload length, and a crc32c of all these and the payload. Its layout never
+//! changes, so a frame with a newer schema is reported as [`StorageError::Newer`], never skipped or mistaken
+//! for corruption.
 //!
-//! Payloads of this crate's own records are bincode 1.3.3 (variable-length integers, trailing bytes refused, size
-//! limited); `bincode` is named in this module only, so that it can be exchanged.
+//! This crate's own payloads use bincode 1.3.3 with variable-length integers, a size limit and no trailing
+//! bytes. No other module uses `bincode`, so that it can be replaced.
 
 use crate::{
     commit::{COMMIT_BYTES_MAX, Record, RecordTag},
@@ -15,16 +16,17 @@ use bincode::Options;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// Magic 2, type 2, version 2, payload length 4, checksum 4.
+/// The size of a frame header in bytes: magic (2), type (2), version (2), payload length (4) and checksum
+/// (4).
 pub const HEADER_BYTES: usize = 14;
 const MAGIC: [u8; 2] = [0x4F, 0x6B];
-/// Where the checksum stands; it covers what is before it and the payload.
+/// The offset of the checksum, which covers the preceding header bytes and the payload.
 const CHECKSUM_AT: usize = 10;
 
-/// Record types from here on belong to this crate; the ones below are free for those who use it.
+/// The first record type reserved for this crate. Lower ones are free for its users.
 pub const OWN_KINDS_FROM: u16 = 0xFF00;
 
-/// Types of this crate's own records. A number is never reused.
+/// The record types of this crate. Never reuse a number.
 pub(crate) mod kind {
     pub const COMMIT: u16 = 0xFF01;
     pub const ROOT: u16 = 0xFF02;
@@ -46,8 +48,8 @@ pub(crate) mod kind {
     pub const MANIFEST: u16 = 0xFF12;
 }
 
-/// Largest payload: a commit, or a log entry around one, with room to spare. It bounds what the decoder allocates when
-/// a length field is damaged.
+/// The maximum payload size, which leaves ample room for a log entry with a commit. It limits the decoder's
+/// allocation if a length field is corrupt.
 const PAYLOAD_BYTES_MAX: u64 = 4 * COMMIT_BYTES_MAX as u64;
 
 fn options() -> impl Options {
@@ -70,7 +72,7 @@ pub(crate) fn corrupt(what: &'static str, detail: impl Into<String>) -> StorageE
     StorageError::Corrupt { what, detail: detail.into() }
 }
 
-/// Starts a frame in an empty buffer: room for the header, to be filled by [`seal`].
+/// Creates a buffer with room for a frame header, which [`seal`] fills in later.
 pub(crate) fn open_frame(capacity: usize) -> Vec<u8> {
     let mut out = Vec::with_capacity(HEADER_BYTES + capacity);
     out.resize(HEADER_BYTES, 0);
@@ -88,7 +90,7 @@ pub(crate) fn seal(frame: &mut [u8], tag: RecordTag) {
     frame[CHECKSUM_AT..HEADER_BYTES].copy_from_slice(&sum.to_be_bytes());
 }
 
-/// A frame around `payload`.
+/// Wraps `payload` in a frame.
 pub fn frame(tag: RecordTag, payload: &[u8]) -> Vec<u8> {
     let mut out = open_frame(payload.len());
     out.extend_from_slice(payload);
@@ -96,7 +98,7 @@ pub fn frame(tag: RecordTag, payload: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Checks a frame's form and checksum, whatever its type and version.
+/// Verifies a frame's layout and checksum, and returns its tag without interpreting it.
 fn check(what: &'static str, bytes: &[u8]) -> Result<RecordTag, StorageError> {
     if bytes.len() < HEADER_BYTES {
         return Err(corrupt(what, format!("{} bytes are fewer than a header", bytes.len())));
@@ -118,14 +120,15 @@ fn check(what: &'static str, bytes: &[u8]) -> Result<RecordTag, StorageError> {
     })
 }
 
-/// The record inside a frame; the body shares the frame's memory. Which types and versions are known is for the
-/// caller to say: it owns them.
+/// Verifies a frame and returns its record, whose body shares the frame's memory. The caller must check the
+/// type and version.
 pub fn unframe(bytes: &Bytes) -> Result<Record, StorageError> {
     let tag = check("record", bytes)?;
     Ok(Record { tag, body: bytes.slice(HEADER_BYTES..) })
 }
 
-/// The payload of one of this crate's own records, whose newest version is `newest`, and its version.
+/// Verifies a frame of this crate's record type `kind` and returns its version and payload. A version above
+/// `newest` gives [`StorageError::Newer`].
 pub(crate) fn unframe_own<'a>(
     what: &'static str,
     bytes: &'a [u8],
@@ -145,7 +148,7 @@ pub(crate) fn unframe_own<'a>(
     Ok((tag.version, &bytes[HEADER_BYTES..]))
 }
 
-/// A frame of one of this crate's own records in its version 1 form.
+/// Encodes a value as a frame of this crate's record type `kind` with the given schema version.
 pub(crate) fn frame_own<T: Serialize>(kind: u16, version: u16, value: &T) -> Result<Vec<u8>, StorageError> {
     let mut out = open_frame(64);
     encode_into(&mut out, value)?;

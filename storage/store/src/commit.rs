@@ -1,7 +1,8 @@
-//! What is replicated: the `Commit` an entity's actor decided on, and what applying it can come to.
+//! The unit of replication, `Commit`, and the possible outcomes of applying one.
 //!
-//! Nothing here knows what a case is. A commit carries opaque records (type, version, bytes) and names the
-//! rows they go to; every replica applies it without understanding it ("leader decides, everybody applies").
+//! This module knows nothing about the domain. A commit carries opaque records (type, version, bytes) and
+//! names the rows that they go to, so every replica can apply it without interpreting it ("leader decides,
+//! everybody applies").
 
 use crate::{error::StorageError, keys, level, schema};
 use bytes::Bytes;
@@ -9,36 +10,39 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 use uuid::Uuid;
 
-/// Largest encoded commit, in bytes: it travels in one raft message.
+/// The maximum size of an encoded commit in bytes. A commit must fit in one raft message.
 pub const COMMIT_BYTES_MAX: usize = 256 * 1024;
-/// Longest entity key, in bytes.
+/// The maximum length of an entity key in bytes.
 pub const ENTITY_KEY_BYTES_MAX: usize = 96;
-/// Longest name of a timer, in bytes: it stands in every key of its rows.
+/// The maximum length of a timer name in bytes. The name is part of the timer's storage key.
 pub const TIMER_NAME_BYTES_MAX: usize = 64;
-/// Longest name of a part, in bytes: filters and indexes hold keys in memory.
+/// The maximum length of a part name in bytes. It is limited because the engine's filters and indexes hold
+/// keys in memory.
 pub const PART_NAME_BYTES_MAX: usize = 256;
-/// Longest key of a row, in bytes, for the same reason.
+/// The maximum length of a row key in bytes. It is limited because the engine's filters and indexes hold keys
+/// in memory.
 pub const ROW_KEY_BYTES_MAX: usize = 1024;
-/// Longest name of a principal or a workstation, in bytes: it stands in every request key.
+/// The maximum length of a principal or workstation name in bytes. The principal is part of every request
+/// key.
 pub const PRINCIPAL_BYTES_MAX: usize = 256;
-/// Longest reason of a quarantine or a burial, in bytes.
+/// The maximum length of the reason for a quarantine or a dead letter, in bytes.
 pub const REASON_BYTES_MAX: usize = 4096;
 
-/// Names an entity: `<kind>/<id>`, for example `case/018f…` or `sys/founding`.
+/// Identifies an entity as `<kind>/<id>`, for example `case/018f…` or `sys/founding`.
 ///
-/// Invariants: `kind` is `[a-z]+`; `id` is one or more of `[A-Za-z0-9._:-]`; at most
-/// [`ENTITY_KEY_BYTES_MAX`] bytes; therefore never a NUL, which storage keys use as a separator.
+/// Invariants: `kind` matches `[a-z]+`, `id` matches `[A-Za-z0-9._:-]+`, and the key has at most
+/// [`ENTITY_KEY_BYTES_MAX`] bytes. It therefore never contains NUL, which storage keys use as a separator.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct EntityKey(Arc<str>);
 
-/// An entity key that breaks the form of [`EntityKey`].
+/// The error for text that is not a valid [`EntityKey`].
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error("not an entity key: {0:?}")]
 pub struct EntityKeyError(String);
 
 impl EntityKey {
-    /// Checks the form and makes the key.
+    /// Parses and validates an entity key.
     pub fn parse(text: &str) -> Result<Self, EntityKeyError> {
         let refuse = || EntityKeyError(text.chars().take(128).collect());
         let (kind, id) = text.split_once('/').ok_or_else(refuse)?;
@@ -67,7 +71,7 @@ impl EntityKey {
         &self.0
     }
 
-    /// True for the cluster's own entities (`sys/…`), the only ones that may carry a [`SystemOp`].
+    /// Returns true for system entities (`sys/…`), the only ones whose commits may carry a [`SystemOp`].
     pub fn is_system(&self) -> bool {
         self.kind() == "sys"
     }
@@ -110,8 +114,8 @@ impl CommitId {
     pub const NONE: Self = Self { term: 0, counter: 0 };
 }
 
-/// The type and schema version of a durable record; the header that is stored before its bytes carries both.
-/// The numbers are assigned in the crate that encodes the record.
+/// The type and schema version of a durable record, as stored in its header. The crate that encodes the
+/// record assigns the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RecordTag {
     pub kind: u16,
@@ -125,30 +129,32 @@ pub struct Record {
     pub body: Bytes,
 }
 
-/// The body of a stored value. `OfEvent` points into an event of the same commit, so that a body stands in
-/// the commit once although several rows hold it.
+/// The body of a value to store. `OfEvent` refers to a range in an event of the same commit, so that the
+/// commit contains the bytes only once even if several rows hold them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body {
     Inline(Bytes),
     OfEvent { event: u16, start: u32, len: u32 },
 }
 
-/// A value to be stored under a header made of its tag, length and checksum.
+/// A value to store, framed with its tag, length and checksum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Value {
     pub tag: RecordTag,
     pub body: Body,
 }
 
-/// A part of an entity's state (a ticket, a document) that is written or, with `None`, deleted.
+/// A change to one part of an entity's state, such as a ticket or a document. A `value` of `None` deletes the
+/// part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartChange {
     pub part: Bytes,
     pub value: Option<Value>,
 }
 
-/// A row of a table or index. The stored key is `table ‖ key ‖ entity ‖ length of entity`, so that a commit
-/// cannot name a row of another entity. `value: Some(None)` is a key-only row; `None` deletes.
+/// A change to a table or index row. The stored key is `table ‖ key ‖ entity ‖ length of entity`, so a commit
+/// cannot touch another entity's rows. A `value` of `Some(None)` writes a key-only row, and `None` deletes
+/// the row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowChange {
     pub table: u16,
@@ -156,7 +162,7 @@ pub struct RowChange {
     pub value: Option<Option<Value>>,
 }
 
-/// Identifies an outbox message: order within a (source, target) pair is the order of these keys.
+/// Identifies an outbox message. Messages between the same source and target are delivered in key order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MessageKey {
     pub target: EntityKey,
@@ -169,34 +175,35 @@ pub struct MessageKey {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
     pub key: MessageKey,
-    /// How many messages led to this one; bounded, so that two entities cannot answer each other for ever.
+    /// The length of the message chain that led to this message. It is limited, so that two entities cannot
+    /// respond to each other forever.
     pub hops: u16,
-    /// The message this one answers.
+    /// The request that this message responds to, if it is a response.
     pub answers: Option<MessageKey>,
     pub record: Record,
 }
 
-/// Names one setting of a timer. A timer fires by deleting exactly this row.
+/// Identifies one setting of a timer. Firing the timer deletes exactly this row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TimerKey {
-    /// Replicated time at which it is due, milliseconds since the Unix epoch.
+    /// The replicated time at which the timer is due, in Unix milliseconds.
     pub due_ms: i64,
     pub entity: EntityKey,
     pub name: String,
-    /// The commit that set it.
+    /// The id of the commit that set the timer.
     pub generation: CommitId,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TimerChange {
     Set(TimerKey),
-    /// Deletes the timer, which may be gone already.
+    /// Deletes the timer if it still exists.
     Clear(TimerKey),
-    /// Deletes the timer; if it is gone, the commit is fenced.
+    /// Deletes the timer. If it no longer exists, the commit is fenced.
     Fire(TimerKey),
 }
 
-/// The principal and request id of a caller (request memory).
+/// Identifies a request for deduplication by its id and principal (rule "request memory").
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct RequestKey {
     pub id: Uuid,
@@ -206,21 +213,21 @@ pub struct RequestKey {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestRef {
     pub key: RequestKey,
-    /// Covers the method and the body.
+    /// A hash of the request's method and body, which detects reuse of its id.
     pub hash: [u8; 32],
 }
 
-/// Who asked for a commit.
+/// The caller on whose behalf a commit was made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
-    /// `<kind>/<id>` of the caller's certificate, or `node/<id>` for what the cluster does by itself.
+    /// The `<kind>/<id>` from the caller's certificate, or `node/<id>` for the cluster's own operations.
     pub principal: String,
     /// The workstation named by the caller, empty if none.
     pub workstation: String,
     pub request: Option<RequestRef>,
 }
 
-/// A reply to be remembered for its request, so that a repeated call gets the same answer.
+/// A reply to store for a request, so that a retry gets the same response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RememberedReply {
     pub request: RequestRef,
@@ -235,15 +242,16 @@ pub struct MemberRecord {
     pub peer_address: String,
 }
 
-/// What only the cluster's own entities (`sys/…`) may do.
+/// An operation that only commits of system entities (`sys/…`) may carry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SystemOp {
-    /// The first commit: names the cluster and its members, which must equal the pins (a cluster is founded once).
+    /// The first commit. It names the cluster and its founders, which must match the pinned incarnations
+    /// (rule "a cluster is founded once").
     Found {
         cluster: Uuid,
         members: Vec<MemberRecord>,
     },
-    /// Parks an entity after repeated panics, until released.
+    /// Closes an entity after repeated panics, until it is released.
     Quarantine {
         entity: EntityKey,
         reason: String,
@@ -251,7 +259,7 @@ pub enum SystemOp {
     Release {
         entity: EntityKey,
     },
-    /// Removes remembered replies whose request id is older than this.
+    /// Deletes the stored replies of requests whose id was created before `before_ms`.
     PurgeRequests {
         before_ms: i64,
     },
@@ -260,33 +268,34 @@ pub enum SystemOp {
         message: MessageKey,
         reason: String,
     },
-    /// Every member digests all rows at this index; the digests are compared.
+    /// Makes every member compute a digest of all rows at this index, for comparison.
     Marker,
     /// Raises the replicated feature level.
     Level {
         level: u32,
     },
-    /// Only moves replicated time on, so that timers fire in an idle cluster too.
+    /// Only advances replicated time, so that timers also fire in an idle cluster.
     Time,
-    /// Writes a record to the journal and changes nothing else: the record is the commit's only event.
+    /// Writes a record to the journal and changes nothing else. The record must be the commit's only event.
     Note {
         record: Record,
     },
 }
 
-/// One decided change of one entity.
+/// One change to one entity, decided by the leader and replicated as one log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Commit {
     pub entity: EntityKey,
-    /// Term of the activation that decided; an entry of another term is fenced.
+    /// The term in which the commit was decided. The commit is fenced if its log entry has a different term.
     pub term: u64,
     pub id: CommitId,
-    /// The entity's last commit at decision; [`CommitId::NONE`] for a new entity.
+    /// The entity's last commit when this one was decided, or [`CommitId::NONE`] for a new entity.
     pub base: CommitId,
-    /// Stamped by the leader, milliseconds since the Unix epoch.
+    /// The leader's timestamp, in Unix milliseconds.
     pub time_ms: i64,
     pub origin: Option<Origin>,
-    /// Empty for a commit that neither moves nor creates its entity; then `root`, `parts` and `rows` are empty.
+    /// The events. A commit without any neither changes nor creates its entity, and has no `root`, `parts` or
+    /// `rows`.
     pub events: Vec<Record>,
     /// The entity's root after the events; `Some` exactly when there are events.
     pub root: Option<Value>,
@@ -300,7 +309,7 @@ pub struct Commit {
 }
 
 impl Commit {
-    /// A commit with nothing in it yet.
+    /// Creates an empty commit.
     pub fn bare(entity: EntityKey, id: CommitId, base: CommitId, time_ms: i64) -> Self {
         Self {
             entity,
@@ -321,25 +330,27 @@ impl Commit {
         }
     }
 
-    /// The commit as it goes into the log. Refuses one that fails [`Commit::check`] or is larger than
+    /// Encodes the commit for the log. Fails if [`Commit::check`] does, or if it exceeds
     /// [`COMMIT_BYTES_MAX`].
     ///
-    /// Uses the first release's form, which every later one reads. Where the level is known, use [`Commit::encode_at`].
+    /// It uses the first release's format, which every later release reads. Prefer [`Commit::encode_at`]
+    /// where the feature level is known.
     pub fn encode(&self) -> Result<Bytes, StorageError> {
         schema::encode_commit(self, level::BASE)
     }
 
-    /// As [`Commit::encode`], in the newest form that the replicated feature level allows.
+    /// Encodes the commit like [`Commit::encode`], in the newest format that the feature level allows.
     pub fn encode_at(&self, level: u32) -> Result<Bytes, StorageError> {
         schema::encode_commit(self, level)
     }
 
-    /// Reads an encoded commit; bodies share the memory of `data`.
+    /// Decodes a commit. Its bodies share the memory of `data`.
     pub fn decode(data: &Bytes) -> Result<Self, StorageError> {
         schema::decode_commit(data).map(|decoded| decoded.commit)
     }
 
-    /// Checks what must hold for every commit that is encoded or decoded; the error says what does not.
+    /// Validates the invariants of a commit. It runs on every encode and decode, and the error names the
+    /// violation.
     pub fn check(&self) -> Result<(), String> {
         let refuse = |text: &str| Err(format!("{text} ({} {:?})", self.entity, self.id));
         if self.id.term != self.term || self.id == CommitId::NONE {
@@ -446,7 +457,8 @@ impl Commit {
         Ok(())
     }
 
-    /// The requests this commit answers to: its origin's first, then those it remembers replies for.
+    /// Returns the requests that this commit responds to: first its origin's, then any others whose replies
+    /// it stores.
     pub fn requests(&self) -> impl Iterator<Item = &RequestRef> {
         let origin = self.origin.as_ref().and_then(|o| o.request.as_ref());
         let others = self.replies.iter().map(|r| &r.request).filter(move |r| Some(*r) != origin);
@@ -455,7 +467,8 @@ impl Commit {
 }
 
 impl Value {
-    /// The body's bytes, found in `events` if it points there; `None` if it points outside.
+    /// Returns the body's bytes, resolving a reference into `events`. Returns `None` if the reference is out
+    /// of range.
     pub fn resolve<'a>(&'a self, events: &'a [Record]) -> Option<&'a [u8]> {
         match &self.body {
             Body::Inline(bytes) => Some(bytes),
@@ -476,12 +489,12 @@ impl TimerChange {
     }
 }
 
-/// Why apply refused to let a commit take effect. The order of the variants is the order of the checks.
+/// The reason why apply rejected ("fenced") a commit. The variants are in the order of the checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum FenceReason {
-    /// The request id is remembered with another hash.
+    /// The request id is already recorded with a different hash.
     RequestReused,
-    /// The commit was decided in another term than the entry's.
+    /// The commit was decided in a term other than its log entry's.
     Term,
     /// The entity is quarantined.
     Quarantined,
@@ -489,23 +502,23 @@ pub enum FenceReason {
     Base,
     /// A consumed message is not in the outbox.
     Message,
-    /// A fired timer is not there.
+    /// A fired timer no longer exists.
     Timer,
 }
 
-/// The result of applying one entry; a function of (state, entry) alone.
+/// The result of applying one entry. It depends only on the state and the entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     Applied,
-    /// The request was carried out before; this is what was answered then.
+    /// The request was already executed. Holds the stored reply.
     Duplicate(Record),
     Fenced(FenceReason),
-    /// Not a commit: an empty entry of a new leader, or a configuration entry.
+    /// The entry is not a commit: it is a new leader's empty entry or a configuration entry.
     NoCommit,
 }
 
 impl Outcome {
-    /// The byte that enters the hash chain.
+    /// Returns the byte that represents the outcome in the hash chain.
     pub fn code(&self) -> u8 {
         match self {
             Self::Applied => 1,

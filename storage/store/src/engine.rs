@@ -1,22 +1,22 @@
-//! The store under everything durable: column families under one write-ahead log.
+//! The storage engine abstraction: column families that share one write-ahead log.
 //!
-//! Two implementations, one contract: [`crate::rocks::RocksEngine`] (RocksDB) and [`crate::memory::MemoryEngine`]
-//! (the simulator's, which can lose any unsynced suffix of its log at a crash, and tests'). Everything above —
-//! log, state, apply — is written once, over this trait.
+//! [`crate::rocks::RocksEngine`] implements it with RocksDB. [`crate::memory::MemoryEngine`] serves tests and
+//! the simulator, and can lose any unsynced suffix of its log in a crash. The log, the state and apply are
+//! written once, against this trait.
 //!
 //! Contract:
-//! - A batch is atomic. Batches become visible, and are recovered, in the order of `write` calls: after a crash
-//!   the store holds a prefix of that order which contains at least everything up to the last synced write.
-//! - `write(batch, Sync::Yes)` returns after the log up to and including this batch is on stable storage. Any
-//!   error of it is final: the caller ends the process and never retries, because after a failed fsync nobody knows
-//!   what is on the disk.
+//! - A batch is atomic. Batches become visible, and are recovered, in the order of the `write` calls. After a
+//!   crash the store holds a prefix of that order, which includes at least the last synced write.
+//! - `write(batch, Sync::Yes)` returns once this batch and all earlier ones are on stable storage. An error
+//!   is fatal: the caller must end the process and never retry, because the disk's contents are unknown after
+//!   a failed fsync.
 //! - Iteration is in byte order of keys.
 
 use crate::error::StorageError;
 use bytes::Bytes;
 use std::{ops::ControlFlow, sync::Arc};
 
-/// The column families; `keys` says what stands in each.
+/// The column families. The `keys` module describes their contents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Cf {
@@ -96,10 +96,10 @@ pub enum Sync {
     No,
 }
 
-/// A visitor of a scan; `Break` ends it.
+/// A scan callback, which receives each key and value. Returning `Break` ends the scan.
 pub type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
 
-/// Reading, from the live store or from a point-in-time view of it.
+/// Read access to a live store or to a point-in-time view of it.
 pub trait Read: Send + std::marker::Sync {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError>;
     /// Visits keys in `[from, to)` in ascending order.
@@ -108,11 +108,11 @@ pub trait Read: Send + std::marker::Sync {
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError>;
 }
 
-/// A store. See the module's contract.
+/// A key-value storage engine with atomic, ordered batches. The module documentation gives the full contract.
 pub trait Engine: Read + 'static {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError>;
-    /// A consistent view of this moment. It pins resources: hold it briefly.
+    /// Takes a consistent point-in-time view. It pins resources, so hold it briefly.
     fn view(&self) -> Arc<dyn Read>;
-    /// Figures for metrics: (name, value).
+    /// Returns the engine's metrics as (name, value).
     fn stats(&self) -> Vec<(&'static str, u64)>;
 }

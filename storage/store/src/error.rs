@@ -1,9 +1,9 @@
-//! What can go wrong in storage, and what follows from each.
+//! Storage errors and their consequences.
 
 use std::path::PathBuf;
 
-/// Errors of this crate. `Io` and `Engine` are final for the process (exit, never retry); `Corrupt`
-/// quarantines the node; the rest are refusals at start.
+/// A storage error. `Io` and `Engine` are fatal: the process exits and never retries. `Corrupt` quarantines
+/// the node. The others prevent it from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageError {
     #[error("i/o error on {path}")]
@@ -20,7 +20,7 @@ pub enum StorageError {
     /// A record of a newer schema than this binary knows.
     #[error("record type {kind} of schema version {version} is newer than this binary knows")]
     Newer { kind: u16, version: u16 },
-    /// The log ends before what `identity` says was synced: data were lost.
+    /// The log ends before the entry that `identity` records as synced, so data was lost.
     #[error("log ends at ({found_term}, {found_index}), but ({expected_term}, {expected_index}) was synced")]
     LogLost { found_term: u64, found_index: u64, expected_term: u64, expected_index: u64 },
     #[error("data directory {path}: {detail}")]
@@ -29,12 +29,13 @@ pub enum StorageError {
     TooLarge(String),
 }
 
-/// What [`StorageError::Corrupt`] is about when the engine's own checksums failed, or a file of its is gone.
+/// The `what` of a [`StorageError::Corrupt`] that comes from the engine itself: a failed checksum or a
+/// missing file.
 pub const ENGINE: &str = "database";
 
 impl StorageError {
-    /// True if the damage is in this copy alone. Bytes that cannot be decoded may instead come from a fault of the
-    /// program, which every member shares.
+    /// Returns true if the engine detected corruption, which affects only this replica. Undecodable bytes, by
+    /// contrast, may come from a bug that affects every member.
     pub fn is_rot(&self) -> bool {
         matches!(self, Self::Corrupt { what, .. } if *what == ENGINE)
     }

@@ -1,7 +1,8 @@
-//! The `identity` file: who this node is, its term and vote, and how far its log was ever synced.
+//! The `identity` file, which holds the node's ids, its term and vote, and how far its log has been synced.
 //!
-//! Two checksummed slots written in turn, so that a torn write leaves the other. Written by `okno init` and then
-//! by the raft thread alone. The same logic runs over a file and, in the simulator, over memory (`IdentityMedium`).
+//! The file has two checksummed slots that are written alternately, so a torn write leaves the other intact.
+//! `okno init` creates it, and afterwards only the raft thread writes it. `IdentityMedium` lets the simulator
+//! run the same logic in memory.
 
 use crate::{
     codec::{self, corrupt, kind},
@@ -17,8 +18,7 @@ use std::{
 };
 use uuid::Uuid;
 
-/// Size of a slot: two pages, so that no write of one slot touches a page of the other, with room for a
-/// configuration of dozens of members.
+/// The size of a slot: two pages, so that the slots never share one. It has room for dozens of members.
 pub const SLOT_BYTES: usize = 8192;
 const SLOTS: usize = 2;
 const VERSION: u16 = 2;
@@ -27,46 +27,51 @@ const VERSION: u16 = 2;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Member {
     pub node_id: u64,
-    /// host:port other nodes reach it at.
+    /// The `host:port` at which other nodes reach the member.
     pub peer_address: String,
 }
 
-/// Generation of a cluster as it is founded.
+/// The generation of a newly founded cluster.
 pub const FIRST_GENERATION: u64 = 1;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdentityRecord {
     pub cluster: Uuid,
     pub node_id: u64,
-    /// Random, made by `okno init`: a node whose data were wiped cannot come back under its old id.
+    /// A random id created by `okno init`. It prevents a node whose data was wiped from returning under its
+    /// old node id.
     pub incarnation: Uuid,
     /// The full initial member list, ordered by node id.
     pub members: Vec<Member>,
-    /// Incarnations pinned before the first commit: (node id, incarnation), ordered; empty until all are known.
+    /// The founders' (node id, incarnation) pairs in id order, pinned before the first commit. It is empty
+    /// until all are known.
     pub pins: Vec<(u64, Uuid)>,
     pub term: u64,
     pub vote: u64,
-    /// The last entry known synced: compared as (term, index).
+    /// The term of the last entry known to be synced. It is compared together with `synced_index`.
     pub synced_term: u64,
     pub synced_index: u64,
     /// Name of the live database directory.
     pub live_directory: String,
-    /// Grows with every write; the larger valid slot counts.
+    /// A counter that increases with every write. The valid slot with the higher value is current.
     pub sequence: u64,
-    /// What only version 2 can hold. While all of it is at its default, version 1 is written, which earlier releases read.
+    /// The fields added in version 2. While they all have their defaults, version 1 is written, which earlier
+    /// releases can read.
     pub later: Later,
 }
 
-/// The part of an identity that came with version 2.
+/// The identity fields added in format version 2.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Later {
-    /// [`FIRST_GENERATION`] as founded; restore and forced recovery raise it. Part of every fencing token.
+    /// The cluster's generation, which is part of every fencing token. It starts at [`FIRST_GENERATION`]; a
+    /// restore or a forced recovery raises it.
     pub generation: u64,
-    /// h₀ of the chain if it began in another cluster: a restored or recovered cluster continues the chain of its data.
+    /// The hash chain's initial value h₀, if it comes from another cluster. A restored or recovered cluster
+    /// continues the chain of its data.
     pub genesis: Option<[u8; 32]>,
-    /// Incarnations of members that joined after the founding, as first met: (node id, incarnation), ordered.
+    /// The (node id, incarnation) pairs of members that joined later, as first seen, in id order.
     pub pins: Vec<(u64, Uuid)>,
-    /// Made to join an existing cluster: the initial member list does not hold this node.
+    /// True if the node was set up to join an existing cluster, and so is not in the initial member list.
     pub joined: bool,
 }
 
@@ -77,7 +82,7 @@ impl Default for Later {
 }
 
 impl IdentityRecord {
-    /// Of a node that has not lived yet, in a database called `db`.
+    /// Creates the record of a new node, whose database directory is `db`.
     pub fn new(cluster: Uuid, node_id: u64, incarnation: Uuid, members: Vec<Member>) -> Self {
         Self {
             cluster,
@@ -95,13 +100,14 @@ impl IdentityRecord {
         }
     }
 
-    /// h₀ of the hash chain: H(cluster id ‖ member list), unless the chain began in another cluster.
+    /// Returns the hash chain's initial value h₀: H(cluster id ‖ member list), unless the chain began in
+    /// another cluster.
     pub fn genesis_chain(&self) -> [u8; 32] {
         self.later.genesis.unwrap_or_else(|| self.members_hash())
     }
 
-    /// H(cluster id ‖ initial member list). Members are taken in order of node id, each as id, length of address,
-    /// address.
+    /// Returns H(cluster id ‖ initial member list). Members are hashed in node id order, each as id, address
+    /// length and address.
     pub fn members_hash(&self) -> [u8; 32] {
         let mut members: Vec<&Member> = self.members.iter().collect();
         members.sort();
@@ -116,7 +122,7 @@ impl IdentityRecord {
     }
 }
 
-/// [`IdentityRecord`] as version 2 stores it: version 1 and what came later. Frozen.
+/// The frozen version 2 format of [`IdentityRecord`]: version 1 plus the later fields.
 #[derive(Serialize, Deserialize)]
 struct IdentityV2 {
     v1: IdentityV1,
@@ -126,7 +132,7 @@ struct IdentityV2 {
     joined: bool,
 }
 
-/// [`IdentityRecord`] as version 1 stores it. Frozen.
+/// The frozen version 1 format of [`IdentityRecord`].
 #[derive(Serialize, Deserialize)]
 struct IdentityV1 {
     cluster: [u8; 16],
@@ -156,7 +162,7 @@ fn encode(record: &IdentityRecord) -> Result<Vec<u8>, StorageError> {
         live_directory: record.live_directory.clone(),
         sequence: record.sequence,
     };
-    // The slot's own length stands in front, because a slot is padded.
+    // The frame is prefixed with its length, because slots are padded.
     let frame = if record.later == Later::default() {
         codec::frame_own(kind::IDENTITY, 1, &v1)?
     } else {
@@ -212,28 +218,28 @@ fn decode(slot: &[u8]) -> Result<IdentityRecord, StorageError> {
     })
 }
 
-/// Two slots of bytes; `write` returns once the slot is on stable storage.
+/// The storage for the identity's two slots. `write` returns once the slot is on stable storage.
 pub trait IdentityMedium: Send {
-    /// `None` when the slot was never written.
+    /// Reads a slot. Returns `None` if it was never written.
     fn read(&self, slot: usize) -> Result<Option<Vec<u8>>, StorageError>;
     fn write(&mut self, slot: usize, bytes: &[u8]) -> Result<(), StorageError>;
 }
 
-/// The record and where it is kept.
+/// A node's identity record together with its storage.
 ///
-/// Invariant: `record` is on stable storage, in the slot its sequence names (`sequence % 2`); the next write goes
-/// to the other one.
+/// Invariant: `record` is on stable storage in slot `sequence % 2`, and the next write goes to the other
+/// slot.
 pub struct Identity {
     medium: Box<dyn IdentityMedium>,
     record: IdentityRecord,
 }
 
 impl Identity {
-    /// Reads the newest valid slot. Both damaged or absent: an error that says which.
+    /// Reads the newest valid slot. If neither is valid, the error describes both.
     ///
-    /// A torn write leaves one damaged slot: the write did not return, so nothing relied on it and the other slot
-    /// counts. Rot of the newest slot looks the same. It could hide a vote or the end of the synced log, but both also
-    /// stand in the database, and the larger of the two counts.
+    /// A torn write corrupts one slot. That write never returned, so nothing relied on it and the other slot
+    /// is correct. Later corruption of the newest slot looks the same and could hide a vote or the end of the
+    /// synced log. The database also holds both, and the larger value wins.
     pub fn open(medium: Box<dyn IdentityMedium>) -> Result<Self, StorageError> {
         let mut best: Option<IdentityRecord> = None;
         let mut told = Vec::new();
@@ -261,7 +267,7 @@ impl Identity {
         }
     }
 
-    /// Writes the first record; refuses if one is there, even a damaged one.
+    /// Writes the first record. Fails if any slot is already written, even a corrupt one.
     pub fn create(mut medium: Box<dyn IdentityMedium>, record: IdentityRecord) -> Result<Self, StorageError> {
         for slot in 0..SLOTS {
             if medium.read(slot)?.is_some() {
@@ -279,8 +285,8 @@ impl Identity {
         &self.record
     }
 
-    /// Changes and syncs; returns once on stable storage. A change that changes nothing writes nothing. After an
-    /// error the process must end: what the medium holds is not known.
+    /// Modifies the record and returns once it is on stable storage. Nothing is written if it is unchanged.
+    /// After an error the process must exit, because the medium's contents are unknown.
     pub fn update(&mut self, change: impl FnOnce(&mut IdentityRecord)) -> Result<(), StorageError> {
         let mut next = self.record.clone();
         change(&mut next);
@@ -299,15 +305,15 @@ fn write_record(medium: &mut dyn IdentityMedium, record: &IdentityRecord) -> Res
     medium.write(slot, &encode(record)?)
 }
 
-/// The slots in one file, made at the first write. Each slot is written whole and synced; the directory is synced
-/// when the file is made.
+/// Stores both identity slots in one file, which is created on the first write. Each slot is written whole
+/// and synced, and the directory is synced on creation.
 pub struct FileIdentityMedium {
     path: PathBuf,
     file: Option<File>,
 }
 
 impl FileIdentityMedium {
-    /// Opens the file if it is there.
+    /// Opens the file if it exists.
     pub fn new(path: impl Into<PathBuf>) -> Result<Self, StorageError> {
         let path = path.into();
         let file = match OpenOptions::new().read(true).write(true).open(&path) {
@@ -335,7 +341,7 @@ impl IdentityMedium for FileIdentityMedium {
         let size = length.saturating_sub(from).min(SLOT_BYTES as u64);
         let mut bytes = vec![0; usize::try_from(size).unwrap_or(SLOT_BYTES)];
         file.read_exact_at(&mut bytes, from).map_err(Self::io(&self.path))?;
-        // A slot never written is absent or a hole of zeros; a record begins with its length, which is not zero.
+        // An unwritten slot is absent or all zeros. A record starts with its non-zero length.
         Ok(bytes.iter().any(|b| *b != 0).then_some(bytes))
     }
 

@@ -1,18 +1,18 @@
-//! Every key that stands in a column family, in one place.
+//! The key formats of all column families.
 //!
 //! | family | key |
 //! |---|---|
 //! | log | `index` |
-//! | entity | `entity 00 01` root · `entity 00 02 part` |
-//! | row | `table ‖ key ‖ entity ‖ length of entity` · `FF FF ‖ entity 00 index` the journal's index by entity |
+//! | entity | `entity 00 01` for the root; `entity 00 02 part` |
+//! | row | `table ‖ key ‖ entity ‖ length of entity`; `FF FF ‖ entity 00 index` for the journal's index |
 //! | journal | `index` |
 //! | outbox | `target 00 source 00 term counter place` |
 //! | timer | `due ‖ entity 00 name 00 term counter` |
 //! | request | `id ‖ principal` |
-//! | meta | `'r' …` replicated, in the digest · `'n' …` this node's own, not in it |
+//! | meta | `'r' …` for replicated data, which is digested; `'n' …` for node-local data, which is not |
 //!
-//! Integers are big-endian, so that byte order is their order; a due time has its sign bit flipped for the same
-//! reason. Entity keys and timer names hold no NUL, which therefore separates.
+//! Integers are big-endian and a due time has its sign bit flipped, so that byte order matches numeric order.
+//! NUL serves as a separator, because entity keys and timer names never contain it.
 
 use crate::{
     codec::corrupt,
@@ -29,28 +29,28 @@ const NODE: u8 = b'n';
 const QUARANTINE: u8 = b'q';
 const DEAD_LETTER: u8 = b'd';
 
-/// Applied index, term, chain and replicated time.
+/// The key of the applied watermark: index, term, hash chain and replicated time.
 pub const MARK: &[u8] = b"rm";
-/// The founding commit's facts.
+/// The key of the cluster id and founders from the founding commit.
 pub const FOUNDING: &[u8] = b"rf";
-/// The replicated feature level.
+/// The key of the replicated feature level.
 pub const LEVEL: &[u8] = b"rl";
-/// The table of members, once they changed.
+/// The key of the member table. It exists only after the first membership change.
 pub const MEMBERS: &[u8] = b"rc";
-/// Configuration state and commit index as of the last apply batch.
+/// The key of raft's configuration state and the commit index as of the last apply batch.
 pub const NODE_MARK: &[u8] = b"nm";
-/// Raft's hard state.
+/// The key of raft's hard state.
 pub const HARD_STATE: &[u8] = b"nh";
-/// Index and term just before the log's first entry.
+/// The key of the index and term that precede the log's first entry.
 pub const TRUNCATED: &[u8] = b"nt";
-/// `[from, to)` of everything replicated in `meta`.
+/// The range `[from, to)` of the replicated keys in `meta`.
 pub const META_REPLICATED: (&[u8], &[u8]) = (&[REPLICATED], &[REPLICATED + 1]);
-/// `[from, to)` of what is this node's own in `meta`; removed from copies sent to others.
+/// The range `[from, to)` of the node-local keys in `meta`. They are removed from snapshots.
 pub const META_NODE: (&[u8], &[u8]) = (&[NODE], &[NODE + 1]);
-/// Above every key of the families whose keys begin with a letter, an id or a big-endian count below 2⁶³.
+/// An upper bound for all keys that start with a letter, an id or a big-endian number below 2⁶³.
 pub const END: &[u8] = &[0xFF; 64];
 
-/// The first key behind `key`.
+/// Returns the smallest key greater than `key`.
 pub fn behind(mut key: Vec<u8>) -> Vec<u8> {
     key.push(NUL);
     key
@@ -82,12 +82,13 @@ pub fn part(key: &EntityKey, part: &[u8]) -> Vec<u8> {
     entity_with(key, PART, part)
 }
 
-/// `[from, to)` of an entity's root and parts.
+/// Returns the key range `[from, to)` of an entity's root and parts.
 pub fn entity_range(key: &EntityKey) -> (Vec<u8>, Vec<u8>) {
     (entity_with(key, ROOT, &[]), entity_with(key, PART + 1, &[]))
 }
 
-/// `[from, to)` of all entities of a kind. Ids are text, so no key of one is behind `<kind>/` and the highest byte.
+/// Returns the key range `[from, to)` of all entities of a kind. Ids are text, so every key sorts before
+/// `<kind>/` followed by 0xFF.
 pub fn kind_range(kind: &str) -> (Vec<u8>, Vec<u8>) {
     let from = format!("{kind}/").into_bytes();
     let mut to = from.clone();
@@ -95,7 +96,7 @@ pub fn kind_range(kind: &str) -> (Vec<u8>, Vec<u8>) {
     (from, to)
 }
 
-/// The part's name in a key of `entity`'s range, or `None` for the root.
+/// Extracts the part name from one of `entity`'s keys. Returns `None` for the root key.
 pub fn part_name<'a>(entity: &EntityKey, key: &'a [u8]) -> Result<Option<&'a [u8]>, StorageError> {
     let rest = key.get(entity.as_str().len()..).unwrap_or_default();
     match rest {
@@ -105,7 +106,7 @@ pub fn part_name<'a>(entity: &EntityKey, key: &'a [u8]) -> Result<Option<&'a [u8
     }
 }
 
-/// The entity of a key of the family `entity`, and whether it is the root's.
+/// Parses a key of the `entity` family. Returns the entity and whether it is the root key.
 pub fn entity_of(stored: &[u8]) -> Result<(EntityKey, bool), StorageError> {
     let (name, rest) = until_nul(stored).ok_or_else(|| corrupt("entity key", hex::encode(stored)))?;
     Ok((parse_entity("entity key", name)?, rest == [ROOT]))
@@ -118,7 +119,7 @@ pub fn table_key(table: u16, key: &[u8]) -> Vec<u8> {
     out
 }
 
-/// The first key behind a table.
+/// Returns the smallest key greater than all keys of a table.
 pub fn table_end(table: u16) -> Vec<u8> {
     match table.checked_add(1) {
         Some(next) => next.to_be_bytes().to_vec(),
@@ -136,7 +137,7 @@ pub fn row(table: u16, key: &[u8], entity: &EntityKey) -> Vec<u8> {
     out
 }
 
-/// The row key and the entity of a stored row.
+/// Splits a stored row key into the row's own key and its entity.
 pub fn row_parts(stored: &[u8]) -> Result<(&[u8], EntityKey), StorageError> {
     let bad = || corrupt("row key", hex::encode(stored));
     let (&length, rest) = stored.split_last().ok_or_else(bad)?;
@@ -145,8 +146,9 @@ pub fn row_parts(stored: &[u8]) -> Result<(&[u8], EntityKey), StorageError> {
     Ok((&rest[2..at], entity))
 }
 
-/// The table of the journal's index by entity. It lies in `row`, because `journal` written in ascending order
-/// only is compacted by moving whole tables instead of rewriting them; no commit may write it (ADR 0008).
+/// The table of the journal's index by entity, which no commit may write (ADR 0008). It is in `row` so that
+/// `journal` is written only in ascending order, which lets compaction move its files instead of rewriting
+/// them.
 pub const TABLE_RESERVED: u16 = u16::MAX;
 
 pub fn journal(index: u64) -> [u8; 8] {
@@ -163,7 +165,7 @@ pub fn journal_of_entity(entity: &EntityKey, index: u64) -> Vec<u8> {
     out
 }
 
-/// The index at the end of a journal key or of a key of its index.
+/// Extracts the log index from the end of a journal key or a journal index key.
 pub fn journal_index(key: &[u8]) -> Result<u64, StorageError> {
     let tail = key.len().checked_sub(8).map(|at| &key[at..]).unwrap_or_default();
     tail.try_into().map(u64::from_be_bytes).map_err(|_| corrupt("journal key", hex::encode(key)))
@@ -220,7 +222,7 @@ pub fn parse_message(key: &[u8]) -> Result<MessageKey, StorageError> {
     })
 }
 
-/// `[from, to)` of the messages for one target.
+/// Returns the key range `[from, to)` of the messages for one target.
 pub fn outbox_of(target: &EntityKey) -> (Vec<u8>, Vec<u8>) {
     let name = target.as_str().as_bytes();
     ([name, &[NUL]].concat(), [name, &[NUL + 1]].concat())
@@ -242,7 +244,7 @@ pub fn timer(key: &TimerKey) -> Vec<u8> {
     out
 }
 
-/// The first key of timers due after `ms`.
+/// Returns the lower bound of the keys of timers due after `ms`.
 pub fn timer_after(ms: i64) -> Vec<u8> {
     match ms.checked_add(1) {
         Some(next) => order_preserving(next).to_vec(),
@@ -273,13 +275,14 @@ pub fn request(key: &RequestKey) -> Vec<u8> {
     out
 }
 
-/// The first request key whose id (UUIDv7) was made at or after `ms`: ids begin with 48 bits of milliseconds.
+/// Returns the lower bound of the keys of requests created at or after `ms`. A UUIDv7 starts with 48 bits of
+/// milliseconds.
 pub fn request_from(ms: i64) -> Vec<u8> {
     let ms = u64::try_from(ms).unwrap_or(0).min((1 << 48) - 1);
     ms.to_be_bytes()[2..].to_vec()
 }
 
-/// When a request's id was made, read from its stored key.
+/// Extracts the creation time of a request's id from its storage key.
 pub fn request_time(key: &[u8]) -> i64 {
     key.iter().take(6).fold(0, |ms, byte| ms << 8 | i64::from(*byte))
 }
@@ -288,7 +291,7 @@ pub fn quarantine(entity: &EntityKey) -> Vec<u8> {
     [&[REPLICATED, QUARANTINE], entity.as_str().as_bytes()].concat()
 }
 
-/// `[from, to)` of quarantine rows.
+/// The key range `[from, to)` of quarantine rows.
 pub const QUARANTINES: (&[u8], &[u8]) = (&[REPLICATED, QUARANTINE], &[REPLICATED, QUARANTINE + 1]);
 
 pub fn parse_quarantine(key: &[u8]) -> Result<EntityKey, StorageError> {
@@ -299,14 +302,14 @@ pub fn dead_letter(key: &MessageKey) -> Vec<u8> {
     [&[REPLICATED, DEAD_LETTER][..], &message(key)].concat()
 }
 
-/// `[from, to)` of dead letters.
+/// The key range `[from, to)` of dead letters.
 pub const DEAD_LETTERS: (&[u8], &[u8]) = (&[REPLICATED, DEAD_LETTER], &[REPLICATED, DEAD_LETTER + 1]);
 
 pub fn parse_dead_letter(key: &[u8]) -> Result<MessageKey, StorageError> {
     parse_message(key.get(2..).unwrap_or_default())
 }
 
-/// A copy that shares nothing with an iterator's buffer.
+/// Copies bytes out of an iterator's buffer.
 pub fn owned(bytes: &[u8]) -> Bytes {
     Bytes::copy_from_slice(bytes)
 }
