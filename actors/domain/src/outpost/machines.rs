@@ -1,4 +1,5 @@
-//! Generations of an office's machine: inviting, joining, starting, and fencing all others.
+//! Manages the generations of an office's server: inviting one, letting it join and attach, and fencing all
+//! others.
 
 use super::{Keeping, Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
 use crate::{
@@ -13,19 +14,20 @@ use crate::{
 };
 use uuid::Uuid;
 
-/// How long an invitation is good.
+/// How long an invitation is valid.
 const INVITATION_MS: i64 = DAY_MS;
-/// How long an admitted machine may open its disk and tell: its scans may need days. Nobody has to remember to shut it out again.
+/// How long an admitted server may unlock its disk and sync, since its scans may take days. The admission
+/// then expires, so nobody has to remember to revoke it.
 const ADMISSION_MS: i64 = 7 * DAY_MS;
 pub(super) const ADMISSION_TIMER: &str = "admission";
-/// Generations of one office: a new machine every month for eighty years.
+/// The maximum number of generations per office: a new server every month for eighty years.
 const GENERATIONS_MAX: u64 = 1_000;
-/// Bytes of the secret of a disk.
+/// The size of a server's disk secret, in bytes.
 const SECRET_BYTES: usize = 32;
 
 impl Machine {
-    /// Is `told` a place in the journal of the program with this pass? Copies of an admitted machine's disk have gone their own
-    /// ways, and each tells from where it stands.
+    /// Returns true if the cursor `told` refers to the journal of the process with this pass. Copies of an
+    /// admitted server's disk may have diverged, and each syncs from its own position.
     pub fn follows(&self, pass: &Pass) -> bool {
         !self.anew
             && (self.stage != Stage::Admitted || (self.starts, self.start) == (pass.starts, pass.start))
@@ -33,14 +35,14 @@ impl Machine {
 }
 
 impl Outpost {
-    /// What a pass is worth.
+    /// Checks a server's pass and returns the access that it grants.
     pub fn judge(&self, pass: &Pass) -> Verdict {
         let proven = |machine: &&Machine| machine.proof == sha256(&pass.machine);
         let Some(machine) = self.machine(pass.generation).filter(proven) else { return Verdict::Fenced };
         match machine.stage {
             Stage::GivenUp if planted::is(Fault::HeedGivenUp) => Verdict::Admitted,
             Stage::Invited | Stage::GivenUp => Verdict::Fenced,
-            // Whichever copy of the disk it is: somebody has looked at it and wants its journal.
+            // Accept any copy of the disk, because an administrator has examined it and wants its journal.
             Stage::Admitted => Verdict::Admitted,
             Stage::InCharge if pass.starts > machine.starts => Verdict::Unattached,
             Stage::InCharge if (pass.starts, pass.start) == (machine.starts, machine.start) => {
@@ -91,7 +93,7 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Gives every generation up.
+    /// Abandons every generation, and returns the hall to the cluster.
     fn fence(&mut self) {
         for machine in self.outpost.machines().filter(|machine| machine.stage != Stage::GivenUp) {
             self.put(Machine { stage: Stage::GivenUp, since_ms: self.context.now_ms, ..machine.clone() });
@@ -117,7 +119,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Gives up those whose admission is over, and sets the timer for the next end, which may be `new_end_ms`.
+    /// Abandons the servers whose admission has expired, and sets the timer for the next expiry, which may be
+    /// `new_end_ms`.
     pub(super) fn end_admissions(&mut self, new_end_ms: Option<i64>) {
         let (now_ms, mut ends) = (self.context.now_ms, Vec::from_iter(new_end_ms));
         for machine in self.outpost.machines().filter(|machine| machine.stage == Stage::Admitted) {
@@ -133,7 +136,7 @@ impl Work<'_> {
     pub(super) fn claim(&mut self, code: &[u8; 32], pass: &Pass, secret: &Content) -> Result<(), Refusal> {
         let (now_ms, proof) = (self.context.now_ms, sha256(&pass.machine));
         if self.outpost.in_charge().is_some_and(|machine| machine.proof == proof) {
-            // Its answer was lost.
+            // This is a retry of a claim whose reply was lost.
             return Ok(());
         }
         let invited = |machine: &&Machine| {
@@ -166,17 +169,20 @@ impl Work<'_> {
         if verdict == Verdict::Admitted {
             return Ok(());
         }
-        // Not what this start has told since: an ask that was given up may come after the tellings that followed it.
+        // Ignore what this start has synced since: an attach request that timed out may arrive after the
+        // syncs that followed it.
         let told_before = if verdict == Verdict::Unattached { machine.told } else { machine.told_before };
         if written.is_some_and(|written| written < told_before) {
-            // An old image of the disk: it would give sequences and case numbers a second time.
+            // The server runs from an old disk image and would reuse sequences and case numbers.
             self.fence();
             return Ok(());
         }
-        // Joining asks for the secret, too: only a program that has opened its disk runs there.
+        // A joining process also attaches to get the secret. Only one that has unlocked its disk actually
+        // runs the office.
         let knows = if written.is_some() { knows } else { machine.knows };
         self.put(Machine { starts: pass.starts, start: pass.start, knows, told_before, ..machine.clone() });
-        // After a restore the cluster gives its blocks again in another series: those of before stay good.
+        // After a restore, the cluster allocates its blocks again in another series. The earlier blocks
+        // remain valid.
         self.want_numbers();
         Ok(())
     }

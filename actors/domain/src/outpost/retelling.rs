@@ -1,5 +1,5 @@
-//! What the kinds that take an office's entries in have in common: digests for footings, plain outcomes, and the bounds within
-//! which told events can be folded and stored.
+//! Helpers shared by the entity kinds that replay offline journal entries: digests for preconditions, common
+//! results, and the limits within which synced events can be folded and stored.
 
 use super::{Doubt, Retelling};
 use crate::{
@@ -9,45 +9,45 @@ use crate::{
 };
 use serde::Serialize;
 
-/// The end of the year 9999: sums of such moments and of terms do not overflow.
+/// The end of the year 9999. Adding terms to timestamps below this cannot overflow.
 const MOMENT_MAX_MS: i64 = 253_402_300_800_000;
-/// Bytes of a part's name and of a row's key, and rows of one part, as a commit takes them.
+/// A commit's limit on the size of a part name. Its limits on row keys and on rows per part follow.
 const PART_NAME_BYTES_MAX: usize = 256;
 const ROW_KEY_BYTES_MAX: usize = 1_024;
 const ROWS_MAX: usize = 9;
 
 impl<E: Entity> Retelling<E> {
-    /// In force as this decision.
+    /// Returns a result that applies the entry as this decision.
     pub fn of(decision: Decision<E>) -> Self {
         Self { decision, command: None, doubt: None }
     }
 
-    /// Nothing changes. The reply is what the office has answered.
+    /// Returns a result that changes nothing, with the reply that the office gave.
     pub fn nothing(reply: Option<&E::Reply>) -> Self {
         let reply = reply.cloned().unwrap_or_else(E::no_reply);
         Self::of(Decision { events: Vec::new(), reply, sends: Vec::new(), timers: Vec::new() })
     }
 
-    /// With this task, unless it has one.
+    /// Adds a warning, unless the result already has one.
     #[must_use]
     pub fn doubted(self, doubt: Option<Doubt>) -> Self {
         Self { doubt: self.doubt.or(doubt), ..self }
     }
 }
 
-/// The first `N` bytes, 32 at most, of the SHA-256 of a value.
+/// Returns the first `N` bytes, at most 32, of the SHA-256 of a value's JSON.
 pub(crate) fn digest<const N: usize>(value: &impl Serialize) -> [u8; N] {
-    // Only a map whose keys are no texts cannot be written, and no footing has one.
+    // Serialization fails only for a map with non-string keys, which no precondition contains.
     let all = sha256(&serde_json::to_vec(value).unwrap_or_default());
     std::array::from_fn(|at| all[at])
 }
 
-/// An entity takes nothing from another office than its own.
+/// Refuses an entry from any office other than the entity's own.
 pub(crate) fn own_office(own: &str, told: &str) -> Result<(), Refusal> {
     if own == told { Ok(()) } else { Err(refuse(OFFICE_FOREIGN).with("office", told)) }
 }
 
-/// Refuses an entry that no office's program makes. `what`: the piece of it that is wrong.
+/// Refuses an entry that a correct office server cannot produce. `what` names its invalid part.
 pub(crate) fn expect(sound: bool, what: &str) -> Result<(), Refusal> {
     if sound { Ok(()) } else { Err(unsound(what)) }
 }
@@ -56,17 +56,17 @@ pub(crate) fn unsound(what: &str) -> Refusal {
     refuse(FIELD_INVALID).with(what, "as an office decides it")
 }
 
-/// Can it be a time, in milliseconds since the Unix epoch?
+/// Returns true if the value is a plausible time in milliseconds since the Unix epoch.
 pub(crate) fn is_moment(at_ms: i64) -> bool {
     (0..MOMENT_MAX_MS).contains(&at_ms)
 }
 
-/// Can it stand in the name of a part?
+/// Returns true if the text can be used in a part name.
 pub(crate) fn is_name(text: &str) -> bool {
     text.len() <= PART_NAME_BYTES_MAX - 64 && !text.contains('\0')
 }
 
-/// Can a commit hold the rows that these events have led to?
+/// Returns true if the index rows resulting from these events are within a commit's limits.
 pub(crate) fn rows_fit<E: Entity>(after: &E, events: &[E::Event]) -> bool {
     let parts: Vec<_> = events.iter().flat_map(E::touched).collect();
     let mut rows = parts.iter().map(|part| after.rows(Some(part))).chain([after.rows(None)]);

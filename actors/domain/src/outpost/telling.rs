@@ -1,4 +1,5 @@
-//! Taking an office's journal in: the cursor, who keeps the hall, the office's case numbers, and tasks.
+//! Syncs an office's journal into the cluster. It maintains the cursor, the ownership of the hall, the
+//! office's case numbers, and the tasks for conflicts.
 
 use super::{
     Block, Deed, Done, Doubt, Entry, Event, Finding, Keeping, Machine, Task, Telling, Verdict, Why, Work,
@@ -18,22 +19,24 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// Entries of one telling.
+/// The maximum number of entries in one sync batch.
 pub const ENTRIES_MAX: usize = 256;
-/// Entries whose entities have not answered: below the bound of messages that one source may have under way.
+/// The maximum number of forwarded entries that their entities have not answered. It is below the limit on
+/// one source's messages in flight.
 pub const UNSETTLED_MAX: u32 = 768;
-/// Open tasks of an office, beyond which its journal waits: they are loaded with the entity.
+/// The number of open tasks at which an office's sync is paused. Tasks are loaded with the entity, so they
+/// must be bounded.
 pub const TASKS_OPEN_MAX: u32 = 5_000;
-/// Case numbers that a machine has at hand unless its invitation says otherwise: ten days of 500 cases.
+/// The default reserve of case numbers that an office server holds: ten days of 500 cases.
 pub const RESERVE: u32 = 5_000;
-/// The most that an invitation may ask for.
+/// The largest reserve of case numbers that an invitation may request.
 pub const RESERVE_MAX: u32 = 50_000;
-/// How long the outpost waits for an entity that does not answer, such as one in quarantine. Its entries stay in their order;
-/// the office need not stay alone for them.
+/// How long to wait for an entity that does not answer, e.g. a quarantined one. Its entries stay queued in
+/// order, so the office need not remain offline for them.
 const PATIENCE_MS: i64 = MINUTE_MS;
-/// How far an office's clock may be off before a person is told.
+/// The clock error of an office server above which a task is opened.
 const CLOCK_SLACK_MS: i64 = 5 * MINUTE_MS;
-/// Characters of what a person says of a task.
+/// The maximum length of the note that closes a task, in characters.
 const NOTE_MAX: usize = 500;
 const PATIENCE_TIMER: &str = "patience";
 
@@ -55,10 +58,10 @@ impl Work<'_> {
             return Err(refuse(FIELD_INVALID).with("entries", format!("at most {ENTRIES_MAX}, without gaps")));
         }
         if let Some(first) = telling.entries.first().filter(|_| !machine.follows(&telling.pass)) {
-            // It may never have heard that its last telling arrived.
+            // The server may never have learned that its last batch arrived.
             let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
             if !telling.entries.iter().any(taken) {
-                // What another copy of its disk has told says nothing of its times either.
+                // Otherwise the cursor and its time belong to another copy of the disk, so reset both.
                 (machine.told, machine.told_ms) =
                     (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
             }
@@ -100,7 +103,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// The entry with a time that can be: not before the one before it, and not ahead of the cluster.
+    /// Clamps an entry's time so that it is not ahead of the cluster's, nor more than the clock slack before
+    /// the previous entry's. A large correction opens a task, once per batch.
     fn in_time(&mut self, entry: &Arc<Entry>, machine: &Machine, named: &mut bool) -> Arc<Entry> {
         let now_ms = self.context.now_ms;
         let at_ms = entry.at_ms.max(machine.told_ms.saturating_sub(CLOCK_SLACK_MS)).min(now_ms);
@@ -119,7 +123,8 @@ impl Work<'_> {
     fn pass_on(&mut self, mut entry: Arc<Entry>, verdict: Verdict) {
         if verdict == Verdict::Admitted {
             let late = Arc::make_mut(&mut entry);
-            // Somebody else has kept hall and sessions since. Of cases and bookings visitors still hold papers.
+            // The hall and sessions have had another owner since. Only cases and bookings still matter,
+            // because visitors hold receipts for them.
             match &mut late.deed {
                 Deed::Case(_) => {}
                 Deed::Queue(Done {
@@ -132,7 +137,7 @@ impl Work<'_> {
                 Deed::Queue(_) | Deed::Draft(_) | Deed::Account(_) => return,
             }
             if let Some(request) = &mut late.request {
-                // Another copy of its disk may have told it, at any time.
+                // Another copy of the disk may have synced this request at any time.
                 request.perhaps_after = Some(0);
             }
         }
@@ -157,7 +162,8 @@ impl Work<'_> {
         }
     }
 
-    /// The cluster keeps the hall again, as soon as the queue has heard. `lost`: without all that happened there.
+    /// Returns the hall to the cluster, which takes effect once the queue acknowledges. `lost` means that the
+    /// office's activity was not fully synced.
     pub(super) fn bring_back(&mut self, lost: bool) {
         if matches!(self.root.keeping, Keeping::Office | Keeping::Settling) {
             self.root.keeping = Keeping::Returning;
@@ -186,7 +192,7 @@ impl Work<'_> {
         self.sends.push(Send { target, message });
     }
 
-    /// An answer is awaited from now on.
+    /// Starts the timeout for an awaited answer.
     fn stir(&mut self) {
         self.root.stirred_ms = self.context.now_ms;
         let due_ms = self.context.now_ms + PATIENCE_MS;
@@ -217,7 +223,7 @@ impl Work<'_> {
 
     pub(super) fn want_numbers(&mut self) {
         let held: u64 = self.root.blocks.iter().map(|block| block.to - block.from).sum();
-        // The first block may be nearly used up.
+        // Hold one extra block, because the first may be nearly used up.
         if held < u64::from(self.root.reserve) + crate::number::BLOCK && !self.root.asked {
             self.root.asked = true;
             let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
@@ -228,7 +234,8 @@ impl Work<'_> {
     pub(super) fn hear(&mut self, source: &EntityRef, message: &Message) -> Result<(), Refusal> {
         match message {
             Message::Retold(finding) => self.settled(finding.clone()),
-            // An answer to an earlier word says nothing of the last one, but the queue takes them in order.
+            // This may acknowledge an earlier message rather than the latest, but the queue processes them in
+            // order.
             Message::AloneNoted(false) => self.reunite(),
             Message::AloneNoted(true) => {}
             Message::BlockGiven { series, from, to } => {
@@ -265,7 +272,8 @@ impl Work<'_> {
         self.settle();
     }
 
-    /// An open task says the same of the same case. What is not in force is never said already: only its own task keeps it.
+    /// Returns true if an open task already reports the same conflict for the same case. An entry that was
+    /// not applied is never a duplicate, because only its own task retains it.
     fn is_said(&self, new: &Finding) -> bool {
         let of_case = |finding: &Finding| finding.doubt.stands && matches!(finding.entry.deed, Deed::Case(_));
         let same =

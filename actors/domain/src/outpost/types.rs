@@ -1,4 +1,4 @@
-//! Commands, events and state of an outpost.
+//! The commands, events and state of the office sync entity.
 
 use super::{Entry, Finding};
 use crate::{
@@ -10,19 +10,20 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 use uuid::Uuid;
 
-/// Certificates of offices' machines; the id is the office's code.
+/// The certificate kind of office servers. The certificate's id is the office code.
 const OFFICE: Callers = &["office"];
 const LINE: &[&str] = &["/okno.v1.OfficeLineService/ExchangeWithOffice"];
 
-/// By what a running program shows that it is the office's machine.
+/// The credential with which a running process proves that it is the office's server.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pass {
     pub generation: u64,
-    /// Random, made when the machine joined. The cluster keeps its SHA-256.
+    /// A random secret created when the server joined. The cluster stores only its SHA-256.
     pub machine: [u8; 32],
-    /// Counts the starts that the cluster has confirmed, and this one. Of two copies of a disk the one that started last counts.
+    /// The number of starts that the cluster has confirmed, plus this one. Of two copies of a disk, the one
+    /// that started last wins.
     pub starts: u64,
-    /// Random for each value of `starts`.
+    /// A random id, created anew for each value of `starts`.
     pub start: Uuid,
 }
 
@@ -32,78 +33,80 @@ impl fmt::Debug for Pass {
     }
 }
 
-/// What a pass is worth.
+/// The result of checking an office server's pass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
-    /// The office's machine.
+    /// The server is the office's current one.
     InCharge,
-    /// Given up, and let in to tell its journal. It decides nothing.
+    /// The server was abandoned, but is admitted to sync its journal. It may decide nothing.
     Admitted,
-    /// It has started again, and has to attach.
+    /// The server has restarted and must attach first.
     Unattached,
     Fenced,
 }
 
-/// A stretch of an office's journal.
+/// A batch of entries from an office's journal, sent for syncing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Telling {
     pub pass: Pass,
-    /// In order, without gaps; those that were told before are passed over.
+    /// The entries, in order and without gaps. Those already synced are skipped.
     pub entries: Vec<Arc<Entry>>,
-    /// The machine has no earlier entries any more.
+    /// True if the server no longer has any earlier entries.
     pub oldest: bool,
-    /// It has given out all of its case numbers below this series and place.
+    /// The (series, position) below which the server has used all of its case numbers.
     pub numbers_below: (u64, u64),
-    /// Nothing follows: the office waits to work through the cluster again.
+    /// True if this is the final batch, and the office is waiting to work through the cluster again.
     pub last: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Begins a generation, and gives up the one before.
+    /// Starts a new server generation and abandons the previous one.
     Invite {
-        /// SHA-256 of the one-time code.
+        /// The SHA-256 of the one-time invitation code.
         code: [u8; 32],
-        /// Case numbers that the machine is to have at hand; 0: [`super::RESERVE`].
+        /// The reserve of case numbers for the server, or 0 for [`super::RESERVE`].
         reserve: u32,
     },
-    /// Fences the office's machine; the cluster keeps the hall again.
+    /// Fences the office's server and returns the hall to the cluster.
     GiveUp,
-    /// Lets a machine that was given up tell its journal, for a week.
+    /// Allows an abandoned server to sync its journal for a week.
     Admit {
         generation: u64,
     },
-    /// A machine takes the invitation, and leaves the secret of its disk. The pass's generation is not looked at.
+    /// A server accepts the invitation and deposits its disk secret. The pass's generation is ignored.
     Claim {
         code: [u8; 32],
         pass: Pass,
         secret: Content,
     },
-    /// A machine has started, or has its line again.
+    /// A server reports that it has started, or that its link is back.
     Attach {
         pass: Pass,
-        /// Sequence of the last entry of its journal; `None`: it has not opened its disk yet.
+        /// The sequence of the last entry in its journal. `None` if it has not unlocked its disk yet.
         written: Option<u64>,
-        /// The highest feature level that its program knows.
+        /// The highest feature level that the server's binary supports.
         knows: u32,
     },
-    /// The leader has not heard of the machine for a lease.
+    /// The leader reports that the server's lease has expired.
     Lapse {
         generation: u64,
-        /// [`Root::reunions`] when the silence began: a later reunion outdates it.
+        /// The value of [`Root::reunions`] when contact was lost. A later reconnection invalidates the
+        /// report.
         reunions: u64,
-        /// When it was heard last.
+        /// The time of the last contact with the server.
         since_ms: i64,
     },
     Tell(Box<Telling>),
-    /// A person has dealt with a task.
+    /// A person marks a task as resolved.
     CloseTask {
         number: u64,
         note: String,
     },
 }
 
-// What an office has accepted is taken in, whatever the disks and the power do.
+// These all count as completion: what an office has accepted is synced even when disks are full or power
+// fails.
 rows! { Command {
     Self::Invite { .. } => completes(&["/okno.v1.OfficeService/InviteMachine"], KEEPERS).since(level::OFFICES),
     Self::GiveUp => completes(&["/okno.v1.OfficeService/GiveUpMachine"], KEEPERS).since(level::OFFICES),
@@ -115,39 +118,41 @@ rows! { Command {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// No machine has taken the invitation yet.
+    /// No server has accepted the invitation yet.
     Invited,
     InCharge,
     GivenUp,
     Admitted,
 }
 
-/// One generation of an office's machine.
+/// One generation of an office's server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
     pub generation: u64,
     pub stage: Stage,
-    /// When it came to this stage.
+    /// When the server entered its current stage.
     pub since_ms: i64,
-    /// SHA-256 of the invitation's code, and once that is taken, of [`Pass::machine`].
+    /// The SHA-256 of the invitation code or, once that is claimed, of [`Pass::machine`].
     pub proof: [u8; 32],
     pub starts: u64,
     pub start: Uuid,
-    /// What its disk's key is made from. It lies beside the state, because the journal keeps events for ever.
+    /// The secret from which the server's disk key is derived. It is stored as a body, because the journal
+    /// retains events forever.
     pub secret: Option<BodyRef>,
-    /// The highest feature level that its program knows; 0: it has never run, and has no lease.
+    /// The highest feature level that the server's binary supports. If 0, it has never run and has no lease.
     pub knows: u32,
-    /// Sequence of the last entry that was taken.
+    /// The sync cursor: the sequence of the last entry accepted.
     pub told: u64,
-    /// The same when this start was first heard of: its disk must have had so many.
+    /// The cursor when this start first attached. The server's disk must hold at least that many entries.
     pub told_before: u64,
-    /// No later entry can be older.
+    /// The time of the latest entry accepted, which is the lower bound for later entries.
     pub told_ms: i64,
-    /// It was admitted and has not told since: its journal may be that of another copy of its disk.
+    /// True if the server was admitted and has not synced since. Its journal may then be that of another copy
+    /// of its disk.
     pub anew: bool,
 }
 
-/// Case numbers that only the office's machine gives: the places `from` to `to`, the last one excluded.
+/// A block of case numbers that only the office's server assigns: the positions `from..to` of a series.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Block {
     pub series: u64,
@@ -155,52 +160,54 @@ pub struct Block {
     pub to: u64,
 }
 
-/// Who keeps the hall.
+/// The owner of an office's hall, i.e. the side that runs its queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Keeping {
     #[default]
     Cluster,
-    /// The office's machine.
+    /// The office's server runs the queue offline.
     Office,
-    /// The machine has told all, and entities still answer.
+    /// The server has synced all its entries, but some entities have not answered yet.
     Settling,
-    /// The queue was told that the cluster keeps it again, and has not answered.
+    /// The queue was notified that the cluster owns the hall again, and has not answered yet.
     Returning,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// The last one; 0: the office never had a machine.
+    /// The latest server generation, or 0 if the office never had a server.
     pub generation: u64,
     pub keeping: Keeping,
-    /// Since when the office is alone; 0: it is not.
+    /// When the office went offline, or 0 if it is online.
     pub alone_ms: i64,
-    /// Counts the times that the cluster got the hall back.
+    /// The number of times the hall has returned to the cluster.
     pub reunions: u64,
-    /// Entries whose entities have not answered.
+    /// The number of forwarded entries that their entities have not answered.
     pub unsettled: u32,
-    /// When an entity answered last, or was asked while none owed an answer.
+    /// The start of the answer timeout: the latest answer, or the latest message sent while none was
+    /// outstanding.
     pub stirred_ms: i64,
-    /// Of the last generation, in the order in which they are used.
+    /// The case number blocks of the latest generation, in order of use.
     pub blocks: Vec<Block>,
-    /// Numbers that they are to hold.
+    /// The count of case numbers that the blocks should hold.
     pub reserve: u32,
-    /// The directory was asked for a block.
+    /// True while a request to the directory for a block is outstanding.
     pub asked: bool,
     pub last_task: u64,
     pub tasks_open: u32,
 }
 
-/// Something that a person has to look at.
+/// A sync conflict that a person must review.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
-    /// Within the office, from 1.
+    /// The task's number within the office, from 1.
     pub number: u64,
     pub found_ms: i64,
     pub finding: Arc<Finding>,
 }
 
-/// `TaskOpened` and `Part::Task` share their place in the encoding, so that a commit holds a task once.
+/// An event of the office sync entity. `TaskOpened` and `Part::Task` have the same variant index, so a commit
+/// stores a task once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     TaskOpened(Arc<Task>),
@@ -209,11 +216,11 @@ pub enum Event {
         number: u64,
         note: String,
     },
-    /// The root as it is now.
+    /// The root changed. Holds its new state.
     Stands(Arc<Root>),
 }
 
-/// Parts are named `task:<number>` and `machine:<generation>`, with twenty digits.
+/// A part, named `task:<number>` or `machine:<generation>` with twenty digits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Task(Arc<Task>),

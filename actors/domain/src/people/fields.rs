@@ -1,11 +1,11 @@
-//! An applicant as the fields of a form: what a correction is checked and told by.
+//! Flattens an applicant into named form fields, which are used to validate and describe a correction.
 
 use super::{Applicant, Contact, IdentityDocument, PersonName, PowerOfAttorney};
 use jiff::civil::Date;
 use std::mem::discriminant;
 
 impl Applicant {
-    /// Of the same kind, and so is whom they represent.
+    /// Returns true if both applicants are of the same kind, and so are any principals that they represent.
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::AuthorisedRepresentative(one), Self::AuthorisedRepresentative(other)) => {
@@ -15,8 +15,8 @@ impl Applicant {
         }
     }
 
-    /// Every field under the path by which checks name it, empty ones too: applicants that are alike have the same paths in
-    /// the same order.
+    /// Returns every field, including empty ones, as (validation path, value). Applicants of the same kind
+    /// have the same paths in the same order.
     pub fn fields(&self) -> Vec<(String, String)> {
         let mut form = Form::default();
         form.applicant(self);
@@ -26,7 +26,7 @@ impl Applicant {
 
 #[derive(Default)]
 struct Form {
-    /// Before the names of fields, with its dot.
+    /// The current prefix of field names, including its trailing dot.
     path: String,
     fields: Vec<(String, String)>,
 }

@@ -1,17 +1,17 @@
-//! What an applicant is looked for by at a window: a name or a telephone number. How texts are folded for it is in
-//! [`crate::typed`], the same for the rows of a case and for what an officer types.
+//! The keys for finding an applicant at a window by name or telephone number. [`crate::typed`] normalises
+//! both the indexed values and the officer's query in the same way.
 
 use super::{Applicant, PersonName};
 use crate::typed::{NAME_KEY_MAX, name_key, phone_key};
 
-/// Words of a typed name that count: the longest real ones have fewer.
+/// The maximum number of words used from a typed name. The longest real names have fewer.
 const WORDS_MAX: usize = 8;
 
-/// A name as it is looked for: last, first and middle name; of an organisation the first holds all.
+/// A name's search key: last, first and middle name. An organisation's whole name is in the first element.
 pub type NameKey = [String; 3];
 
 impl Applicant {
-    /// The names of an applicant, of who heads an organisation, and of who comes for somebody: four at most.
+    /// Returns the name keys of the applicant, an organisation's head and any representative, at most four.
     pub fn name_keys(&self) -> Vec<NameKey> {
         let mut keys = Vec::new();
         self.collect_names(&mut keys);
@@ -20,7 +20,7 @@ impl Applicant {
         keys
     }
 
-    /// How whoever came is reached.
+    /// Returns the contact details of whoever applied, which is the representative if there is one.
     pub fn contact(&self) -> &super::Contact {
         match self {
             Self::Person(person) => &person.contact,
@@ -32,7 +32,7 @@ impl Applicant {
         }
     }
 
-    /// Two at most.
+    /// Returns the telephone keys of the applicant and any principal, at most two.
     pub fn phone_keys(&self) -> Vec<String> {
         let mut keys: Vec<_> = phone_key(&self.contact().phone).into_iter().collect();
         if let Some(principal) = self.represented() {
@@ -42,7 +42,8 @@ impl Applicant {
         keys
     }
 
-    /// Whom an authorised representative speaks for. Checked input nests once; what came otherwise is not followed deeper.
+    /// Returns an authorised representative's principal. Validated input nests only once, and deeper nesting
+    /// is ignored.
     fn represented(&self) -> Option<&Self> {
         match self {
             Self::AuthorisedRepresentative(representative) => Some(&*representative.principal)
@@ -80,38 +81,41 @@ fn of_person(name: &PersonName) -> NameKey {
     [&name.last_name, &name.first_name, &name.middle_name].map(|part| name_key(part))
 }
 
-/// By its whole name, and by what stands in quotation marks: people say «Образец», not «ООО».
+/// Returns keys for an organisation's whole name and for its quoted part, because people say «Образец» rather
+/// than «ООО».
 fn of_organisation(name: &str) -> impl Iterator<Item = NameKey> {
     let quoted = name.find(['«', '"', '„', '“']).filter(|at| *at > 0).map(|at| &name[at..]);
     [Some(name), quoted].into_iter().flatten().map(|name| [name_key(name), String::new(), String::new()])
 }
 
-/// What somebody typed to find an applicant: the beginning of the last name, and perhaps of the first and middle one.
+/// A name search query: a prefix of the last name, optionally followed by prefixes of the first and middle
+/// names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TypedName {
-    /// Folded; none is empty.
+    /// The normalised words, none of which is empty.
     words: Vec<String>,
 }
 
 impl TypedName {
-    /// `None`: nothing in it counts.
+    /// Parses a query. Returns `None` if it has no letter or digit.
     pub fn parse(text: &str) -> Option<Self> {
         let words = text.split_whitespace().map(name_key).filter(|word| !word.is_empty());
         let words: Vec<_> = words.take(WORDS_MAX).collect();
         (!words.is_empty()).then_some(Self { words })
     }
 
-    /// With which every last name begins that it finds.
+    /// Returns the first word, which is a prefix of every matching last name.
     pub fn first(&self) -> &str {
         &self.words[0]
     }
 
-    /// Its words, for what a list is bound to.
+    /// Returns the normalised query text, which identifies the query that a result list belongs to.
     pub fn text(&self) -> String {
         self.words.join(" ")
     }
 
-    /// "салтыков щедрин м" finds Салтыков-Щедрин Михаил: words that follow each other may be one part of a name.
+    /// Returns true if the query matches a name. Consecutive words may match one part, so "салтыков щедрин м"
+    /// finds Салтыков-Щедрин Михаил.
     pub fn finds(&self, name: [&str; 3]) -> bool {
         fits(&self.words, &name)
     }

@@ -1,5 +1,6 @@
-//! The cluster's queue while the office's own machine keeps the hall (ADR 0021): it takes bookings and what cases say, and its
-//! timers rest. What the office did meanwhile comes through `retell`.
+//! The behaviour of the cluster's queue while the office is offline and its own server runs the hall (ADR
+//! 0021). It accepts bookings and messages from cases, and its timers are suspended. The office's actions
+//! arrive later through `retell`.
 
 use super::{
     Command, Desk, Event, Queue, Reply,
@@ -13,7 +14,7 @@ use crate::{
 use std::sync::Arc;
 
 impl Queue {
-    /// The office's machine keeps the hall, and what is known of it here may be old.
+    /// Returns true if the office server runs the hall, in which case this state may be stale.
     pub const fn is_alone(&self) -> bool {
         self.root.alone
     }
@@ -23,7 +24,8 @@ impl Queue {
             Command::Book { .. } | Command::CancelBooking { .. } | Command::Attended { .. } => {
                 self.command(command, at)
             }
-            // From here every workstation looks lost. It is not refused, or the keeper would say it again and again.
+            // Every workstation looks lost from the cluster. Accept the report, or the attendance task would
+            // keep repeating it.
             Command::Unattended { window, term } => {
                 let mut decision = self.unattended(window, *term, at)?;
                 decision.timers.clear();
@@ -39,14 +41,14 @@ impl Queue {
         }
     }
 
-    /// The outpost says who keeps the hall. An office says `false` to its own copy and tells nobody, so that changes nothing but
-    /// the flag and the timers.
+    /// Switches the hall's owner as the office sync entity directs. An office also applies `false` to its own
+    /// replica without syncing it, so that must change only the flag and the timers.
     pub(super) fn keep_hall(&self, outpost: &EntityRef, alone: bool, mut draft: Draft<'_>) -> Decision<Self> {
         if alone != self.root.alone {
             draft.events.push(Event::Alone(alone));
         }
         if alone {
-            // It was the line that went, not the officers. Where one did go, the office knows and will tell.
+            // The link was lost, not the workstations. If one really was, the office knows and will sync it.
             let missed = self.desks().filter(|desk| desk.unattended.is_some_and(|missed| !missed.over));
             let back = missed.map(|desk| Desk { unattended: None, ..desk.clone() });
             draft.events.extend(back.map(Arc::new).map(Event::WindowChanged));

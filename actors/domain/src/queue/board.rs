@@ -1,8 +1,8 @@
-//! The hall board (R-Q3): which number goes to which window, in the order of calling.
+//! The hall board (R-Q3), which shows which ticket goes to which window, in calling order.
 //!
-//! Every change of what a hall sees has a sequence number of the queue's own. It grows for ever, without gaps but for one at
-//! each restore. The last [`BOARD_TAIL`] stand in a ring of parts, so that whoever comes back after a break goes on where
-//! they were, from any node. Whoever was away for longer takes the picture as it is.
+//! Every change to the board has a sequence number. It grows forever, without gaps except for one at each
+//! restore. The last [`BOARD_TAIL`] entries are stored in a ring of parts, so a reader can resume from any
+//! node after a disconnect. A reader that was away for longer starts again from the current board.
 
 use super::{
     Queue,
@@ -11,17 +11,17 @@ use super::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Entries kept for readers that come back: a quarter of a second at 500 changes a second, some 25 minutes at an
-/// office's real 5 a minute.
+/// The number of entries retained for readers that reconnect. It covers a quarter of a second at 500 changes
+/// a second, or about 25 minutes at an office's real rate of 5 a minute.
 pub const BOARD_TAIL: u64 = 128;
 
-/// What the hall sees of a ticket.
+/// A ticket's state on the hall board.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum BoardState {
-    /// Go to the window; blinks and is spoken.
+    /// The visitor should go to the window. The entry blinks and is announced.
     Called,
     Serving,
-    /// No longer at the window.
+    /// The ticket is no longer at the window.
     Gone,
 }
 
@@ -37,18 +37,18 @@ impl BoardState {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BoardEntry {
-    /// From 1.
+    /// The entry's sequence number, from 1.
     pub sequence: u64,
     pub ticket: TicketRef,
     pub window: String,
     pub state: BoardState,
-    /// How often it was called to this window.
+    /// The number of times the ticket was called to this window.
     pub calls: u8,
     pub at_ms: i64,
 }
 
 impl BoardEntry {
-    /// The entry that a move makes; `None`: the hall sees nothing of it.
+    /// Returns the board entry for a ticket's move, or `None` if the move is not displayed.
     pub fn of(moved: &Moved, at_ms: i64) -> Option<Self> {
         let state = match moved.ticket.state {
             TicketState::Called { .. } => BoardState::Called,
@@ -68,8 +68,8 @@ impl BoardEntry {
         })
     }
 
-    /// What is shown of a ticket at a window whose entry has left the tail: without a sequence, and made from the
-    /// ticket alone, so that every node shows the same.
+    /// Returns an entry for a ticket at a window whose real entry has left the tail. It has no sequence and
+    /// is derived from the ticket alone, so every node displays the same.
     pub fn beyond_tail(ticket: &Ticket) -> Option<Self> {
         let (state, window, at_ms) = match &ticket.state {
             TicketState::Called { window, called_ms } => (BoardState::Called, window, *called_ms),
@@ -89,23 +89,24 @@ impl BoardEntry {
         })
     }
 
-    /// Its place in the picture: those beyond the tail first, by when they were called.
+    /// Returns the entry's sort key on the board. Entries beyond the tail come first, ordered by time.
     pub fn place(&self) -> (u64, i64, &TicketRef) {
         (self.sequence, self.at_ms, &self.ticket)
     }
 
-    /// What is spoken with it; only calls are.
+    /// Returns the announcement for this entry. Only calls are announced.
     pub fn spoken(&self) -> Option<String> {
         (self.state == BoardState::Called).then(|| super::spoken::call(&self.ticket.number, &self.window))
     }
 }
 
-/// What follows after a sequence number.
+/// The board's changes after a given sequence number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BoardNews {
-    /// Everything since, oldest first; empty: nothing new.
+    /// All later entries, oldest first. Empty if there is nothing new.
     Entries(Vec<Arc<BoardEntry>>),
-    /// Too long ago, or not from this queue: take [`Queue::board`] and go on from its sequence.
+    /// The sequence is too old or not from this queue. The reader must reload [`Queue::board`] and continue
+    /// from its sequence.
     StartAnew,
 }
 
@@ -114,12 +115,13 @@ pub(super) fn part_name(sequence: u64) -> String {
 }
 
 impl Queue {
-    /// The sequence of the last entry; 0: none yet.
+    /// Returns the sequence of the latest board entry, or 0 if there is none.
     pub fn board_sequence(&self) -> u64 {
         self.board.keys().next_back().copied().unwrap_or(0)
     }
 
-    /// What the board shows now: the last entry of every ticket at a window, in the order of calling.
+    /// Returns the current sequence and board: the latest entry of every ticket at a window, in calling
+    /// order.
     pub fn board(&self) -> (u64, Vec<Arc<BoardEntry>>) {
         let mut shown: Vec<_> = self
             .windows
@@ -134,13 +136,14 @@ impl Queue {
         (self.board_sequence(), shown)
     }
 
-    /// The last entries, oldest first, without gaps: those from before a restore do not count.
+    /// Returns the retained entries, oldest first and without gaps. Entries from before a restore are
+    /// excluded.
     pub fn board_tail(&self) -> impl DoubleEndedIterator<Item = &Arc<BoardEntry>> {
         let oldest = (self.board_sequence() + 1).saturating_sub(BOARD_TAIL);
         self.board.range(oldest..).map(|(_, entry)| entry)
     }
 
-    /// What happened on the board after `sequence`.
+    /// Returns the board's changes after `sequence`.
     pub fn board_since(&self, sequence: u64) -> BoardNews {
         let last = self.board_sequence();
         let oldest = self.board_tail().next().map_or(1, |entry| entry.sequence);
@@ -154,7 +157,7 @@ impl Queue {
         let sequence = entry.sequence;
         let before = sequence.checked_sub(BOARD_TAIL).and_then(|old| self.board.remove(&old));
         if before.is_none() {
-            // Behind a gap, what stood in its place of the ring has another distance.
+            // After a gap, the entry in this ring slot is not exactly `BOARD_TAIL` older, so search for it.
             self.board.retain(|old, _| old % BOARD_TAIL != sequence % BOARD_TAIL);
         }
         self.board.insert(sequence, entry);

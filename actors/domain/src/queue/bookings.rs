@@ -1,9 +1,10 @@
-//! Appointments (R-Q1): slots, booking, cancelling, checking in, and those who are late or do not come.
+//! Appointments (R-Q1): slots, booking, cancelling, checking in, and late or absent visitors.
 //!
-//! A slot is a service and a moment of its grid, which begins when the office opens; one visitor a slot. A booking is
-//! named by the day of its slot and six digits, which the visitor types at the kiosk. Who has not come some minutes
-//! after the slot's beginning loses it; where the office wants it, they still get an ordinary ticket that day. What came
-//! between a booking and its visit: [`super::hindrances`].
+//! A slot holds one visitor and is identified by a service and a time on a grid that starts when the office
+//! opens. A booking is identified by its day and a six-digit code, which the visitor types at the kiosk. A
+//! visitor who has not arrived some minutes after the slot starts loses it, but may still get an ordinary
+//! ticket that day if the office allows it. [`super::hindrances`] covers bookings that can no longer take
+//! place.
 
 use super::{
     Due, Event, Hindrance, Purpose, Queue, Reply, TicketRef, day,
@@ -25,21 +26,22 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Bookings of one office that are kept, over its whole horizon: 14 days of 1,000 and some; bounds memory.
+/// The maximum number of stored bookings per office, which bounds memory. It allows for more than 14 days of
+/// 1,000.
 pub const BOOKINGS_MAX: usize = 20_000;
-/// Characters of a reference.
+/// The maximum length of a booking's reference, in characters.
 const REFERENCE_MAX: usize = 64;
-/// Names that are tried until one is free.
+/// The number of codes tried when looking for an unused one.
 const CODES_TRIED_MAX: u32 = 64;
-/// What six digits can say.
+/// The number of possible six-digit codes.
 const CODES: u32 = 1_000_000;
 
-/// Names a booking within its office's queue.
+/// Identifies a booking within its office's queue.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct BookingRef {
     /// The office's local date of the slot.
     pub day: Date,
-    /// Six digits: "052916".
+    /// The six-digit code, e.g. "052916".
     pub code: String,
 }
 
@@ -48,7 +50,7 @@ impl BookingRef {
         format!("booking:{}:{}", self.day, self.code)
     }
 
-    /// `2026-11-21:052916`.
+    /// Parses a reference such as `2026-11-21:052916`.
     pub fn parse(text: &str) -> Option<Self> {
         let (day, code) = text.split_once(':')?;
         Some(Self { day: day.parse().ok()?, code: code.to_owned() })
@@ -64,10 +66,10 @@ pub enum BookingState {
     Came {
         at_ms: i64,
         ticket: TicketRef,
-        /// After the slot was lost: with an ordinary ticket.
+        /// True if the visitor arrived after losing the slot and got an ordinary ticket.
         late: bool,
     },
-    /// Did not come in time.
+    /// The visitor did not arrive in time.
     Lapsed {
         at_ms: i64,
     },
@@ -88,11 +90,11 @@ impl BookingState {
 pub struct Booking {
     pub booking: BookingRef,
     pub purpose: Purpose,
-    /// Empty: none was named.
+    /// The service code. Empty if none was given.
     pub service: String,
     pub category: String,
     pub slot_ms: i64,
-    /// Until then the slot is kept.
+    /// The time until which the slot is held for the visitor.
     pub lapses_ms: i64,
     pub reference: String,
     pub booked_ms: i64,
@@ -105,12 +107,12 @@ impl Queue {
         self.bookings.get(booking).map(Arc::as_ref)
     }
 
-    /// By day and code.
+    /// Returns all bookings, ordered by day and code.
     pub fn bookings(&self) -> impl Iterator<Item = &Booking> {
         self.bookings.values().map(Arc::as_ref)
     }
 
-    /// Is the slot of a service at a moment taken?
+    /// Returns true if a service's slot at this time is booked.
     pub fn slot_taken(&self, service: &str, slot_ms: i64) -> bool {
         self.slots.contains_key(&(slot_ms, service.to_owned()))
     }
@@ -139,7 +141,7 @@ impl Queue {
         let Some(old) = self.bookings.remove(name) else { return };
         self.dues.remove(&(old.lapses_ms, Due::Slot(name.clone())));
         let slot = (old.slot_ms, old.service.clone());
-        // The slot of one who cancelled may be another's.
+        // A cancelled booking's slot may now belong to another booking.
         if self.slots.get_mut(&slot).is_some_and(|names| names.remove(name) && names.is_empty()) {
             self.slots.remove(&slot);
         }
@@ -165,7 +167,7 @@ impl Queue {
         if self.slot_taken(service, slot_ms) {
             return Err(refuse(SLOT_TAKEN).with("slot_ms", slot_ms.to_string()));
         }
-        // What was cancelled uses nothing up: the oldest makes room.
+        // Cancelled bookings do not count towards the limit: the oldest is removed to make room.
         let full = self.bookings.len() >= BOOKINGS_MAX;
         let oldest = full.then(|| self.oldest_cancelled()).flatten();
         if full && oldest.is_none() {
@@ -201,7 +203,8 @@ impl Queue {
         cancelled.min().map(|(_, name)| name)
     }
 
-    /// Refuses a moment at which the service has no slot that can still be booked; else its local date.
+    /// Checks that the service has a slot at this time within the booking horizon, and returns its local
+    /// date.
     fn slot(&self, service: &str, slot_ms: i64, at: &At<'_>) -> Result<Date, Refusal> {
         if slot_ms <= at.now_ms {
             return Err(refuse(SLOT_PAST).with("slot_ms", slot_ms.to_string()));
@@ -229,7 +232,7 @@ impl Queue {
         Ok(day)
     }
 
-    /// The slots of a service on a day that can be booked now, for those who choose one.
+    /// Returns the start times of a service's slots on a day that can be booked now.
     pub fn free_slots(&self, service: &str, day: Date, context: &crate::entity::Context<'_>) -> Vec<i64> {
         let Ok(at) = self.at(context) else { return Vec::new() };
         let settings = at.settings;
@@ -245,7 +248,7 @@ impl Queue {
             .collect()
     }
 
-    /// Six digits that no other booking of the day has; they follow from the request.
+    /// Returns a six-digit code that no other booking of the day has. It is derived from the request id.
     pub(super) fn free_name(&self, day: Date, at: &At<'_>) -> Result<BookingRef, Refusal> {
         (0..CODES_TRIED_MAX)
             .map(|n| {
@@ -286,12 +289,13 @@ impl Queue {
         if at.now_ms < from_ms {
             return Err(refuse(BOOKING_EARLY).with("from_ms", from_ms.to_string()));
         }
-        // The timer may be a moment behind.
+        // The timer may not have fired yet, so compare the times too.
         let late = at.now_ms > booking.lapses_ms || booking.state != BookingState::Booked;
         if name.day != at.day || (late && !settings.late_joins_queue) {
             return Err(refuse(BOOKING_LATE).with("until_ms", booking.lapses_ms.to_string()));
         }
-        // Late in the evening the office is closed to them as to anybody; not on a day that was closed after they had booked.
+        // Late visitors are subject to opening hours like anybody else, unless the office closed that time
+        // after they booked.
         if late && self.hindrance_at(booking, at) != Some(Hindrance::Closed) {
             self.open_now(at)?;
         }
@@ -300,7 +304,7 @@ impl Queue {
             service: &booking.service,
             category: &booking.category,
             weight: if late { 0 } else { settings.weight },
-            // Who comes early waits from the slot on.
+            // An early visitor's wait is counted from the start of the slot.
             wait_from_ms: if late { at.now_ms } else { booking.slot_ms.max(at.now_ms) },
             booking: Some(name.clone()),
             outside: None,
@@ -313,7 +317,7 @@ impl Queue {
         Ok(self.given(ticket, draft))
     }
 
-    /// Nobody came for a slot.
+    /// Marks a booking as lapsed because its visitor did not arrive.
     pub(super) fn lapse(&self, name: &BookingRef, draft: &mut Draft<'_>) {
         let Some(booking) = self.booking(name) else { return };
         let mut lapsed = booking.clone();
@@ -326,7 +330,7 @@ impl Queue {
         self.booking(name).ok_or_else(unknown)
     }
 
-    /// The nightly sweep is set as long as there is anything.
+    /// Sets the nightly sweep timer when the first item is added to an empty queue.
     pub(super) fn keep_sweep(&self, draft: &mut Draft<'_>) {
         if self.is_bare() {
             let due_ms = day::next_sweep_ms(draft.at);

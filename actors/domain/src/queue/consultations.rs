@@ -1,5 +1,5 @@
-//! Consultations (R-C9): what officers were asked, with or without a ticket. Each is a part of its own; they stay as long as the
-//! days of the statistics do, in which they are counted.
+//! Consultations (R-C9): records of the questions that officers answered, with or without a ticket. Each is a
+//! separate part. They are counted in the statistics and retained as long as the daily statistics.
 
 use super::{
     Event, Queue, Reply, TicketRef,
@@ -16,29 +16,29 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Consultations of one office and day: thirty windows with more than thirty each. With the 93 days that are kept at most, it
-/// bounds memory to some 25 MB.
+/// The maximum number of consultations per office and day: over thirty for each of thirty windows. With at
+/// most 93 days retained, it bounds memory to about 25 MB.
 pub const CONSULTATIONS_PER_DAY_MAX: u32 = 1_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Consultation {
     pub day: Date,
-    /// Within the day, from 1.
+    /// The consultation's number within the day, from 1.
     pub number: u32,
     pub at_ms: i64,
-    /// Code of the service it was about; empty: something else.
+    /// The code of the service discussed. Empty for another topic.
     pub service: String,
     pub note: String,
-    /// Empty: not known.
+    /// The officer's id. Empty if unknown.
     pub officer: String,
-    /// Empty: none was named.
+    /// The window's number. Empty if none was given.
     pub window: String,
-    /// The visitor's.
+    /// The visitor's ticket, if any.
     pub ticket: Option<TicketRef>,
 }
 
 impl Consultation {
-    /// The name of its part; names order like numbers.
+    /// Returns the name of the consultation's part. Names sort by day and number.
     pub fn part_name(&self) -> String {
         part_name(self.day, self.number)
     }
@@ -48,13 +48,13 @@ pub(super) fn part_name(day: Date, number: u32) -> String {
     format!("consultation:{day}:{number:04}")
 }
 
-/// Day and number in the end of a part's name.
+/// Parses the day and number from the end of a part name.
 pub(super) fn parse(name: &str) -> Option<(Date, u32)> {
     let (day, number) = name.split_once(':')?;
     Some((day.parse().ok()?, number.parse().ok()?))
 }
 
-/// What an officer says of one.
+/// The details of a consultation, as entered by an officer.
 pub(super) struct Told<'a> {
     pub window: &'a str,
     pub ticket: Option<&'a TicketRef>,
@@ -63,7 +63,7 @@ pub(super) struct Told<'a> {
 }
 
 impl Queue {
-    /// The consultations of a day, as they were recorded.
+    /// Returns a day's consultations in the order recorded.
     pub fn consultations(&self, day: Date) -> impl Iterator<Item = &Consultation> {
         self.consultations.range((day, 0)..=(day, u32::MAX)).map(|(_, consultation)| consultation.as_ref())
     }
@@ -100,7 +100,8 @@ impl Queue {
         Ok(draft.done(Reply::Consultation(consultation)))
     }
 
-    /// The window that was named; a workstation that names none means its own.
+    /// Resolves a consultation's window. If none is given and the caller is a workstation, its own window is
+    /// used.
     fn place_of(&self, window: &str, at: &At<'_>) -> Result<String, Refusal> {
         if !window.is_empty() {
             return self.known_window(window, at).map(|window| window.number.clone());
@@ -110,7 +111,7 @@ impl Queue {
         Ok(own.map_or_else(String::new, |own| own.number.clone()))
     }
 
-    /// The names of the tallies that count it.
+    /// Returns the names of the tallies that count this consultation.
     pub(super) fn consulted_as(&self, consultation: &Consultation) -> Vec<String> {
         let Consultation { day, service, officer, .. } = consultation;
         let mut names = vec![statistics::day_part(*day, Consulted::ALL, "")];
@@ -133,7 +134,7 @@ impl Queue {
         self.consultations.insert((consultation.day, consultation.number), consultation);
     }
 
-    /// The parts of those of days before `before`.
+    /// Returns the part names of the consultations on days before `before`.
     pub(super) fn past_consultations(&self, before: Date) -> impl Iterator<Item = String> {
         self.consultations.range(..(before, 0)).map(|(_, consultation)| consultation.part_name())
     }

@@ -1,8 +1,9 @@
-//! Timers of a queue, the end of its day, and the archive.
+//! A queue's timers, the end of its day, and the nightly cleanup.
 //!
-//! Three timers, because setting one writes the list of all: `due` for whatever is due next (a ticket that was put
-//! off comes back, a grace time is over, a booked visitor did not come), `close` for the end of the day, `sweep` for
-//! the night. Each does a bounded piece of work a commit and comes again soon while there is more.
+//! There are only three timers, because setting one rewrites the list of all. `due` handles the next due
+//! item: a deferred ticket's return, the end of a grace period, or a lapsed booking. `close` ends the day,
+//! and `sweep` cleans up at night. Each does a bounded amount of work per commit and fires again soon while
+//! more remains.
 
 use super::{
     Due, Event, Move, Queue, Reply, SWEEP_TICKETS_MAX, Ticket, TicketRef, TicketState,
@@ -21,24 +22,24 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
-/// The timer that removes tickets of past days and everything else whose time is over.
+/// The timer that removes tickets of past days and all other expired data.
 pub(super) const SWEEP_TIMER: &str = "sweep";
 /// The timer that gives the day's remaining tickets their final state.
 pub(super) const CLOSE_TIMER: &str = "close";
-/// The timer for whatever is due next.
+/// The timer for the next due item.
 pub(super) const DUE_TIMER: &str = "due";
-/// Local hour of the first sweep: every office is closed then.
+/// The local hour at which the nightly sweep starts, when every office is closed.
 const SWEEP_HOUR: i8 = 3;
-/// Between two pieces of work of one timer: lets other commits pass.
+/// The delay between two batches of one timer's work. It lets other commits through.
 pub(super) const PAUSE_MS: i64 = 1_000;
-/// Tickets that one commit closes: with their tallies below 256 KiB.
+/// The maximum number of tickets closed per commit, so that they and their tallies stay below 256 KiB.
 pub const CLOSE_TICKETS_MAX: usize = 100;
-/// Things due that one commit does.
+/// The maximum number of due items handled per commit.
 pub const DUES_MAX: usize = 64;
-/// Parts other than tickets that one sweep removes.
+/// The maximum number of parts other than tickets removed per sweep.
 const SWEEP_PARTS_MAX: usize = 200;
 
-/// The end of an office's day.
+/// The record that an office's head ended a day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DayEnd {
     pub day: Date,
@@ -51,13 +52,13 @@ impl DayEnd {
     }
 }
 
-/// The next night.
+/// Returns the time of the next night's sweep.
 pub(super) fn next_sweep_ms(at: &At<'_>) -> i64 {
     local_hour_ms(plus_days(at.day, 1), SWEEP_HOUR, at.offset_minutes)
 }
 
 impl Queue {
-    /// There is nothing that a sweep would ever remove.
+    /// Returns true if the queue holds nothing that a sweep would ever remove.
     pub(super) fn is_bare(&self) -> bool {
         self.tickets.is_empty()
             && self.bookings.is_empty()
@@ -67,7 +68,7 @@ impl Queue {
             && self.consultations.is_empty()
     }
 
-    /// Refuses a ticket outside the office's hours.
+    /// Refuses a ticket outside the office's hours, or after the head has ended the day.
     pub(super) fn open_now(&self, at: &At<'_>) -> Result<(), Refusal> {
         let closed = || refuse(OFFICE_CLOSED).with("day", at.day.to_string());
         if self.ends.contains_key(&at.day) {
@@ -85,7 +86,7 @@ impl Queue {
     pub(super) fn take_timer(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let at = self.at_office(context.directory.office(&self.id), context);
         match timer {
-            // They are set anew when the office is back.
+            // The timers are set again when the office is back online.
             SWEEP_TIMER | CLOSE_TIMER | DUE_TIMER if self.root.alone => Ok(self.draft(&at).done(Reply::None)),
             SWEEP_TIMER => Ok(self.sweep(&at)),
             CLOSE_TIMER => Ok(self.close(&at)),
@@ -94,7 +95,7 @@ impl Queue {
         }
     }
 
-    /// Sets every timer that the queue needs, whichever are set.
+    /// Sets every timer that the queue needs, regardless of which are already set.
     pub(super) fn set_timers(&self, draft: &mut Draft<'_>) {
         let at = draft.at;
         let soon_ms = at.now_ms + PAUSE_MS;
@@ -114,8 +115,8 @@ impl Queue {
         }
     }
 
-    /// One piece of the night's work: first what is open of past days gets its final state, then everything past
-    /// leaves, then days become months, then old months leave.
+    /// Does one batch of the nightly cleanup. In order: closes open tickets of past days, removes past data,
+    /// folds daily statistics into months, and removes old months.
     fn sweep(&self, at: &At<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         self.close_some(&mut draft, |ticket| ticket.day < at.day);
@@ -132,7 +133,7 @@ impl Queue {
                 draft.events.push(Event::Cleared { parts });
             }
         }
-        // Month by month, so that no month is half apart and half together.
+        // Fold whole months, so that no month is partly daily and partly folded.
         let days_from = plus_days(at.day, -DAYS_KEPT).first_of_month();
         if draft.events.is_empty() {
             let parts: Vec<_> = self.past_consultations(days_from).take(SWEEP_PARTS_MAX).collect();
@@ -162,8 +163,8 @@ impl Queue {
         draft.done(Reply::None)
     }
 
-    /// Bookings and day ends of past days, and outside events of days before yesterday: those of yesterday may still be
-    /// told again.
+    /// Returns the parts to remove: bookings and day ends of past days, and external events from before
+    /// yesterday. Yesterday's events may still be resent.
     fn parts_of_the_past(&self, at: &At<'_>) -> Vec<String> {
         let bookings = self.bookings.keys().take_while(|booking| booking.day < at.day);
         let yesterday = outside::seen_of(plus_days(at.day, -1));
@@ -177,13 +178,13 @@ impl Queue {
             .collect()
     }
 
-    /// The day of a ticket is over.
+    /// Returns true if a ticket's day has ended.
     fn is_over(&self, name: &TicketRef, at: &At<'_>) -> bool {
         name.day < at.day || self.ticket(name).is_some_and(|ticket| self.over_ms(ticket, at) <= at.now_ms)
     }
 
-    /// When the day of a ticket is over: some time after closing, or when the head ended it. Whoever was let in after that,
-    /// because a visit had been booked, is served until midnight.
+    /// Returns when a ticket's day ends: some time after closing, or when the head ended it. A booked visitor
+    /// who was admitted after that is served until midnight.
     pub(super) fn over_ms(&self, ticket: &Ticket, at: &At<'_>) -> i64 {
         let day = ticket.ticket.day;
         let ends_ms = at.timetable.day_ends_ms(day);
@@ -191,7 +192,7 @@ impl Queue {
         if ticket.taken_ms <= ends_ms { ends_ms } else { at.timetable.midnight_ms(day) }
     }
 
-    /// Gives some open tickets their final state, the oldest first. True: there are more.
+    /// Closes a batch of the open tickets selected by `over`, oldest first. Returns true if more remain.
     fn close_some(&self, draft: &mut Draft<'_>, over: impl Fn(&TicketRef) -> bool) -> bool {
         let mut left = self.open.iter().filter(|ticket| over(ticket));
         for name in left.by_ref().take(CLOSE_TICKETS_MAX) {
@@ -212,7 +213,7 @@ impl Queue {
         left.next().is_some()
     }
 
-    /// The day is over: what is left gets its final state, piece by piece.
+    /// Handles the `close` timer by closing a batch of the tickets whose day has ended.
     fn close(&self, at: &At<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         let more = self.close_some(&mut draft, |ticket| self.is_over(ticket, at));
@@ -229,7 +230,7 @@ impl Queue {
         draft.done(Reply::None)
     }
 
-    /// The head of an office ends its day: no ticket is given out any more.
+    /// Ends the day on the command of the office's head. No more tickets are issued.
     pub(super) fn close_day(&self, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
         let mut draft = self.draft(at);
         if !self.ends.contains_key(&at.day) {
@@ -249,7 +250,7 @@ impl Queue {
         Ok(draft.done(Reply::DayClosed { left }))
     }
 
-    /// Does some of what is due, the earliest first.
+    /// Handles a batch of due items, earliest first.
     fn dues(&self, at: &At<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         let mut dues = self.dues.iter();

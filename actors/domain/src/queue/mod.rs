@@ -1,23 +1,30 @@
-//! The electronic queue of an office (R-Q1 … R-Q13, R-R1, R-C13). One entity per office: `queue/<office code>`.
+//! The electronic queue of an office (R-Q1 … R-Q13, R-R1, R-C13). Each office has an entity `queue/<office
+//! code>`. `docs/administrator/queue.md` describes its behaviour and limits.
 //!
-//! - [`types`]: commands, events, state · [`v1`]: the old form of tickets · `draft`: how a decision is put together
-//! - `tickets`: taking and moving them · `order`: who is called next · `windows`: windows, workstations, load
-//! - [`bookings`] · [`hindrances`] · [`board`] · [`statistics`] · [`outside`] · [`officers`]
-//! - `day`: timers, the day's end, the archive · `restored`: what a restore must not give out again
-//! - [`numbers`]: the office's case numbers · [`consultations`] · `alone`: while the office's machine keeps the hall · `retell`: what it did
-//! - [`Share`]: what is loaded for a reader · [`spoken`]: what a loudspeaker says. What a queue is made to do, with its bounds: `docs/administrator/queue.md`
+//! - [`types`]: commands, events and state. [`v1`]: the legacy ticket format. `draft`: the builder of a
+//!   decision.
+//! - `tickets`: issuing and moving tickets. `order`: who is called next. `windows`: windows, workstations and
+//!   automatic calls.
+//! - [`bookings`], [`hindrances`]: appointments. [`board`], [`spoken`]: the hall display and announcements.
+//! - [`statistics`], [`consultations`]: counts. [`outside`]: external queue systems. [`officers`]: assigning
+//!   cases.
+//! - `day`: timers, the end of the day and cleanup. `restored`: avoiding reuse of numbers after a restore.
+//! - [`numbers`]: the office's case numbers. [`Share`]: partial loading for readers.
+//! - `alone`: behaviour while the office is offline. `retell`: replay of its offline actions.
 //!
 //! Invariants:
-//! - a ticket's number is unique within office and day; its sequence within the queue for ever;
-//! - every ticket reaches one final state: at a window, by leaving, or by the day's end; nothing follows it, but what
-//!   an office did alone;
-//! - `waiting` holds exactly the tickets in state waiting, by lane and then in the order they will be called;
-//! - nobody is called before somebody a window could call who came earlier by more than the fairness bound, but
-//!   those who return to the head of the queue, once called already (ADR 0013);
-//! - `windows` holds exactly the tickets called or in service: one a window and day at most;
-//! - while a ticket is open the timer `close` is set, or `sweep` for those of the old form; while there are dues the
-//!   timer `due` is set, for the earliest or before; while there is anything, `sweep`; all that unless the office is alone;
-//! - board sequences have no gaps, but for one at each restore.
+//!
+//! - A ticket's number is unique within its office and day. Its sequence is unique within the queue forever.
+//! - Every ticket reaches one final state: at a window, by leaving, or at the end of the day. Only a replayed
+//!   offline action can change it afterwards.
+//! - `waiting` holds exactly the waiting tickets, by lane and then in calling order.
+//! - A window never calls a visitor ahead of one it could call who arrived more than the fairness bound
+//!   earlier. The exception is an already called visitor who returned to the head of the queue (ADR 0013).
+//! - `windows` holds exactly the tickets that are called or in service, at most one per window and day.
+//! - Unless the office is offline: the timer `close` is set while a ticket is open (`sweep` for legacy
+//!   tickets), `due` is set no later than the earliest due item, and `sweep` is set while there is anything
+//!   to clean up.
+//! - Board sequences have no gaps, except for one at each restore.
 
 mod alone;
 pub mod board;
@@ -73,58 +80,59 @@ use std::{
     sync::Arc,
 };
 
-/// What the timer `due` is for.
+/// An item that the timer `due` must handle.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Due {
-    /// A ticket that was put off comes back.
+    /// A deferred ticket returns to the queue.
     Back(TicketRef),
-    /// The grace time of an unattended window is over.
+    /// The grace period of an unattended window ends.
     Grace(String),
-    /// A booked visitor did not come.
+    /// A booking lapses because its visitor did not come.
     Slot(BookingRef),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Queue {
-    /// The office.
+    /// The office code.
     id: String,
     root: Root,
     tickets: BTreeMap<TicketRef, Arc<Ticket>>,
     desks: BTreeMap<String, Arc<Desk>>,
     bookings: BTreeMap<BookingRef, Arc<Booking>>,
-    /// By sequence; the last [`BOARD_TAIL`].
+    /// The last [`BOARD_TAIL`] board entries, keyed by sequence.
     board: BTreeMap<u64, Arc<BoardEntry>>,
-    /// By name of the part.
+    /// The statistics tallies, keyed by part name.
     tallies: BTreeMap<PartName, Arc<Tally>>,
-    /// By name of the part.
+    /// The external events already processed, keyed by part name.
     seen: BTreeMap<PartName, Arc<Seen>>,
-    /// By case.
+    /// The assignments of cases to officers, keyed by case.
     work: BTreeMap<String, Arc<Work>>,
     ends: BTreeMap<Date, Arc<DayEnd>>,
-    /// By day and number.
+    /// The consultations, keyed by day and number.
     consultations: BTreeMap<(Date, u32), Arc<Consultation>>,
-    // What follows from the above.
+    // The remaining fields are indexes derived from those above.
     waiting: BTreeMap<Lane, BTreeSet<Turn>>,
-    /// By day and window.
+    /// The ticket that each window holds, keyed by day and window.
     windows: BTreeMap<(Date, String), TicketRef>,
-    /// Tickets without a final state.
+    /// The tickets that have not reached a final state.
     open: BTreeSet<TicketRef>,
     dues: BTreeSet<(i64, Due)>,
-    /// Slots that are taken, by moment and service. One has two bookings if the portal and an office that was alone both gave it.
+    /// The booked slots, keyed by time and service. A slot has two bookings if the portal and an offline
+    /// office both booked it.
     slots: BTreeMap<(i64, String), BTreeSet<BookingRef>>,
-    /// By day, system and the name there.
+    /// The tickets from external systems, keyed by day, system and external name.
     outside: BTreeMap<(Date, OutsideName), TicketRef>,
-    /// Cases each officer was given.
+    /// The number of cases assigned to each officer.
     loads: BTreeMap<String, u32>,
 }
 
 impl Queue {
-    /// Code of the office.
+    /// Returns the office code.
     pub fn office(&self) -> &str {
         &self.id
     }
 
-    /// The day of the latest ticket.
+    /// Returns the queue's day, which is the day of its latest ticket.
     pub fn day(&self) -> Option<Date> {
         self.root.day
     }
@@ -133,18 +141,18 @@ impl Queue {
         self.tickets.get(ticket).map(Arc::as_ref)
     }
 
-    /// The tickets of the queue's day by number (R-Q8).
+    /// Returns the tickets of the queue's day, ordered by number (R-Q8).
     pub fn tickets(&self) -> impl Iterator<Item = &Ticket> {
         let day = self.root.day;
         self.tickets.values().map(Arc::as_ref).filter(move |ticket| Some(ticket.ticket.day) == day)
     }
 
-    /// Every ticket that is kept, of past days too.
+    /// Returns all stored tickets, including those of past days.
     pub fn all_tickets(&self) -> impl Iterator<Item = &Ticket> {
         self.tickets.values().map(Arc::as_ref)
     }
 
-    /// The ticket a window has called or serves on the queue's day.
+    /// Returns the ticket that a window has called or is serving on the queue's day.
     pub fn at_window(&self, window: &str) -> Option<&Ticket> {
         self.root.day.and_then(|day| self.held_by(window, day))
     }
@@ -153,17 +161,17 @@ impl Queue {
         self.windows.get(&(day, window.to_owned())).and_then(|ticket| self.ticket(ticket))
     }
 
-    /// A window as it was last heard of; one that was never opened is not here.
+    /// Returns a window's last known state, or `None` if it was never opened.
     pub fn desk(&self, window: &str) -> Option<&Desk> {
         self.desks.get(window).map(Arc::as_ref)
     }
 
-    /// What the office has left of its case numbers.
+    /// Returns the office's remaining case numbers.
     pub fn numbers(&self) -> &Numbers {
         &self.root.numbers
     }
 
-    /// By number.
+    /// Returns the states of all windows, ordered by number.
     pub fn desks(&self) -> impl Iterator<Item = &Desk> {
         self.desks.values().map(Arc::as_ref)
     }
@@ -218,11 +226,11 @@ impl Queue {
         }
     }
 
-    /// The counters of the day move on with a ticket that is taken.
+    /// Advances the day's counters for a newly issued ticket.
     fn number(&mut self, name: &TicketRef, sequence: u64) {
         self.root.note_generation(name, sequence);
         self.root.last_sequence = sequence;
-        // An office may tell of a day that is over here.
+        // An office may sync a ticket of a day that is already over in the cluster.
         if self.root.day > Some(name.day) {
             return;
         }
@@ -250,7 +258,7 @@ impl Queue {
         }
     }
 
-    /// Parts that are swept away: not tickets, which [`Event::Swept`] names.
+    /// Removes an expired part. Tickets are removed by [`Event::Swept`] instead.
     fn clear(&mut self, part: &str) {
         self.seen.remove(part);
         self.tallies.remove(part);
@@ -325,7 +333,7 @@ impl Entity for Queue {
             return self.command_alone(command, &at);
         }
         let decision = self.command(command, &at)?;
-        // Whom an officer just returned is not called in the same breath.
+        // Skip automatic calls, so that a visitor who was just returned is not called again at once.
         let returned = matches!(command, Command::ReturnToQueue { .. });
         Ok(if returned { decision } else { self.with_calls_by_load(decision, &at) })
     }
@@ -469,7 +477,7 @@ impl Entity for Queue {
         queue
     }
 
-    /// None: who lists a queue's tickets reads the queue's parts.
+    /// A queue has no index rows. Tickets are listed by reading its parts.
     fn rows(&self, _part: Option<&str>) -> Vec<Row> {
         Vec::new()
     }
@@ -526,8 +534,8 @@ impl Entity for Queue {
 }
 
 impl Queue {
-    /// From outside only whoever booked may cancel; who works in the office may for anybody. A booking that is not known
-    /// is for the decision to refuse.
+    /// Checks that a kiosk, portal or connector cancels only its own bookings; office staff may cancel any.
+    /// An unknown booking is left for the decision to refuse.
     fn own_booking(&self, command: &Command, context: &Context<'_>) -> Result<(), Refusal> {
         let Command::CancelBooking { booking } = command else { return Ok(()) };
         match self.booking(booking) {
