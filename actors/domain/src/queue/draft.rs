@@ -1,4 +1,4 @@
-//! How a decision of a queue is put together: where and when it is made, and what follows from it so far.
+//! The context and the builder of a queue's decision.
 
 use super::{
     Event, Move, Moved, Queue, Reply, Ticket, TicketState, day, restored,
@@ -14,26 +14,28 @@ use crate::{
 use jiff::civil::Date;
 use std::sync::Arc;
 
-/// Where and when a decision is made.
+/// The context of a queue's decision, with the office's settings, hours and local date.
 pub(super) struct At<'a> {
     pub context: &'a Context<'a>,
     pub settings: &'a QueueSettings,
     pub timetable: Timetable<'a>,
     pub offset_minutes: i32,
-    /// The office's date, never before the queue's day: an office that moves to another offset repeats no number.
+    /// The office's date. It is never before the queue's day, so an office that changes its offset repeats no
+    /// ticket number.
     pub day: Date,
     pub now_ms: i64,
 }
 
 impl Queue {
-    /// Where a decision of this queue is made. `Err`: the office is not in the directory.
+    /// Returns the context for deciding a command. Refuses if the office is not in the directory.
     pub(super) fn at<'a>(&self, context: &'a Context<'a>) -> Result<At<'a>, Refusal> {
         let office = context.directory.office(&self.id);
         let office = office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", self.id.clone()))?;
         Ok(self.at_office(Some(office), context))
     }
 
-    /// As above, for timers and messages: these are handled even if the office has left the directory.
+    /// Returns the context for timers and messages, which are handled even if the office was removed from the
+    /// directory.
     pub(super) fn at_office<'a>(&self, office: Option<&Office>, context: &'a Context<'a>) -> At<'a> {
         let offset_minutes = office.map_or(0, |office| office.utc_offset_minutes);
         let date = local_date(context.now_ms, offset_minutes);
@@ -65,13 +67,13 @@ impl Queue {
     }
 }
 
-/// A decision in the making.
+/// Builds one decision of a queue.
 pub(super) struct Draft<'a> {
     pub queue: &'a Queue,
     pub at: &'a At<'a>,
-    /// The last sequence of the board.
+    /// The latest board sequence, including this decision's entries.
     board: u64,
-    /// The earliest moment something new is due.
+    /// The earliest due time among the items that this decision adds.
     due_ms: Option<i64>,
     pub events: Vec<Event>,
     pub sends: Vec<Send>,
@@ -79,8 +81,8 @@ pub(super) struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// A ticket as it is after a move. `window`: the one that has the visitor or just had; the hall sees the move then.
-    /// Empty: the visitor waits, and the board shows nothing.
+    /// Records a move, given the ticket's new state. `window` is the window that has or just had the visitor,
+    /// in which case the move appears on the board. It is empty if the visitor is only waiting.
     pub fn moved(&mut self, mut ticket: Ticket, what: Move, window: &str) -> Arc<Ticket> {
         ticket.revision += 1;
         let ticket = Arc::new(ticket);
@@ -94,7 +96,7 @@ impl Draft<'_> {
             what,
             window: window.to_owned(),
             board,
-            // A case may be linked after the visit has ended, which was counted then.
+            // A case may be linked after the visit has ended and was already counted.
             counted: (what != Move::CaseLinked && !ticket.counted_before)
                 .then(|| self.counted(&ticket, window))
                 .flatten()
@@ -105,7 +107,7 @@ impl Draft<'_> {
         ticket
     }
 
-    /// What the statistics count of a ticket that reached its final state.
+    /// Returns the statistics record of a ticket, if it has reached its final state.
     fn counted(&self, ticket: &Ticket, window: &str) -> Option<Counted> {
         let (ending, service_ms) = match &ticket.state {
             TicketState::Finished { begun_ms: Some(begun_ms), finished_ms, .. } => {
@@ -122,7 +124,7 @@ impl Draft<'_> {
             | TicketState::PutOff { .. } => return None,
         };
         let day = ticket.ticket.day;
-        // A ticket of a moment that is not on its day (the office moved to another offset) is of the nearest hour.
+        // If the office changed its offset, the time may fall outside the ticket's day. Use the nearest hour.
         let since_midnight = ticket.taken_ms - local_hour_ms(day, 0, self.at.offset_minutes);
         let hour = i8::try_from((since_midnight / HOUR_MS).clamp(0, 23)).unwrap_or(0);
         let wait_ms = ticket.wait_ms();
@@ -140,7 +142,7 @@ impl Draft<'_> {
         })
     }
 
-    /// Something is due at a moment: the timer is set for it, if nothing is due earlier.
+    /// Registers a due time. The timer is set for it unless something else is due earlier.
     pub fn due(&mut self, due_ms: i64) {
         self.due_ms = Some(self.due_ms.map_or(due_ms, |earlier| earlier.min(due_ms)));
     }
@@ -150,7 +152,7 @@ impl Draft<'_> {
     }
 
     pub fn done(mut self, reply: Reply) -> Decision<Queue> {
-        // While something is due the timer is set, for it or before.
+        // If an earlier item is due, the timer is already set for it or before.
         let earliest = self.queue.dues.first().map(|(due_ms, _)| *due_ms);
         if let Some(due_ms) = self.due_ms.filter(|due_ms| earliest.is_none_or(|earliest| *due_ms < earliest))
         {
@@ -159,7 +161,7 @@ impl Draft<'_> {
         Decision { events: self.events, reply, sends: self.sends, timers: self.timers }
     }
 
-    /// The reply that shows a ticket.
+    /// Finishes the decision with a reply that holds the ticket.
     pub fn shown(self, ticket: Arc<Ticket>) -> Decision<Queue> {
         self.done(Reply::Shown(ticket))
     }

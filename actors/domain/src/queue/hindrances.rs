@@ -1,24 +1,24 @@
-//! Booked visits that cannot take place as they were booked: the day was closed, hours are shorter, a service or a window is
-//! gone.
+//! Finds booked visits that can no longer take place as booked, because the day was closed, hours were
+//! shortened, or a service or window was removed.
 //!
-//! Nothing of that is stored. It is worked out whenever somebody looks, so it is right whatever has changed (settings,
-//! calendar, catalogue, directory), and over as soon as that is taken back. The booking stays, and whoever comes gets a
-//! ticket ([`Queue::check_in`](super::Queue)).
+//! Hindrances are not stored but computed on every read. They therefore reflect any change to settings,
+//! calendar, catalogue or directory, and disappear when it is reverted. The booking remains, and a visitor
+//! who arrives still gets a ticket ([`Queue::check_in`](super::Queue)).
 
 use super::{Booking, BookingState, Purpose, Queue, draft::At};
 use crate::{directory::Opening, entity::Context};
 use jiff::civil::Date;
 
-/// What stands in the way of a visit.
+/// The reason a booked visit cannot take place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Hindrance {
-    /// The office has left the directory.
+    /// The office was removed from the directory.
     OfficeRemoved,
     /// The office is closed on that day or at that hour.
     Closed,
     /// The service is no longer offered.
     ServiceEnded,
-    /// No window serves such visitors.
+    /// No window serves the booking's ticket group.
     NoWindow,
 }
 
@@ -34,7 +34,7 @@ impl Hindrance {
 }
 
 impl Queue {
-    /// What hinders a visit that is still expected; `None`: nothing, or the booking is settled.
+    /// Returns what hinders a booking, if anything. Bookings that are no longer expected have no hindrance.
     pub fn hindrance(&self, booking: &Booking, context: &Context<'_>) -> Option<Hindrance> {
         if booking.state != BookingState::Booked {
             return None;
@@ -43,13 +43,13 @@ impl Queue {
         self.hindrance_at(booking, &self.at_office(Some(office), context))
     }
 
-    /// Expected visits that are hindered, by day and code. `day`: only of this one.
+    /// Returns the expected visits that are hindered, ordered by day and code, optionally for one day only.
     pub fn hindered(&self, day: Option<Date>, context: &Context<'_>) -> Vec<(&Booking, Hindrance)> {
         let of_day = self.bookings().filter(|booking| day.is_none_or(|day| booking.booking.day == day));
         of_day.filter_map(|booking| Some((booking, self.hindrance(booking, context)?))).collect()
     }
 
-    /// The same for a booking in any state.
+    /// Returns what hinders a booking, regardless of its state.
     pub(super) fn hindrance_at(&self, booking: &Booking, at: &At<'_>) -> Option<Hindrance> {
         let (day, slot_ms) = (booking.booking.day, booking.slot_ms);
         let ended = self.ends.get(&day).is_some_and(|end| end.closed_ms <= slot_ms);

@@ -1,9 +1,11 @@
-//! The office's block of case numbers (`crate::number`): a case asks for one when it is opened, and the directory is asked
-//! for the next block as soon as the last number of this one is given.
+//! Assigns case numbers from the office's current block (`crate::number`). A case asks for one when it is
+//! opened. The queue asks the directory for the next block as soon as the current one is used up.
 //!
 //! Invariants:
-//! - a number is given once; what is left of a block of another series, as after a restore, is never given;
-//! - while cases wait, a block is on its way.
+//!
+//! - Each number is assigned once. The rest of a block from another series, e.g. after a restore, is never
+//!   assigned.
+//! - While cases are waiting, a block has been requested.
 
 use super::{Event, Queue, Reply, draft::Draft};
 use crate::{
@@ -16,25 +18,25 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Cases that wait for a block at a time: bounds the root, which every commit of a queue writes. A block comes within
-/// milliseconds; who finds no place asks again with the next step.
+/// The maximum number of cases waiting for a block. It bounds the root, which every commit writes. A block
+/// arrives within milliseconds, and a refused case asks again on its next step.
 pub const WAITING_MAX: usize = 64;
 
-/// What an office has left.
+/// An office's remaining case numbers, and the cases waiting for one.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Numbers {
     pub series: u64,
-    /// The next place within the series, and the first that is another's.
+    /// The next position to assign within the series. The block ends before `end`.
     pub next: u64,
     pub end: u64,
-    /// The directory was asked for a block.
+    /// True while a request to the directory for a block is outstanding.
     pub asked: bool,
-    /// Cases that wait for it.
+    /// The ids of the cases waiting for a number.
     pub waiting: Vec<String>,
 }
 
 impl Queue {
-    /// A case wants its number.
+    /// Handles a case's request for a number.
     pub(super) fn number_wanted(&self, case: &str, draft: &mut Draft<'_>) -> Result<(), Refusal> {
         let mut numbers = self.numbers().clone();
         if !numbers.waiting.iter().any(|waiting| waiting == case) {
@@ -47,7 +49,7 @@ impl Queue {
         Ok(())
     }
 
-    /// The directory has answered.
+    /// Handles the directory's answer to a request for a block.
     pub(super) fn take_block(
         &self,
         source: &EntityRef,
@@ -61,7 +63,7 @@ impl Queue {
                 numbers.asked = false;
                 give(numbers, &mut draft);
             }
-            // There are none left. Cases go on without a number.
+            // No blocks are left, so the cases continue without a number.
             Message::Refused { reason, .. } => {
                 numbers.asked = false;
                 for case in numbers.waiting.drain(..) {
@@ -84,7 +86,7 @@ fn to_case(id: String, message: Message) -> Send {
     Send { target: EntityRef { kind: Kind::Case, id }, message }
 }
 
-/// Gives numbers to those who wait, as far as they go, and asks for more when there are none left.
+/// Assigns numbers to waiting cases while the block lasts, and requests another when it is used up.
 fn give(mut numbers: Numbers, draft: &mut Draft<'_>) {
     if numbers.series != draft.at.context.fence.generation {
         numbers.next = numbers.end;

@@ -1,8 +1,9 @@
-//! Cases between officers by load (R-C13).
+//! Assigns cases to officers by workload (R-C13).
 //!
-//! A case that comes without an officer (from a portal, through a channel) asks its office's queue for one, because
-//! the queue knows who is at work. It is given to whoever has the fewest such cases, those at an open window first.
-//! The queue keeps who has which case until the case says that it is done, or that another officer has taken it over.
+//! A case that arrives without an officer, from a portal or through a channel, asks its office's queue for
+//! one, because the queue knows who is at work. It goes to the officer with the fewest such cases, preferring
+//! those at an open window. The queue tracks the assignment until the case reports that it is finished or was
+//! taken over.
 
 use super::{
     CASES_PER_TICKET_MAX, DeskState, Event, Move, Queue, Reply, TicketState,
@@ -18,14 +19,14 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Cases of one office that are given to officers at a time: bounds memory to some 2 MB.
+/// The maximum number of assigned cases per office. It bounds memory to about 2 MB.
 pub const WORK_MAX: usize = 10_000;
 
-/// An officer was given a case.
+/// The assignment of a case to an officer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Work {
     pub case: String,
-    /// Id in the directory.
+    /// The officer's id in the directory.
     pub officer: String,
     pub since_ms: i64,
 }
@@ -35,12 +36,12 @@ pub(super) fn part_name(case: &str) -> String {
 }
 
 impl Queue {
-    /// The officer who was given a case.
+    /// Returns the officer assigned to a case.
     pub fn officer_of(&self, case: &str) -> Option<&str> {
         self.work.get(case).map(|work| work.officer.as_str())
     }
 
-    /// How many cases an officer was given.
+    /// Returns the number of cases assigned to an officer.
     pub fn load_of(&self, officer: &str) -> u32 {
         self.loads.get(officer).copied().unwrap_or(0)
     }
@@ -61,7 +62,7 @@ impl Queue {
         }
     }
 
-    /// A case says something.
+    /// Decides a message from a case, the directory or the office sync entity.
     pub(super) fn take_message(
         &self,
         source: &EntityRef,
@@ -93,7 +94,7 @@ impl Queue {
         let answer = match message {
             Message::CaseOpened { ticket: name } => {
                 let ticket = self.known_ticket(name)?;
-                // The visitor may be served and gone by the time the message comes.
+                // The visitor may have been served and left by the time the message arrives.
                 if matches!(ticket.state, TicketState::Waiting | TicketState::PutOff { .. }) {
                     return Err(wrong_state(&ticket.state, "called, in-service, finished"));
                 }
@@ -126,7 +127,7 @@ impl Queue {
                 }
                 Message::OfficerNoted
             }
-            // Answered once there is one.
+            // This is answered once a number is available.
             Message::NumberWanted => {
                 self.number_wanted(case, &mut draft)?;
                 return Ok(draft.done(Reply::None));
@@ -154,7 +155,7 @@ impl Queue {
         Ok(())
     }
 
-    /// The officer of the office with the fewest cases, of those at work if there are any.
+    /// Returns the office's officer with the fewest cases, preferring those at work.
     fn least_loaded<'a>(&self, at: &At<'a>) -> Result<&'a Person, Refusal> {
         let at_work: BTreeSet<&str> = self
             .desks()

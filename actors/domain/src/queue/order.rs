@@ -1,23 +1,24 @@
-//! Who is called next (R-Q4, R-Q12), and why nobody waits beyond the fairness bound (ADR 0013).
+//! Determines who is called next (R-Q4, R-Q12), with a bound on unfairness (ADR 0013).
 //!
-//! A ticket's place is a moment: since when the visitor waits, less the head start of a category or a booking, which
-//! is never more than the office's fairness bound B. The smallest is called first; a place never changes while the
-//! ticket waits. From that alone: who is called came at most B later than anybody whom the same window could have
-//! called. Once a visitor has waited for B, nobody who comes is called before them any more.
+//! A ticket's rank is a time: the start of its wait, minus the head start of its category or booking. The
+//! head start never exceeds the office's fairness bound B. The lowest rank is called first, and a rank never
+//! changes while the ticket waits. So a called visitor arrived at most B later than anybody else the same
+//! window could have called, and once a visitor has waited for B, no newcomer can overtake them.
 //!
-//! Only those who return to the head of the queue (they were called, and nobody was at the window) go before.
+//! The only exception is a visitor who was called to an unattended window and returned to the head of the
+//! queue.
 //!
-//! Tickets wait in lanes, one for each window they are bound to and group; a call looks at the first of each lane, so
-//! that it costs the number of lanes, not of visitors.
+//! Tickets wait in lanes, one per combination of bound window and group. A call examines only the first
+//! ticket of each lane, so its cost depends on the number of lanes, not of visitors.
 
 use super::{Queue, Ticket, TicketRef, draft::At};
 use crate::directory::Window;
 use jiff::civil::Date;
 
-/// The window a ticket is bound to (empty: none), and the letter of its group.
+/// Identifies a lane by the window that its tickets are bound to (empty if none) and their group's prefix.
 pub(super) type Lane = (String, char);
 
-/// Where a waiting ticket stands within its lane.
+/// The sort key of a waiting ticket within its lane.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Turn {
     pub day: Date,
@@ -45,20 +46,21 @@ pub(super) fn serves(window: &Window, group: char) -> bool {
     window.ticket_groups.is_empty() || window.ticket_groups.iter().any(|letter| letter.chars().eq([group]))
 }
 
-/// The first place of a day.
+/// Returns a sort key below that of every ticket of the day.
 fn first_of(day: Date) -> Turn {
     let ticket = TicketRef { day, number: String::new() };
     Turn { day, behind_head: false, rank_ms: i64::MIN, sequence: 0, ticket }
 }
 
 impl Queue {
-    /// Would this window call tickets of the lane? Its own always; those bound to another window only when nobody
-    /// works there, so that nobody waits for a window that is closed.
+    /// Returns true if this window may call tickets from the lane. It may always call those bound to it. It
+    /// may call those bound to another window only if nobody works there, so that nobody waits for a closed
+    /// window.
     pub(super) fn calls_from(&self, window: &Window, (bound, group): &Lane, day: Date) -> bool {
         *bound == window.number || (serves(window, *group) && (bound.is_empty() || !self.works(bound, day)))
     }
 
-    /// Whom a window calls next on a day.
+    /// Returns the ticket that a window would call next on a day.
     pub(super) fn next_for(&self, window: &Window, day: Date) -> Option<&Ticket> {
         let first = first_of(day);
         self.waiting
@@ -70,8 +72,8 @@ impl Queue {
             .and_then(|turn| self.ticket(&turn.ticket))
     }
 
-    /// How many are called before a ticket by the window that comes to it first, of those where somebody works, or of all
-    /// while nobody does. Whom that window does not call is not before it.
+    /// Returns how many tickets are ahead of this one at the window that would reach it first. Only staffed
+    /// windows count, unless there are none. Tickets that this window does not call are not counted.
     pub(super) fn ahead(&self, ticket: &Ticket, at: &At<'_>) -> u32 {
         let (own_lane, day) = (lane(ticket), ticket.ticket.day);
         let (first, own) = (first_of(day), turn(ticket));
@@ -87,19 +89,20 @@ impl Queue {
             let called = before.iter().filter(|(lane, _)| self.calls_from(window, lane, day));
             called.map(|(_, count)| count).sum::<usize>()
         };
-        // An office that has no window for it yet may get any.
+        // If no window serves the ticket yet, any might later, so count everybody ahead.
         let ahead =
             windows.iter().map(of).min().unwrap_or_else(|| before.iter().map(|(_, count)| count).sum());
         u32::try_from(ahead).unwrap_or(u32::MAX)
     }
 
-    /// How many of the queue's day wait.
+    /// Returns the number of waiting tickets of the queue's day.
     pub fn waiting_count(&self) -> usize {
         let Some(day) = self.root.day else { return 0 };
         self.waiting.values().map(|turns| turns.iter().filter(|turn| turn.day == day).count()).sum()
     }
 
-    /// The waiting of the queue's day in the order in which one window that serves everything would call them.
+    /// Returns the waiting tickets of the queue's day, in the order in which a single window serving
+    /// everything would call them.
     pub fn in_order(&self) -> Vec<&Ticket> {
         let Some(day) = self.root.day else { return Vec::new() };
         let mut turns: Vec<_> = self.waiting.values().flatten().filter(|turn| turn.day == day).collect();

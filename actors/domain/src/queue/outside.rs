@@ -1,8 +1,10 @@
-//! The universal interface for an outside queue system (R-Q13; 844 XV.2–3): the same events in and out.
+//! The universal interface for external queue systems (R-Q13; 844 XV.2–3), which uses the same events in both
+//! directions.
 //!
-//! In: [`super::Command::Outside`] takes an event once by its system and id; told again, it answers with the ticket as
-//! it is, the day after too. The outside system's ticket is known here by its own name and has a number of ours besides, because numbers
-//! must be unique whoever gives them. Out: [`OutsideEvent::of`] makes the same kind of event from one of ours.
+//! Inbound, [`super::Command::Outside`] applies an event once per system and id. A duplicate, even on the
+//! next day, is answered with the ticket's current state. An external ticket is known by its own name but
+//! also gets one of our numbers, because numbers must be unique across issuers. Outbound,
+//! [`OutsideEvent::of`] converts one of our events to the same form.
 
 use super::{
     Command, Destination, Event, Move, Moved, Purpose, Queue, Reply, Ticket, TicketRef, VisitOutcome,
@@ -18,24 +20,24 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Outside events of one office and day: 1,000 visitors with a dozen each; bounds memory, with those of the two
-/// days before, of which the night leaves one.
+/// The maximum number of external events per office and day: 1,000 visitors with a dozen each. It bounds
+/// memory, which holds up to three days' events until the nightly sweep removes the oldest.
 pub const OUTSIDE_EVENTS_PER_DAY_MAX: usize = 20_000;
-/// Length of a system's name, of an event's id and of a ticket's name there.
+/// The maximum length of a system's name. The limits for event ids and external ticket names follow.
 pub(crate) const SYSTEM_MAX: usize = 32;
 const ID_MAX: usize = 64;
 const NAME_MAX: usize = 32;
-/// What events of ours are called by, for those outside.
+/// The system name in the events that we send to external systems.
 pub const OWN_SYSTEM: &str = "okno";
 
-/// A ticket's name in an outside system.
+/// A ticket's name in an external queue system.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OutsideName {
     pub system: String,
     pub number: String,
 }
 
-/// What happened in a queue system.
+/// The kind and details of an event exchanged between queue systems.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OutsideHappened {
     Registered { purpose: Purpose, service: String, category: String },
@@ -52,7 +54,7 @@ pub enum OutsideHappened {
 }
 
 impl OutsideHappened {
-    /// The window where it happened, if it did at one.
+    /// Returns the window at which the event happened, if any.
     pub fn window_mut(&mut self) -> Option<&mut String> {
         match self {
             Self::Called { window }
@@ -68,29 +70,29 @@ impl OutsideHappened {
     }
 }
 
-/// An event as queue systems tell each other.
+/// An event in the form that queue systems exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutsideEvent {
-    /// Which system tells.
+    /// The name of the reporting system.
     pub system: String,
-    /// The event's id there: told again, it is the same event.
+    /// The event's id in that system, used to detect duplicates.
     pub id: String,
-    /// The ticket's name there.
+    /// The ticket's name in that system.
     pub ticket: String,
-    /// When it happened there; for the record, decisions go by the time here.
+    /// When the event happened in that system. It is only recorded: decisions use our own time.
     pub at_ms: i64,
     pub happened: OutsideHappened,
 }
 
-/// An outside event that was taken.
+/// The record of an external event that was processed, used to detect duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
-    /// On which it was taken here.
+    /// The day on which the event was processed.
     pub day: Date,
     pub system: String,
     pub id: String,
     pub ticket: Option<TicketRef>,
-    /// As the outside system told it.
+    /// The event's time as reported by the external system.
     pub happened_ms: i64,
 }
 
@@ -104,14 +106,14 @@ fn seen_part(day: Date, system: &str, id: &str) -> String {
     format!("{}{system}:{id}", seen_of(day))
 }
 
-/// What the names of a day's parts begin with.
+/// Returns the name prefix of the parts that record a day's external events.
 pub(super) fn seen_of(day: Date) -> String {
     format!("seen:{day}:")
 }
 
 impl OutsideEvent {
-    /// What an outside system is told of an event of ours; `None`: nothing that concerns it. The id is the same
-    /// whenever it is made: office, ticket and the ticket's revision.
+    /// Converts one of our events for external systems, or returns `None` if it does not concern them. The id
+    /// is deterministic: office, ticket and ticket revision.
     pub fn of(office: &str, event: &Event, at_ms: i64) -> Option<Self> {
         let Event::Moved(moved) = event else { return None };
         let Moved { ticket, what, window, .. } = &**moved;
@@ -143,7 +145,7 @@ impl OutsideEvent {
             Move::Finished => OutsideHappened::Finished { window },
             Move::DidNotCome => OutsideHappened::DidNotCome { window },
             Move::Left | Move::DayOver => OutsideHappened::Left,
-            // Only what is named above is told outside.
+            // Only the moves listed above are reported externally.
             _ => return None,
         };
         let TicketRef { day, number } = &ticket.ticket;
@@ -158,7 +160,7 @@ impl OutsideEvent {
 }
 
 impl Queue {
-    /// Our ticket for one of an outside system.
+    /// Returns our ticket for an external system's ticket.
     pub fn ticket_of_outside(&self, day: Date, name: &OutsideName) -> Option<&Ticket> {
         self.outside.get(&(day, name.clone())).and_then(|ticket| self.ticket(ticket))
     }
@@ -170,7 +172,8 @@ impl Queue {
             return Err(refuse(FIELD_INVALID).with("event.ticket", "not empty"));
         }
         expect_len("event.ticket", &event.ticket, NAME_MAX)?;
-        // Told again, also after midnight: the first telling may have been the last thing before it.
+        // Also look for a duplicate on the previous day, since the original may have arrived just before
+        // midnight.
         let mut days = [at.day, plus_days(at.day, -1)].into_iter();
         let seen = days.find_map(|day| self.seen.get(&seen_part(day, &event.system, &event.id)));
         if let Some(seen) = seen {
@@ -206,7 +209,7 @@ impl Queue {
             (_, None) => return Err(refuse(TICKET_UNKNOWN).with("ticket", event.ticket.clone())),
             (happened, Some(ticket)) => match command(happened, &ticket.ticket) {
                 Some(command) => self.command(&command, at)?,
-                // Comes back here by our own timer.
+                // A deferred ticket returns by our own timer, so there is nothing to do.
                 None => self.draft(at).done(Reply::Shown(Arc::new(ticket.clone()))),
             },
         };
@@ -223,7 +226,7 @@ impl Queue {
     }
 }
 
-/// The command that does here what happened there.
+/// Returns the command that reproduces an external event in our queue, if one is needed.
 fn command(happened: &OutsideHappened, ticket: &TicketRef) -> Option<Command> {
     let ticket = ticket.clone();
     Some(match happened {

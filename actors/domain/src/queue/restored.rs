@@ -1,16 +1,17 @@
-//! What visitors and boards hold from the time that a restore has lost.
+//! Avoids reissuing the ticket numbers, booking codes and board sequences that a restore has lost.
 //!
-//! A cluster that is restored, or recovered from one survivor, goes on from an earlier moment. Tickets, codes of bookings and
-//! calls that were given out after that moment are on paper and on screens, and no node knows them. They must not come again
-//! for somebody else. The cluster's generation tells the times apart:
+//! A cluster that is restored, or recovered from one survivor, continues from an earlier state. Tickets,
+//! booking codes and calls issued after that state still exist on paper and on screens, but no node knows
+//! them. They must not be issued again to somebody else. The cluster's generation separates them:
 //!
-//! - sequences of tickets and of the board go on at a place of the generation's own, so that a board that comes back is shown
-//!   the whole picture;
-//! - on the day of a queue's first ticket in a generation, numbers go on behind a gap. Those within the gap come last, from
-//!   the top, when a letter has no others: a visitor without a ticket is worse off than one whose number was perhaps lost;
-//! - codes of bookings leave the same remainder within a generation, and another one in the next.
+//! - Ticket and board sequences continue in a range of the generation's own, so a reconnecting board reloads
+//!   in full.
+//! - On the day of a queue's first ticket in a generation, numbers continue after a gap. Numbers in the gap
+//!   are used last, from the top, when a prefix has no others: a possible duplicate is better than no ticket.
+//! - Booking codes have the same remainder within a generation, and a different one in the next.
 //!
-//! An office's machine that is given up while it keeps the hall leaves such tickets too, and the same gap.
+//! An office server that is abandoned while it runs the hall also leaves unknown tickets, and causes the same
+//! gap.
 
 use super::{
     Queue, TICKETS_PER_LETTER_MAX, TicketRef,
@@ -24,33 +25,36 @@ use crate::{
 };
 use jiff::civil::Date;
 
-/// Sequences that a generation has for itself.
+/// The size of each generation's range of sequences.
 const SEQUENCES: u64 = 1 << 32;
-/// Numbers of a letter that a day before its restore is thought to have used at the most. The busiest letters of a large
-/// office come to some 300 a day.
+/// The assumed maximum of numbers that a prefix used on the day before a restore. The busiest prefixes of a
+/// large office reach about 300 a day.
 const DAY_USED: u32 = 500;
-/// Distance between the first numbers after one restore and after the next, should a day see several.
+/// The distance between the first numbers after successive restores, in case there are several in a day.
 const APART: u32 = 125;
-/// Numbers left out where a letter had used more than is expected.
+/// The count of numbers skipped if a prefix had used more than expected.
 const LEFT_OUT: u32 = 100;
-/// Codes of bookings by the remainder that tells generations apart. Prime, so that few differences of generations share one.
+/// The modulus whose remainder distinguishes the booking codes of different generations. It is prime, so few
+/// generation differences collide.
 const REMAINDERS: u32 = 11;
-/// One code in so many is the cluster's while an office is alone: some 11,000 a day.
+/// One in this many booking codes, about 11,000 a day, is reserved for the cluster while the office is
+/// offline.
 const APART_SHARE: u32 = 8;
 
-/// The place before the first sequence of the present generation; 0 in a cluster that was never restored.
+/// Returns the value just before the current generation's first sequence. It is 0 in a cluster that was never
+/// restored.
 fn place(context: &Context<'_>) -> u64 {
     let restored = if level::allows(context.level, level::CALENDARS) { context.fence.generation } else { 0 };
     restored.saturating_sub(1).saturating_mul(SEQUENCES)
 }
 
-/// The sequence that follows `last`.
+/// Returns the sequence that follows `last` in the current generation.
 pub(super) fn next_sequence(last: u64, context: &Context<'_>) -> u64 {
     last.max(place(context)) + 1
 }
 
-/// A code for a booking, below `codes`, from a random number. `apart`: the office's machine gives codes too, and neither side
-/// sees the other's.
+/// Derives a booking code below `codes` from a random number. `apart` selects the range reserved for the
+/// cluster while the office server independently issues codes too.
 pub(super) fn code(random: u32, codes: u32, apart: bool, context: &Context<'_>) -> u32 {
     let remainder = u32::try_from(context.fence.generation % u64::from(REMAINDERS)).unwrap_or(0);
     let places = codes / REMAINDERS;
@@ -64,7 +68,7 @@ pub(super) fn code(random: u32, codes: u32, apart: bool, context: &Context<'_>) 
 }
 
 impl Root {
-    /// Numbers of this day go on behind a gap, also where they are behind one already.
+    /// Makes this day's ticket numbers continue after a gap, even if they already follow one.
     pub(super) fn leave_out(&mut self, day: Date) {
         self.hall_lost = Some(day);
         let of_day = self
@@ -74,7 +78,7 @@ impl Root {
         of_day.for_each(|last| *last = (*last + LEFT_OUT).min(TICKETS_PER_LETTER_MAX));
     }
 
-    /// A ticket was taken: notes the day if it is the queue's first in a generation.
+    /// Records the day of a new ticket if it is the queue's first in this generation.
     pub(super) fn note_generation(&mut self, ticket: &TicketRef, sequence: u64) {
         if sequence / SEQUENCES != self.last_sequence / SEQUENCES {
             self.resumed = Some(ticket.day);
@@ -83,7 +87,7 @@ impl Root {
 }
 
 impl Queue {
-    /// The number of the next ticket of a letter.
+    /// Returns the next ticket number for a prefix.
     pub(super) fn next_number(&self, letter: char, at: &At<'_>) -> Result<u32, Refusal> {
         let counted = self.root.day == Some(at.day);
         let last = if counted { self.root.last_numbers.get(&letter).copied().unwrap_or(0) } else { 0 };
@@ -103,12 +107,12 @@ impl Queue {
     }
 }
 
-/// The name of a ticket given out now.
+/// Returns the reference of a ticket issued today with this prefix and number.
 pub(super) fn name(letter: char, number: u32, at: &At<'_>) -> TicketRef {
     TicketRef { day: at.day, number: format!("{letter}{number:03}") }
 }
 
-/// The number behind which a letter goes on whose last known one is `last`.
+/// Returns the number after which a prefix continues following a restore, given its last known number.
 fn gap(last: u32, generation: u64) -> u32 {
     let turn = u32::try_from(generation.saturating_sub(2) % 4).unwrap_or(0);
     let begins = DAY_USED + turn * APART;

@@ -1,12 +1,15 @@
-//! What a queue makes of an entry of its office's journal (ADR 0021). The hall had one keeper, so tickets, windows and bookings are
-//! taken as the office has them. The cluster may have gone a little further than the office's copy, though: by commands whose answers
-//! never arrived, by timers before it knew that the office was alone, and by the portal's bookings.
+//! Replays an entry of an office's offline journal on its queue (ADR 0021). The office was the hall's only
+//! owner, so its tickets, windows and bookings are adopted as they are. The cluster may still be slightly
+//! ahead of the office's replica: through commands whose replies were lost, timers that fired before it knew
+//! the office was offline, and the portal's bookings.
 //!
-//! Invariants, beside the queue's own:
-//! - sequences of tickets and of the board, revisions and numbers of consultations are the cluster's, and only grow;
-//! - a visit is counted once, even if its ticket had ended here and went on there;
-//! - what both sides have done is recorded once;
-//! - nothing of the office's sweeps, timers and case numbers is taken: the queue has its own.
+//! Invariants, in addition to the queue's own:
+//!
+//! - Ticket and board sequences, revisions and consultation numbers are assigned by the cluster and only
+//!   grow.
+//! - A visit is counted once, even if its ticket ended in the cluster but continued in the office.
+//! - An action performed on both sides is recorded once.
+//! - The office's sweeps, timers and case numbers are not adopted, because the queue has its own.
 
 use super::{
     BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, CONSULTATIONS_PER_DAY_MAX, Closing,
@@ -25,20 +28,20 @@ use crate::{
 use jiff::civil::Date;
 use std::{borrow::Cow, sync::Arc};
 
-/// How far an office's clock may be ahead when a day begins.
+/// How far an office's clock may be ahead of the cluster's when a day begins.
 const AHEAD_MS: i64 = 5 * MINUTE_MS;
-/// A visitor whose kiosk gave no answer presses again within this time.
+/// The time within which a visitor presses again after a kiosk gave no answer.
 const AGAIN_MS: u64 = MINUTE_MS.unsigned_abs();
-/// Windows that a queue keeps for an office's word alone.
+/// The maximum number of window records that synced entries may create.
 const DESKS_MAX: usize = 1_000;
-/// Bookings beyond [`BOOKINGS_MAX`]: each side may have filled the last places.
+/// The number of bookings allowed beyond [`BOOKINGS_MAX`], since each side may have used the last places.
 const BOOKINGS_OVER: usize = BOOKINGS_MAX / 4;
 
-/// One event being taken in.
+/// The state for replaying one event.
 struct Taking<'a> {
     draft: Draft<'a>,
     repeated: bool,
-    /// The office's date by the cluster's clock.
+    /// The office's date according to the cluster's clock.
     today: Date,
     doubt: Option<Doubt>,
 }
@@ -55,7 +58,7 @@ impl Queue {
         let today = local_date(told.now_ms + AHEAD_MS, at.offset_minutes).max(at.day);
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let mut retelling = Retelling::<Self>::nothing(done.reply.as_ref());
-        // Most entries have one event, and a queue is large: it is copied only for those that follow.
+        // Most entries have one event and a queue is large, so copy it only if further events follow.
         let (mut queue, mut folded) = (Cow::Borrowed(self), 0);
         for event in &done.events {
             for taken in &retelling.decision.events[folded..] {
@@ -68,7 +71,7 @@ impl Queue {
             retelling = retelling.doubted(taking.doubt);
         }
         if !self.is_alone() && !retelling.decision.events.is_empty() {
-            // No word of the outpost follows that would set the timers.
+            // No message from the office sync entity will follow to set the timers, so set them now.
             for taken in &retelling.decision.events[folded..] {
                 queue.to_mut().evolve(taken, &meta);
             }
@@ -115,7 +118,8 @@ impl Taking<'_> {
         Ok(())
     }
 
-    /// A queue's day never goes back, so one that has not begun would stop it.
+    /// Returns true if the day is valid and has begun. A queue's day never goes back, so a future day would
+    /// block it.
     fn is_day(&self, day: Date) -> bool {
         day.year() >= 1970 && day <= self.today
     }
@@ -141,7 +145,7 @@ impl Taking<'_> {
                 ticket.revision = own.revision;
                 ticket.counted_before =
                     own.counted_before || (own.state.is_final() && moved.what != Move::CaseLinked);
-                // The hall saw it at a window here, from which the office never sent it away.
+                // The cluster's board shows the ticket at a window that the office never sent it away from.
                 if let Some(window) = own
                     .state
                     .occupies()
@@ -150,9 +154,10 @@ impl Taking<'_> {
                     ticket.revision = self.send_back(own, window);
                 }
             }
-            // Its day is over here: it was closed, counted and swept. Or its taking was refused, and a task says so.
+            // Either the ticket's day is over and it was closed, counted and swept, or its issue was refused
+            // and a task reports that.
             None if told.ticket.day != self.today => return Ok(()),
-            // A restore has lost its taking.
+            // A restore has lost the ticket's issue.
             None => {
                 let taken = self.give(Ticket { state: TicketState::Waiting, ..told.clone() }, 0);
                 (ticket.sequence, ticket.revision, ticket.counted_before) =
@@ -165,7 +170,7 @@ impl Taking<'_> {
             {
                 self.send_back(other, window);
             }
-            // Somebody works there.
+            // The call shows that the window is attended.
             if let Some(desk) = queue.desk(window).filter(|desk| desk.unattended.is_some())
                 && matches!(moved.what, Move::Called)
             {
@@ -178,8 +183,8 @@ impl Taking<'_> {
         Ok(())
     }
 
-    /// The office has given a ticket out. One of the same name here was given behind the office's copy, so its answer never reached
-    /// the hall: the name is the office's to give.
+    /// Replays the issue of a ticket. Any ticket of the same name in the cluster was issued after the
+    /// replica's last update, so its reply never reached the hall and the office's ticket takes the name.
     fn take_ticket(&mut self, told: &Ticket) {
         let queue = self.draft.queue;
         let own = queue.ticket(&told.ticket);
@@ -188,7 +193,7 @@ impl Taking<'_> {
         {
             return;
         }
-        // The same request may have got a later number here. That is no visit of its own.
+        // The same request may have got a later number in the cluster. That ticket is not a separate visit.
         let twice = self.repeated || told.booking.is_some();
         let later = queue.tickets.range(told.ticket.clone()..).map(|(_, ticket)| ticket);
         let mut later =
@@ -227,7 +232,8 @@ impl Taking<'_> {
         self.draft.moved(Ticket { sequence, revision, counted_before: false, ..ticket }, Move::Taken, "")
     }
 
-    /// Frees a window of a ticket that the office does not have there. Tells the ticket's revision.
+    /// Returns a ticket to the queue from a window where the office does not have it. Returns its new
+    /// revision.
     fn send_back(&mut self, ticket: &Ticket, window: &str) -> u32 {
         let waits = Ticket { state: TicketState::Waiting, calls: 0, ..ticket.clone() };
         self.draft.moved(waits, Move::Returned, window).revision
@@ -239,7 +245,8 @@ impl Taking<'_> {
         let room = own.is_some() || queue.desks.len() < DESKS_MAX;
         let grace_ms = told.unattended.map_or(0, |unattended| unattended.until_ms);
         expect(room && is_name(&told.window) && is_name(&told.officer) && is_moment(grace_ms), "window")?;
-        // Leases are the cluster's: a workstation that holds one is there, and its keeper will not say so again.
+        // Leases belong to the cluster. A workstation that holds one is present, and the attendance task will
+        // not report that again.
         let leased = own.is_some_and(|own| own.leased);
         let desk = Desk { leased, unattended: told.unattended.filter(|_| !leased), ..told.clone() };
         if own.is_none_or(|own| Desk { changed_ms: desk.changed_ms, ..own.clone() } != desk) {
@@ -298,8 +305,8 @@ impl Taking<'_> {
         Ok(())
     }
 
-    /// A visit that the office has promised stands, whoever else was promised its slot or its code. `twin`: what the same request
-    /// has made here, under a code that nobody was told.
+    /// Adds a booking made offline, even if its slot or code was also given to somebody else. `twin` is the
+    /// booking that the same request made in the cluster, under a code that nobody received.
     fn book(&mut self, told: &Booking, twin: Option<&Booking>) -> Result<(), Refusal> {
         let queue = self.draft.queue;
         if queue.bookings.len() >= BOOKINGS_MAX + BOOKINGS_OVER {
@@ -346,14 +353,15 @@ impl Taking<'_> {
     }
 }
 
-/// Both were given for the same wish.
+/// Returns true if both tickets were issued for the same request of a visitor.
 fn is_visit(one: &Ticket, other: &Ticket) -> bool {
     (one.purpose, &one.service, &one.category, &one.booking)
         == (other.purpose, &other.service, &other.category, &other.booking)
         && (one.booking.is_some() || one.taken_by == other.taken_by)
 }
 
-/// They differ in times at most. Every move changes something else, so the move that led to one has been made with the other.
+/// Returns true if the tickets' progress differs only in times. Every move changes something else, so both
+/// have then had the same move.
 fn is_as(one: &Ticket, other: &Ticket) -> bool {
     let ending = |ticket: &Ticket| match ticket.state {
         TicketState::Finished { begun_ms, .. } => (begun_ms.is_some(), None),
@@ -367,7 +375,8 @@ fn is_as(one: &Ticket, other: &Ticket) -> bool {
         == (other.state.name(), other.state.window(), ending(other), counts(other), &other.bound, &other.note)
 }
 
-/// Its name is a ticket's, its texts can name tallies, and its times and counts can be reckoned with.
+/// Returns true if a synced ticket has a valid number, texts usable in tally names, and times and counts
+/// within range.
 fn is_sound(ticket: &Ticket) -> bool {
     let mut letters = ticket.ticket.number.chars();
     let named = letters.next().is_some_and(char::is_alphabetic)

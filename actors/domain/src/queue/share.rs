@@ -1,39 +1,39 @@
-//! The share of a queue that a reader needs. A queue keeps months of tallies, all appointments and the events of
-//! outside systems; a reader of its windows needs none of these. A queue loaded from a share answers like the whole
-//! one about what the share names, and must be asked nothing else.
+//! Selects the subset of a queue's parts that a reader needs. A queue holds months of tallies, all bookings
+//! and external events, none of which a reader of its windows needs. A queue loaded from a subset answers the
+//! queries listed for that subset correctly, and must not be used for any others.
 
 use super::{Root, statistics};
 use jiff::civil::Date;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Share {
-    /// [`super::Queue::desk`], [`super::Queue::desks`].
+    /// Supports [`super::Queue::desk`] and [`super::Queue::desks`].
     Windows,
-    /// [`super::Queue::tickets`].
+    /// Supports [`super::Queue::tickets`].
     Tickets,
-    /// Windows and tickets of the queue's day, and [`super::Queue::at_window`].
+    /// Supports queries for windows and the current day's tickets, and [`super::Queue::at_window`].
     Hall,
-    /// [`super::Queue::board`], [`super::Queue::board_since`], [`super::Queue::ticket`].
+    /// Supports [`super::Queue::board`], [`super::Queue::board_since`] and [`super::Queue::ticket`].
     Board,
-    /// [`super::Queue::bookings`] and [`super::Queue::hindered`] of a day, or of all days.
+    /// Supports [`super::Queue::bookings`] and [`super::Queue::hindered`], for one day or all.
     Bookings(Option<Date>),
-    /// [`super::Queue::free_slots`], and the above of all days.
+    /// Supports [`super::Queue::free_slots`], and the booking queries for all days.
     Slots,
-    /// [`super::Queue::statistics`] from a day to a day.
+    /// Supports [`super::Queue::statistics`] for this range of days.
     Statistics(Date, Date),
-    /// [`super::Queue::consultations`] of a day.
+    /// Supports [`super::Queue::consultations`] for this day.
     Consultations(Date),
 }
 
 impl Share {
-    /// The stretches `[from, to)` of names of parts that belong to it.
+    /// Returns the ranges `[from, to)` of the part names in this subset.
     pub fn stretches(self, root: &Root) -> Vec<(String, String)> {
         let tickets = || root.day.map(|day| of(&format!("ticket:{day}")));
         match self {
             Self::Windows => vec![of("window")],
             Self::Tickets => tickets().into_iter().collect(),
             Self::Hall => [of("window")].into_iter().chain(tickets()).collect(),
-            // Windows may hold tickets of a day before.
+            // Windows may still hold tickets of an earlier day.
             Self::Board => vec![of("board"), of("ticket")],
             Self::Bookings(None) => vec![of("booking"), of("day")],
             Self::Bookings(Some(day)) => vec![of(&format!("booking:{day}")), of("day")],
@@ -45,7 +45,8 @@ impl Share {
     }
 }
 
-/// Names that begin so, up to a colon; behind it comes the semicolon.
+/// Returns the range of names that start with `beginning` and a colon. The semicolon is the next character
+/// after the colon.
 fn of(beginning: &str) -> (String, String) {
     (format!("{beginning}:"), format!("{beginning};"))
 }

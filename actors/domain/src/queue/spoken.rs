@@ -1,6 +1,6 @@
-//! What a loudspeaker says, in Russian (R-Q3): "талон А пятнадцать, окно три".
+//! Builds the Russian loudspeaker announcements (R-Q3), e.g. "талон А пятнадцать, окно три".
 //!
-//! Numbers are read as labels, in the nominative masculine as they stand on the ticket; leading zeros are not read.
+//! Numbers are read as labels, in the nominative masculine, and without leading zeros.
 
 const UNITS: [&str; 20] = [
     "ноль",
@@ -39,7 +39,8 @@ const TENS: [&str; 10] = [
 const HUNDREDS: [&str; 10] =
     ["", "сто", "двести", "триста", "четыреста", "пятьсот", "шестьсот", "семьсот", "восемьсот", "девятьсот"];
 
-/// A number below a thousand in words; larger ones, which no ticket or window has, digit by digit.
+/// Spells out a number below a thousand in Russian. Larger numbers, which no ticket or window has, are read
+/// digit by digit.
 pub fn numeral(number: u32) -> String {
     let Ok(number) = usize::try_from(number) else { return String::new() };
     if number >= 1_000 {
@@ -63,13 +64,14 @@ pub fn numeral(number: u32) -> String {
     words.join(" ")
 }
 
-/// A ticket's or window's name: digits that stand together are one number, every letter is read by itself.
+/// Spells out a ticket's or window's name. Adjacent digits form one number, and each letter is read
+/// separately.
 pub fn label(text: &str) -> String {
     let mut words = Vec::new();
     let mut digits = String::new();
     let number = |digits: &mut String, words: &mut Vec<String>| {
         if !digits.is_empty() {
-            // Nine digits at most fit; a window's name has eight characters.
+            // Up to nine digits fit in a u32, and a window's name has at most eight characters.
             words.push(digits.parse().map_or_else(|_| digits.clone(), numeral));
             digits.clear();
         }
@@ -86,7 +88,7 @@ pub fn label(text: &str) -> String {
     words.join(" ")
 }
 
-/// The call of a visitor.
+/// Returns the announcement that calls a ticket to a window.
 pub fn call(ticket_number: &str, window: &str) -> String {
     format!("талон {}, окно {}", label(ticket_number), label(window))
 }

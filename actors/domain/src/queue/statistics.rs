@@ -1,15 +1,17 @@
-//! Statistics of a queue (R-Q11, R-P2, R-P3): kept as tickets reach their final state, in bounded parts.
+//! A queue's statistics (R-Q11, R-P2, R-P3), stored in bounded parts called tallies and updated as tickets
+//! reach their final state.
 //!
-//! A ticket is counted once, on the day it was taken, in five tallies: of all, of the local hour in which it was
-//! taken, of its service, and of the window and the officer that ended it. Days stay apart for [`DAYS_KEPT`], then
-//! they become part of their month; months stay for [`MONTHS_KEPT`]. What is older is in the journal.
+//! A ticket is counted once, on the day it was issued, in five tallies: overall, its local hour of issue, its
+//! service, and the window and officer that ended it. Daily tallies are retained for [`DAYS_KEPT`] days and
+//! then folded into monthly ones, which are retained for [`MONTHS_KEPT`] months. Older data is only in the
+//! journal.
 //!
-//! Consultations are counted on the day they were recorded, in tallies of their own: of all, by service and by officer. Only
-//! `visits` of those is used, as their number.
+//! Consultations are counted on the day they were recorded, in separate tallies: overall, by service and by
+//! officer. These use only the `visits` field.
 //!
-//! Times are kept as counts in fixed buckets, so that tallies of any days add up exactly: averages are exact, a
-//! percentile is the upper end of its bucket ([`upper_ms`]): right to 10 s below 10 minutes, to 30 s below an hour,
-//! to 2 minutes below four hours.
+//! Durations are stored as histograms with fixed buckets, so tallies of any days can be added exactly.
+//! Averages are exact. A percentile is the upper end of its bucket ([`upper_ms`]), which is accurate to 10 s
+//! below 10 minutes, 30 s below an hour, and 2 minutes below four hours.
 
 use super::{Queue, types::Part};
 use crate::{
@@ -21,21 +23,22 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Days whose tallies stay apart: any month and what is left of the one before.
+/// The number of days for which daily tallies are retained, enough for the current and the previous month.
 pub const DAYS_KEPT: i32 = 62;
-/// Months whose tallies are kept: this year against the last.
+/// The number of months for which monthly tallies are retained, enough to compare this year with the last.
 pub const MONTHS_KEPT: i32 = 25;
-/// Services, windows and officers that are told apart in one day, each; the rest is counted as [`OTHERS`].
+/// The maximum number of distinct services, windows or officers per day. Further ones are counted under
+/// [`OTHERS`].
 pub const KEYS_PER_DAY_MAX: usize = 250;
-/// Whom the bound above leaves over.
+/// The key that collects the services, windows or officers beyond [`KEYS_PER_DAY_MAX`].
 pub const OTHERS: &str = "…";
-/// Tallies that one sweep folds: keeps its commit below 256 KiB.
+/// The maximum number of tallies folded per sweep, which keeps its commit below 256 KiB.
 pub const FOLD_PARTS_MAX: usize = 64;
 
-/// Ends of the ranges of buckets, and how wide a bucket is there.
+/// The histogram's ranges, as (end of range, bucket width).
 const RANGES: [(i64, i64); 3] = [(10 * MINUTE_MS, 10_000), (HOUR_MS, 30_000), (4 * HOUR_MS, 2 * MINUTE_MS)];
 
-/// The bucket of a duration.
+/// Returns the histogram bucket of a duration.
 pub fn bucket(duration_ms: i64) -> u16 {
     let (mut from, mut first) = (0, 0_i64);
     for (end, width) in RANGES {
@@ -45,11 +48,11 @@ pub fn bucket(duration_ms: i64) -> u16 {
         first += (end - from) / width;
         from = end;
     }
-    // Four hours and more.
+    // The last bucket holds four hours and more.
     u16::try_from(first).unwrap_or(u16::MAX)
 }
 
-/// The upper end of a bucket; of the last, where it begins.
+/// Returns the upper end of a bucket, or the lower end for the last, unbounded one.
 pub fn upper_ms(bucket: u16) -> i64 {
     let mut left = i64::from(bucket);
     let mut from = 0;
@@ -64,12 +67,12 @@ pub fn upper_ms(bucket: u16) -> i64 {
     from
 }
 
-/// How a duration is spread.
+/// A histogram of durations.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Spread {
     pub count: u32,
     pub sum_ms: u64,
-    /// Bucket → how many; buckets without any are left out.
+    /// Maps each non-empty bucket to its count.
     pub buckets: BTreeMap<u16, u32>,
 }
 
@@ -88,12 +91,12 @@ impl Spread {
         }
     }
 
-    /// `None`: nothing was counted.
+    /// Returns the mean duration, or `None` if nothing was counted.
     pub fn average_ms(&self) -> Option<u64> {
         self.sum_ms.checked_div(u64::from(self.count))
     }
 
-    /// The time within which `percent` of a hundred are; the upper end of the bucket.
+    /// Returns the given percentile, rounded up to the end of its bucket.
     pub fn percentile_ms(&self, percent: u32) -> Option<i64> {
         let wanted = (u64::from(self.count) * u64::from(percent.min(100))).div_ceil(100).max(1);
         let mut seen = 0;
@@ -104,39 +107,39 @@ impl Spread {
     }
 }
 
-/// How a visit ended, for counting.
+/// The outcome of a visit in the statistics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Ending {
     Served,
     DidNotCome,
-    /// The day was over before.
+    /// The day ended before the visitor was served.
     Unserved,
     Left,
 }
 
-/// What is counted of a ticket that reached its final state.
+/// The statistics record of a ticket that reached its final state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counted {
-    /// On which it was taken.
+    /// The day on which the ticket was issued.
     pub day: Date,
-    /// Local hour of the taking.
+    /// The local hour at which the ticket was issued.
     pub hour: i8,
-    /// Empty: none was named.
+    /// The service code. Empty if none was given.
     pub service: String,
-    /// That ended it; empty: none.
+    /// The window that ended the visit. Empty if there was none.
     pub window: String,
     pub officer: String,
     pub ending: Ending,
-    /// Until first called; `None`: never called.
+    /// The wait until the first call, or `None` if the ticket was never called.
     pub wait_ms: Option<i64>,
-    /// In service, at all windows together.
+    /// The total time in service, across all windows.
     pub service_ms: Option<i64>,
-    /// The wait was within the office's norm.
+    /// True if the wait was within the office's norm.
     pub in_norm: bool,
 }
 
 impl Counted {
-    /// The names of the tallies it is counted in.
+    /// Returns the names of the tallies that count this ticket.
     pub(super) fn parts(&self) -> Vec<String> {
         let day = self.day;
         let mut parts = vec![format!("stats:d:{day}:all"), format!("stats:d:{day}:hour:{:02}", self.hour)];
@@ -157,7 +160,7 @@ pub struct Tally {
     pub did_not_come: u32,
     pub unserved: u32,
     pub left: u32,
-    /// Of those called.
+    /// The number of called visitors whose wait was within the norm.
     pub in_norm: u32,
     pub wait: Spread,
     pub service: Spread,
@@ -192,14 +195,14 @@ impl Tally {
         self.service.merge(&other.service);
     }
 
-    /// Of those called, how many of ten thousand waited no longer than the norm.
+    /// Returns the share of called visitors whose wait was within the norm, per ten thousand.
     pub fn in_norm_per_10_000(&self) -> Option<u32> {
         let share = u64::from(self.in_norm) * 10_000;
         share.checked_div(u64::from(self.wait.count)).and_then(|share| u32::try_from(share).ok())
     }
 }
 
-/// Consultations of a period.
+/// The consultation counts of a period.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Consulted {
     pub all: u32,
@@ -225,7 +228,7 @@ pub struct Statistics {
 }
 
 impl Statistics {
-    /// `what`: the end of a tally's name, after its period.
+    /// Adds a tally. `what` is the part of its name after the period, e.g. `hour:10`.
     fn add(&mut self, what: &str, tally: &Tally) {
         let (dimension, key) = what.split_once(':').unwrap_or((what, ""));
         let consulted = &mut self.consultations;
@@ -250,17 +253,17 @@ impl Statistics {
     }
 }
 
-/// The name of a day's tally; without a key: of all.
+/// Returns the name of a daily tally. An empty `key` gives the overall one.
 pub(super) fn day_part(day: Date, what: &str, key: &str) -> String {
     if key.is_empty() { format!("stats:d:{day}:{what}") } else { format!("stats:d:{day}:{what}:{key}") }
 }
 
-/// `stats:d:2026-11-21:hour:10` → (`2026-11-21`, `hour:10`).
+/// Splits a tally name into period and subject: `stats:d:2026-11-21:hour:10` → (`2026-11-21`, `hour:10`).
 fn split(part: &str) -> Option<(&str, &str)> {
     part.strip_prefix("stats:d:").or_else(|| part.strip_prefix("stats:m:"))?.split_once(':')
 }
 
-/// The tally of the month that a day's becomes part of.
+/// Returns the name of the monthly tally that a daily one is folded into.
 pub(super) fn month_part(day_part: &str) -> Option<String> {
     let (day, what) = day_part.strip_prefix("stats:d:")?.split_once(':')?;
     Some(format!("stats:m:{}:{what}", day.get(..day.len().checked_sub(3)?)?))
@@ -271,7 +274,7 @@ fn month_of(day: Date) -> String {
     text[..text.len() - 3].to_owned()
 }
 
-/// The stretches `[from, to)` of names in which the tallies of a period stand: of its days, and of its months.
+/// Returns the name ranges `[from, to)` of a period's daily and monthly tallies.
 pub(super) fn stretches(from: Date, to: Date) -> [(String, String); 2] {
     [
         (format!("stats:d:{from}:"), format!("stats:d:{to};")),
@@ -280,8 +283,8 @@ pub(super) fn stretches(from: Date, to: Date) -> [(String, String); 2] {
 }
 
 impl Queue {
-    /// The statistics of the days `from` to `to`, both included. A month whose days are no longer kept apart counts
-    /// as a whole: a period that holds only a piece of it is refused.
+    /// Returns the statistics of the days `from` to `to` inclusive. A month that was already folded can only
+    /// be counted whole, so a period that covers part of it is refused.
     pub fn statistics(&self, from: Date, to: Date) -> Result<Statistics, Refusal> {
         if to < from {
             return Err(refuse(FIELD_INVALID).with("to", "not before from"));
@@ -305,7 +308,7 @@ impl Queue {
         Ok(found)
     }
 
-    /// One tally of a day, by the end of its name.
+    /// Returns a daily tally by the part of its name after the day.
     pub(super) fn tally(&self, day: Date, what: &str) -> Option<&Tally> {
         self.tallies.get(&format!("stats:d:{day}:{what}")).map(Arc::as_ref)
     }
@@ -328,7 +331,8 @@ impl Queue {
         }
     }
 
-    /// The key under which a service, window or officer is counted: its own while there is room.
+    /// Returns the key under which a service, window or officer is counted: its own, or [`OTHERS`] if the day
+    /// has too many.
     pub(super) fn counted_as(&self, day: Date, what: &str, key: &str) -> String {
         let name = format!("stats:d:{day}:{what}:{key}");
         if key.is_empty() || self.tallies.contains_key(&name) {
@@ -339,13 +343,13 @@ impl Queue {
         if known < KEYS_PER_DAY_MAX { key.to_owned() } else { OTHERS.to_owned() }
     }
 
-    /// Tallies of days before `day`, some at a time.
+    /// Returns a batch of the daily tallies from before `before`.
     pub(super) fn tallies_to_fold(&self, before: Date) -> Vec<String> {
         let range = "stats:d:".to_owned()..format!("stats:d:{before}:");
         self.tallies.range(range).take(FOLD_PARTS_MAX).map(|(name, _)| name.clone()).collect()
     }
 
-    /// Tallies of months before the one of `day`, some at a time.
+    /// Returns a batch of the monthly tallies from before the month of `before`.
     pub(super) fn tallies_to_clear(&self, before: Date) -> Vec<String> {
         let range = "stats:m:".to_owned()..format!("stats:m:{}:", month_of(before));
         self.tallies.range(range).take(FOLD_PARTS_MAX).map(|(name, _)| name.clone()).collect()

@@ -1,4 +1,4 @@
-//! Taking tickets and moving them: everything an officer or a kiosk does with one.
+//! Decides the commands with which officers and kiosks issue tickets and move them between states.
 
 use super::{
     CALLS_MAX, Command, Destination, Move, Purpose, Queue, REDIRECTS_MAX, Reply, Ticket, TicketRef,
@@ -25,16 +25,16 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// What is known of a visitor who is registered.
+/// The details of a visitor who is to get a ticket.
 pub(super) struct Visitor<'a> {
     pub purpose: Purpose,
     pub service: &'a str,
     pub category: &'a str,
-    /// Weight beside the category's.
+    /// An additional priority weight. The larger of this and the category's applies.
     pub weight: u8,
-    /// From when on the visitor waits; not before now.
+    /// The time from which the visitor's wait is counted. It is not before now.
     pub wait_from_ms: i64,
-    /// Whoever was promised a visit is not sent away, whatever has changed since.
+    /// The visitor's booking. A booked visitor is never turned away, whatever has changed since.
     pub booking: Option<BookingRef>,
     pub outside: Option<OutsideName>,
 }
@@ -86,7 +86,7 @@ impl Queue {
         }
     }
 
-    /// A kiosk that asks for what it was just given repeats itself.
+    /// Refuses a kiosk's request for the same kind of ticket that it has just been given.
     fn not_again(&self, visitor: &Visitor<'_>, at: &At<'_>) -> Result<(), Refusal> {
         let pause_ms = i64::from(at.settings.kiosk_pause_seconds) * 1_000;
         if pause_ms == 0 || at.context.origin.principal.kind != "kiosk" {
@@ -107,7 +107,7 @@ impl Queue {
         }
     }
 
-    /// Gives a ticket.
+    /// Issues a ticket to a visitor.
     pub(super) fn register(
         &self,
         visitor: &Visitor<'_>,
@@ -150,33 +150,34 @@ impl Queue {
         Ok(ticket)
     }
 
-    /// The timers that a new ticket needs.
+    /// Sets the timers that a new ticket needs.
     fn keep_timers(&self, ticket: &Ticket, draft: &mut Draft<'_>) {
         let at = draft.at;
         if self.is_bare() {
             draft.set_timer(day::SWEEP_TIMER, day::next_sweep_ms(at));
         }
-        // Set as long as a ticket is open; it sets the next one itself. Those of the old form have none.
+        // The close timer is already set if a ticket of this day is open, and it reschedules itself. Legacy
+        // tickets set none.
         let of_day = |open: &TicketRef| {
             let known = self.ticket(open).is_some_and(|ticket| !ticket.taken_by.is_empty());
             open.day == ticket.ticket.day && known
         };
         if !self.open.last().is_some_and(of_day) {
             let ends_ms = self.over_ms(ticket, at);
-            // Those of past days are closed first, and soon.
+            // Open tickets of past days are closed first, without delay.
             let past = self.open.first().is_some_and(|open| open.day < at.day);
             let ends_ms = if past { at.now_ms } else { ends_ms };
             draft.set_timer(day::CLOSE_TIMER, ends_ms.max(at.now_ms + day::PAUSE_MS));
         }
     }
 
-    /// The reply to a visitor who was given a ticket.
+    /// Finishes the decision with the reply to a visitor who got a ticket.
     pub(super) fn given(&self, ticket: Arc<Ticket>, draft: Draft<'_>) -> Decision<Self> {
         let ahead = self.ahead(&ticket, draft.at);
         draft.done(Reply::Given { ticket, ahead })
     }
 
-    /// The letter of the group whose windows serve a visitor; refuses a service that is not offered.
+    /// Returns the prefix of the group that serves a visitor. Refuses a service that is not offered.
     pub(super) fn group(&self, purpose: Purpose, service: &str, at: &At<'_>) -> Result<char, Refusal> {
         if !service.is_empty() {
             let known = at.context.catalogue.service(service);
@@ -188,28 +189,30 @@ impl Queue {
         Ok(self.letter(purpose, service, at))
     }
 
-    /// The same for a service that may have gone since the visit was booked.
+    /// Returns the prefix of the group that serves a visitor, even if the service was removed after the visit
+    /// was booked.
     pub(super) fn letter(&self, purpose: Purpose, service: &str, at: &At<'_>) -> char {
         let general = purpose.letter();
-        // Who asks for a status or a result goes to the windows for that, whatever the service.
+        // A visitor who wants a status or a result goes to the windows for that purpose, regardless of the
+        // service.
         if purpose != Purpose::Apply {
             return general;
         }
         let catalogue = || at.context.catalogue.service(service)?.group.chars().next();
         let own = at.settings.letter(service).or_else(catalogue).unwrap_or(general);
-        // From before a letter of another purpose was refused: the window for results would call these visitors. They wait with
-        // those who name no service, if any window serves them.
-        // Leaders of an older program give them the old letter until all members know better.
+        // A service may have a purpose's prefix from before that was refused, so e.g. the results window
+        // would call its visitors. They join those who name no service, if a window serves that group. This
+        // waits for the feature level, because older leaders use the old prefix.
         let moved = level::allows(at.context.level, level::CALENDARS) && Purpose::has_letter(own);
         if moved && self.is_served(general, at) { general } else { own }
     }
 
-    /// Some window of the office serves this group.
+    /// Returns true if some window of the office serves this group.
     pub(super) fn is_served(&self, group: char, at: &At<'_>) -> bool {
         at.context.directory.windows(&self.id).any(|window| order::serves(window, group))
     }
 
-    /// The weight of a category; nought without one.
+    /// Returns the weight of a priority category, or 0 if none is given.
     pub(super) fn weight(&self, category: &str, at: &At<'_>) -> Result<u8, Refusal> {
         if category.is_empty() {
             return Ok(0);
@@ -239,7 +242,7 @@ impl Queue {
         Ok(draft.shown(ticket))
     }
 
-    /// A ticket goes to a window.
+    /// Calls a ticket to a window.
     pub(super) fn call(&self, ticket: &Ticket, window: &str, draft: &mut Draft<'_>) -> Arc<Ticket> {
         let now_ms = draft.at.now_ms;
         let mut ticket = ticket.clone();
@@ -474,7 +477,7 @@ impl Queue {
         self.ticket(ticket).ok_or_else(unknown)
     }
 
-    /// A ticket of the day: those of past days are not called any more.
+    /// Returns a ticket of the current day. Tickets of past days can no longer be called.
     fn ticket_of_today(&self, name: &TicketRef, at: &At<'_>) -> Result<&Ticket, Refusal> {
         let ticket = self.known_ticket(name)?;
         if ticket.ticket.day == at.day {
@@ -484,7 +487,7 @@ impl Queue {
         }
     }
 
-    /// A ticket that waits for its call, now or when it comes back.
+    /// Returns a ticket that is waiting or deferred.
     fn waiting_ticket(&self, name: &TicketRef, at: &At<'_>) -> Result<&Ticket, Refusal> {
         let ticket = self.ticket_of_today(name, at)?;
         match &ticket.state {
@@ -496,7 +499,7 @@ impl Queue {
         }
     }
 
-    /// A ticket that this window has called and not begun to serve.
+    /// Returns a ticket that this window has called but not begun to serve.
     fn called_at(&self, name: &TicketRef, window: &str, at: &At<'_>) -> Result<&Ticket, Refusal> {
         self.known_window(window, at)?;
         let ticket = self.ticket_of_today(name, at)?;
@@ -511,7 +514,7 @@ impl Queue {
     }
 }
 
-/// `kind/id` of who gives a command.
+/// Returns the caller as `kind/id`.
 pub(super) fn caller(context: &Context<'_>) -> String {
     let principal = &context.origin.principal;
     format!("{}/{}", principal.kind, principal.id)
