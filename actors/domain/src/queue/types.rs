@@ -1,10 +1,9 @@
-//! What a queue is told, what happened in it, what it answers, and what it is made of.
+//! The commands, events, replies and state of a queue. The legacy ticket format is in [`super::v1`].
 //!
-//! Layout: the root has the day's counters and is written with every commit; everything else is a part,
-//! written when it changes. The order of the variants of [`Command`], [`Event`], [`Part`] and [`Reply`] is part of the
-//! encoding: new ones go last. `Event::Moved` and `Part::Visit` share their place in it, and so do those of windows
-//! and bookings, so that the bytes of the part stand within the bytes of the event, and a commit holds them once.
-//! The old form of tickets, which is read and no longer written, is in [`super::v1`].
+//! The root has the day's counters and is written with every commit; parts are written when they change.
+//! Variant order is part of the encoding, so new variants go last. `Event::Moved` and `Part::Visit` have the
+//! same index, as do the window and booking variants, so a commit stores a part's bytes once, within its
+//! event.
 
 use super::{
     board::BoardEntry,
@@ -27,36 +26,36 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Tickets of one letter in one day: three digits, 001 to 999 (R-Q3: they are spoken and shown).
+/// The maximum tickets per prefix and day. Three digits are announced and displayed (R-Q3).
 pub const TICKETS_PER_LETTER_MAX: u32 = 999;
-/// Cases that may be opened from one ticket: a visitor with more takes another ticket.
+/// The maximum number of cases opened from one ticket. A visitor with more takes another.
 pub const CASES_PER_TICKET_MAX: usize = 16;
-/// Tickets of past days that one sweep removes: keeps its commit well below the bound of 256 KiB.
+/// The maximum number of past tickets removed per sweep, to keep its commit well below 256 KiB.
 pub const SWEEP_TICKETS_MAX: usize = 200;
-/// Characters of a note: one line on an officer's screen.
+/// The maximum length of a note in characters: one line on an officer's screen.
 pub const NOTE_MAX: usize = 200;
-/// Calls of one visitor to one window: a display that blinks for ever helps nobody.
+/// The maximum number of calls of one visitor to one window, so a display cannot blink forever.
 pub const CALLS_MAX: u8 = 20;
-/// Times one visitor is sent on to another window or service.
+/// The maximum number of times a visitor is redirected to another window or service.
 pub const REDIRECTS_MAX: u8 = 16;
 
-/// Names a ticket within its office's queue.
+/// Identifies a ticket within its office's queue.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TicketRef {
-    /// The office's local date on which it was taken.
+    /// The office's local date on which the ticket was issued.
     pub day: Date,
-    /// Letter and three digits: "А015".
+    /// The prefix and three digits, e.g. "А015".
     pub number: String,
 }
 
 impl TicketRef {
-    /// The name of the ticket's part.
+    /// Returns the name of the ticket's part.
     pub fn part_name(&self) -> String {
         format!("ticket:{}:{}", self.day, self.number)
     }
 }
 
-/// Why the visitor came (R-Q2).
+/// The purpose of a visit (R-Q2).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Purpose {
     Apply,
@@ -77,7 +76,7 @@ impl Purpose {
         }
     }
 
-    /// The letter of a ticket without a service. Latin look-alikes are avoided: all letters are Russian.
+    /// Returns the prefix of a ticket without a service. All prefixes are Russian letters.
     pub const fn letter(self) -> char {
         match self {
             Self::Apply => 'У',
@@ -87,11 +86,11 @@ impl Purpose {
         }
     }
 
-    /// What is expected of the letter of a group of services.
+    /// The validation message for a service group that uses a purpose's prefix.
     pub const OTHER_LETTERS: &str = "another letter than У, С, Р, П: tickets without a service have these";
 
-    /// Tickets of a purpose have this letter: services may not, or their visitors and those of the purpose would be called
-    /// to each other's windows.
+    /// Returns true if the prefix is reserved for a purpose. A service may not use it, or its visitors and
+    /// the purpose's would be called to each other's windows.
     pub fn has_letter(letter: char) -> bool {
         Self::ALL.iter().any(|purpose| purpose.letter() == letter)
     }
@@ -99,30 +98,30 @@ impl Purpose {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Registers a visitor (R-Q1).
+    /// Issues a ticket to a visitor (R-Q1).
     TakeTicket {
         purpose: Purpose,
-        /// Code in the catalogue; empty when the visitor names none.
+        /// The service's code in the catalogue. Empty if the visitor names none.
         service: String,
-        /// One of the office's priority categories (R-Q12); empty for most.
+        /// One of the office's priority categories (R-Q12). Empty for most visitors.
         category: String,
     },
     /// Calls the next visitor to a window (R-Q4, R-Q9).
     CallNext {
         window: String,
     },
-    /// The called visitor has come.
+    /// Begins serving a called visitor who has come to the window.
     Begin {
         ticket: TicketRef,
         window: String,
     },
-    /// Done with the visitor (R-Q6), or the visitor did not come.
+    /// Finishes serving the visitor (R-Q6), or records that they did not come.
     Finish {
         ticket: TicketRef,
         window: String,
         outcome: VisitOutcome,
     },
-    /// Calls a visitor who waits or is put off, out of turn (R-Q10).
+    /// Calls a waiting or deferred visitor out of turn (R-Q10).
     CallNumber {
         ticket: TicketRef,
         window: String,
@@ -132,33 +131,33 @@ pub enum Command {
         ticket: TicketRef,
         window: String,
     },
-    /// The called visitor comes back into the queue by itself after a time (R-Q5).
+    /// Defers the called visitor, who returns to the queue automatically after `minutes` (R-Q5).
     PutOff {
         ticket: TicketRef,
         window: String,
         minutes: u16,
     },
-    /// Sends the visitor of a window on (R-Q7); the place by arrival is kept.
+    /// Redirects a window's visitor (R-Q7), who retains their original place in the queue.
     Redirect {
         ticket: TicketRef,
         window: String,
         to: Destination,
     },
-    /// Only this window calls the waiting visitor (R-Q9); empty: any window again.
+    /// Binds a waiting ticket to one window (R-Q9). An empty `window` unbinds it.
     Bind {
         ticket: TicketRef,
         window: String,
     },
-    /// The called visitor waits again, in the place by arrival.
+    /// Returns the called visitor to their original place in the queue.
     ReturnToQueue {
         ticket: TicketRef,
         window: String,
     },
-    /// The visitor leaves without having been served.
+    /// Records that the visitor left without being served.
     Leave {
         ticket: TicketRef,
     },
-    /// The window receives; ends a break.
+    /// Opens the window for visitors, ending any break.
     OpenWindow {
         window: String,
     },
@@ -169,13 +168,13 @@ pub enum Command {
         window: String,
         minutes: u16,
     },
-    /// The workstation of the window is lost (R-R1): given by the keeper of leases on the leader.
+    /// The leader's attendance task reports that the window's workstation is lost (R-R1).
     Unattended {
         window: String,
-        /// The term of the leader whose keeper reports it: a former leader's report is outdated.
+        /// The term of the reporting leader. A former leader's report is refused.
         term: u64,
     },
-    /// The workstation is back.
+    /// The leader's attendance task reports that the workstation is present or back.
     Attended {
         window: String,
         term: u64,
@@ -183,35 +182,35 @@ pub enum Command {
     /// Books a slot (R-Q1).
     Book {
         purpose: Purpose,
-        /// Empty: none named; such visitors share one row of slots.
+        /// The service code. Visitors who name none share one set of slots.
         service: String,
         category: String,
         slot_ms: i64,
-        /// How the one who books calls it; no personal data.
+        /// The booking party's own reference. It must contain no personal data.
         reference: String,
     },
     CancelBooking {
         booking: BookingRef,
     },
-    /// The visitor with a booking has come: gives a ticket.
+    /// Checks in a visitor who has a booking, and issues a ticket.
     CheckIn {
         booking: BookingRef,
     },
-    /// Ends the office's day before its time: what is left gets a final state.
+    /// Ends the office's day early and closes the remaining tickets.
     CloseDay,
-    /// Something happened in an outside queue system (R-Q13); taken once by its id.
+    /// Applies an event of an external queue system (R-Q13), once per id.
     Outside(OutsideEvent),
-    /// What the office's people should know of a waiting visitor; empty: nothing any more.
+    /// Sets a note for staff about a waiting visitor. An empty note removes it.
     SetNote {
         ticket: TicketRef,
         note: String,
     },
-    /// An officer has answered questions (R-C9).
+    /// Records that an officer gave a consultation (R-C9).
     Consult {
-        /// Empty: none named.
+        /// The window's number. Empty if none is given.
         window: String,
         ticket: Option<TicketRef>,
-        /// Empty: about something else.
+        /// The code of the service discussed. Empty for another topic.
         service: String,
         note: String,
     },
@@ -219,7 +218,7 @@ pub enum Command {
 
 rows! { Command {
     Self::TakeTicket { .. } => begins(&["/okno.v1.QueueService/TakeTicket"], HALL),
-    // A visitor who is in the hall is called, served and seen off, whoever else is turned away at the kiosk.
+    // Visitors already in the hall are still called and served while the kiosk turns others away.
     Self::CallNext { .. } => completes(&["/okno.v1.QueueService/CallNext"], WINDOW),
     Self::Begin { .. } => completes(&["/okno.v1.QueueService/BeginService"], WINDOW),
     Self::Finish { .. } => completes(&["/okno.v1.QueueService/FinishService"], WINDOW),
@@ -237,21 +236,21 @@ rows! { Command {
     Self::Attended { .. } => completes(&[], NODE),
     Self::Book { .. } => begins(&["/okno.v1.QueueService/BookSlot"], BOOKING),
     Self::CancelBooking { .. } => completes(&["/okno.v1.QueueService/CancelBooking"], BOOKING),
-    // Whoever has an appointment and has come is not sent away.
+    // A visitor who has an appointment and has come is not turned away.
     Self::CheckIn { .. } => completes(&["/okno.v1.QueueService/CheckIn"], HALL),
     Self::CloseDay => completes(&["/okno.v1.QueueService/CloseDay"], OPERATOR),
-    // Brings new visitors, and news of those who are there.
+    // Only the registration of a new visitor counts as new work.
     Self::Outside(OutsideEvent { happened: OutsideHappened::Registered { .. }, .. }) =>
         begins(&["/okno.v1.QueueService/TellOutsideEvent"], CONNECTOR),
     Self::Outside(_) => completes(&["/okno.v1.QueueService/TellOutsideEvent"], CONNECTOR),
     Self::SetNote { .. } => completes(&["/okno.v1.QueueService/SetTicketNote"], WINDOW).since(4),
-    // It has been given: what is left is to write it down.
+    // The consultation has already been given, and only needs recording.
     Self::Consult { .. } =>
         completes(&["/okno.v1.QueueService/RecordConsultation"], WINDOW).since(level::NUMBERS),
 } }
 
 impl Command {
-    /// The window that gives it: a workstation speaks for its own alone. `None`: whoever works in the hall may.
+    /// Returns the window that issues the command, if any. A workstation may act only for its own.
     pub(super) fn window(&self) -> Option<&String> {
         match self {
             Self::CallNext { window }
@@ -281,18 +280,18 @@ impl Command {
     }
 }
 
-/// Where a visitor is sent on to.
+/// The destination of a redirected visitor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Destination {
     Window(String),
-    /// Code of a service: any window that serves its group.
+    /// Any window that serves the group of the service with this code.
     Service(String),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VisitOutcome {
     Served,
-    /// Called and did not come: only before service began.
+    /// The visitor was called but did not come. This is only possible before service begins.
     NoShow,
 }
 
@@ -302,48 +301,48 @@ pub struct Ticket {
     pub purpose: Purpose,
     pub service: String,
     pub category: String,
-    /// Has a head start (R-Q12).
+    /// True if the ticket has a head start (R-Q12).
     pub priority: bool,
-    /// Letter of the group whose windows serve it; a redirection changes it, never the number.
+    /// The prefix of the group that serves the ticket. A redirect changes this, not the number.
     pub group: char,
-    /// Order of taking within the queue; never used again.
+    /// The ticket's position in the order of issue. It is never reused within the queue.
     pub sequence: u64,
     pub taken_ms: i64,
-    /// From when on the visitor waits: the taking, or the slot of whoever came before it.
+    /// The start of the wait: the time of issue, or the slot of a booked visitor who came early.
     pub wait_from_ms: i64,
-    /// The place in the queue: `wait_from_ms` less the head start. The smallest is called first.
+    /// The ticket's rank: `wait_from_ms` minus the head start. The lowest is called first.
     pub rank_ms: i64,
-    /// Returned because of a window that nobody attended: before all others.
+    /// True if the ticket returned from an unattended window and so goes before all others.
     pub at_head: bool,
     pub state: TicketState,
-    /// To the window that has it now or had it last.
+    /// The number of calls to the ticket's current or last window.
     pub calls: u8,
     pub put_offs: u8,
     pub redirects: u8,
-    /// Counts what happened to it, from 1: tells a newer picture of a ticket from an older one.
+    /// The number of changes to the ticket, from 1. It distinguishes newer from older copies.
     pub revision: u32,
     pub called_first_ms: Option<i64>,
-    /// Milliseconds in service at windows that sent it on.
+    /// The time in service at windows that then redirected the ticket, in milliseconds.
     pub served_before_ms: i64,
-    /// Only this window calls it; empty: any.
+    /// The only window that may call the ticket. If empty, any may.
     pub bound: String,
-    /// Who called it last; empty: not known.
+    /// The officer who last called the ticket. Empty if unknown.
     pub officer: String,
-    /// Who registered it: `kind/id` of the caller.
+    /// The caller that requested the ticket, as `kind/id`.
     pub taken_by: String,
     pub booking: Option<BookingRef>,
     pub outside: Option<OutsideName>,
-    /// Ids of the cases opened from it.
+    /// The ids of the cases opened from the ticket.
     pub cases: Vec<String>,
-    /// For the office's people alone: neither the hall nor an outside system sees it.
+    /// A note for staff only. It is not shown in the hall or sent to external systems.
     #[serde(with = "Since::<4>")]
     pub note: String,
-    /// Its end is not counted: it had ended in the cluster while it went on in its office, or its visitor got another one there.
+    /// True if statistics skip its end, because offline sync reopened it or found it a duplicate.
     #[serde(with = "Since::<8>")]
     pub counted_before: bool,
 }
 
-/// The way of a ticket; a later state keeps the times of the earlier ones.
+/// The state of a ticket. Later states retain the times of earlier ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TicketState {
     Waiting,
@@ -356,30 +355,30 @@ pub enum TicketState {
         called_ms: i64,
         begun_ms: i64,
     },
-    /// `begun_ms` is `None` when the visitor did not come.
+    /// The visit ended at a window. `begun_ms` is `None` if the visitor did not come.
     Finished {
         window: String,
         called_ms: i64,
         begun_ms: Option<i64>,
         finished_ms: i64,
     },
-    /// Comes back by itself.
+    /// The ticket is deferred, and returns to the queue automatically at `until_ms`.
     PutOff {
         until_ms: i64,
     },
-    /// Ended without an outcome at a window.
+    /// The ticket ended without an outcome at a window.
     Closed {
         closed_ms: i64,
         why: Closing,
     },
 }
 
-/// Why a ticket ended without an outcome.
+/// The reason a ticket ended without an outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Closing {
-    /// The day was over while it waited, was put off or called.
+    /// The day ended while the ticket was waiting, deferred or called.
     DayOver,
-    /// The day was over while it was in service: nobody said how that ended.
+    /// The day ended while the ticket was in service, and no outcome was recorded.
     DayOverInService,
     /// The visitor left.
     Left,
@@ -397,7 +396,7 @@ impl TicketState {
         }
     }
 
-    /// The window that called it; `None` while it waits.
+    /// Returns the window that called the ticket, unless it is waiting, deferred or closed.
     pub fn window(&self) -> Option<&str> {
         match self {
             Self::Called { window, .. } | Self::InService { window, .. } | Self::Finished { window, .. } => {
@@ -407,7 +406,7 @@ impl TicketState {
         }
     }
 
-    /// The window it occupies: called there or in service.
+    /// Returns the window that the ticket occupies while it is called or in service.
     pub fn occupies(&self) -> Option<&str> {
         match self {
             Self::Called { window, .. } | Self::InService { window, .. } => Some(window),
@@ -415,7 +414,7 @@ impl TicketState {
         }
     }
 
-    /// Nothing follows.
+    /// Returns true if the ticket has ended.
     pub const fn is_final(&self) -> bool {
         match self {
             Self::Finished { .. } | Self::Closed { .. } => true,
@@ -425,7 +424,7 @@ impl TicketState {
 }
 
 impl Ticket {
-    /// One that waits, with nothing known but what every ticket has.
+    /// Creates a waiting ticket with only the mandatory fields set.
     pub fn new(ticket: TicketRef, purpose: Purpose, sequence: u64, taken_ms: i64) -> Self {
         Self {
             purpose,
@@ -457,18 +456,18 @@ impl Ticket {
         }
     }
 
-    /// The letter of its number.
+    /// Returns the prefix of the ticket's number.
     pub fn letter(&self) -> char {
         self.ticket.number.chars().next().unwrap_or('?')
     }
 
-    /// How long the visitor waited until first called.
+    /// Returns how long the visitor waited until first called.
     pub fn wait_ms(&self) -> Option<i64> {
         self.called_first_ms.map(|called| (called - self.wait_from_ms).max(0))
     }
 }
 
-/// What happened to a ticket.
+/// The kind of a change to a ticket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Move {
     Taken,
@@ -476,13 +475,13 @@ pub enum Move {
     CalledAgain,
     Begun,
     PutOff,
-    /// The time it was put off for is over.
+    /// The ticket's deferral ended, and it returned to the queue.
     CameBack,
     Redirected,
     Bound,
-    /// An officer returned it to the queue.
+    /// An officer returned the ticket to the queue.
     Returned,
-    /// The window that called it was left unattended: to the head of the queue.
+    /// The ticket returned to the head of the queue, because its window was unattended.
     ReturnedToHead,
     Finished,
     DidNotCome,
@@ -493,7 +492,7 @@ pub enum Move {
 }
 
 impl Move {
-    /// The feature level from which on it may be written.
+    /// Returns the lowest feature level at which the move may be written.
     pub const fn level(self) -> u32 {
         match self {
             Self::Noted => 4,
@@ -523,22 +522,22 @@ impl Move {
     }
 }
 
-/// Something happened to a ticket, with everything a reader outside needs (R-Q13).
+/// A change to a ticket, with everything that an external reader needs (R-Q13).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Moved {
-    /// As it is afterwards. First, so that the part's bytes stand in the event.
+    /// The ticket's new state. It comes first, so the part's bytes are contained in the event.
     pub ticket: Arc<Ticket>,
     pub what: Move,
-    /// The window concerned, also where the ticket just left it; empty: none.
+    /// The window involved, even if the ticket has just left it. Empty if there is none.
     pub window: String,
-    /// Its number on the hall board; 0: not for the board.
+    /// The move's sequence on the hall board, or 0 if it is not displayed.
     pub board: u64,
-    /// With the final state: what the statistics count.
+    /// The statistics record, if the ticket reached its final state.
     pub counted: Option<Box<Counted>>,
 }
 
-/// What happened. A ticket event carries the ticket as it is afterwards. The first five hold the old form, and are
-/// written no more.
+/// An event of a queue. A ticket event holds the ticket's new state. The first five variants use the legacy
+/// format and are no longer written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     TicketTaken(Arc<TicketV1>),
@@ -546,7 +545,7 @@ pub enum Event {
     ServiceBegun(Arc<TicketV1>),
     TicketFinished(Arc<TicketV1>),
     CaseLinked(Arc<TicketV1>),
-    /// Tickets of past days leave the queue; the journal keeps what happened to them.
+    /// Tickets of past days were removed. Their history remains in the journal.
     Swept {
         tickets: Vec<TicketRef>,
     },
@@ -559,61 +558,61 @@ pub enum Event {
         case: String,
     },
     DayClosed(Arc<DayEnd>),
-    /// Tallies of days become part of their month's.
+    /// Daily tallies were folded into their monthly ones.
     StatisticsFolded {
         parts: Vec<String>,
     },
-    /// Parts whose time is over leave.
+    /// Expired parts were removed.
     Cleared {
         parts: Vec<String>,
     },
-    /// A timer found nothing to do yet.
+    /// A timer fired but found nothing to do yet.
     Woke,
-    /// The office's case numbers, as they are afterwards.
+    /// The office's case numbers changed. Holds their new state.
     NumbersChanged(Arc<Numbers>),
     /// A consultation was recorded, and is counted in these tallies.
     Consulted {
         consultation: Arc<Consultation>,
         tallies: Vec<String>,
     },
-    /// The office's own machine keeps the hall from now on, or no longer.
+    /// The office server took over the hall (`true`) or returned it (`false`).
     Alone(bool),
-    /// Tickets of this day may be in the hall that the cluster was never told of.
+    /// Visitors may hold tickets of this day that were never synced to the cluster.
     HallLost(Date),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// To messages and timers.
+    /// The empty reply to messages and timers.
     None,
-    /// Of the old form, remembered for a retry; see [`Reply::ticket`].
+    /// The legacy form of `Given`, which may be remembered for a retry; see [`Reply::ticket`].
     Taken {
         ticket: Arc<TicketV1>,
-        /// How many wait before it.
+        /// The number of tickets ahead of this one.
         ahead: u32,
     },
-    /// Of the old form, as above.
+    /// The legacy form of `Shown`.
     Ticket(Arc<TicketV1>),
-    /// A ticket was given out.
+    /// A ticket was issued.
     Given {
         ticket: Arc<Ticket>,
-        /// How many wait before it.
+        /// The number of tickets ahead of this one.
         ahead: u32,
     },
     Shown(Arc<Ticket>),
     Window(Arc<Desk>),
     Booking(Arc<Booking>),
-    /// The day is over; so many tickets still get their final state from the timer.
+    /// The day was ended. `left` tickets remain for the timer to close.
     DayClosed {
         left: u32,
     },
-    /// To an outside event: the ticket it was about.
+    /// The reply to an external event, with the ticket that it concerned.
     Outside(Option<Arc<Ticket>>),
     Consultation(Arc<Consultation>),
 }
 
 impl Reply {
-    /// The ticket of a reply of either form.
+    /// Returns the reply's ticket, converting it from the legacy format if needed.
     pub fn ticket(&self) -> Option<Arc<Ticket>> {
         match self {
             Self::Taken { ticket, .. } | Self::Ticket(ticket) => Some(Arc::new(Ticket::from(&**ticket))),
@@ -627,7 +626,7 @@ impl Reply {
         }
     }
 
-    /// A ticket that was given out, with how many wait before it.
+    /// Returns the ticket that was issued, if any, and the number of tickets ahead of it.
     pub fn given(&self) -> Option<(Arc<Ticket>, u32)> {
         match self {
             Self::Taken { ahead, .. } | Self::Given { ahead, .. } => {
@@ -647,37 +646,37 @@ impl Reply {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// The day the counters are of; `None`: no ticket yet.
+    /// The day that the counters belong to. `None` before the first ticket.
     pub day: Option<Date>,
-    /// The last number of each letter on that day.
+    /// The last number issued for each prefix on that day.
     pub last_numbers: BTreeMap<char, u32>,
     /// The last sequence given to a ticket.
     pub last_sequence: u64,
     /// The office's case numbers.
     #[serde(with = "Since::<4>")]
     pub numbers: Arc<Numbers>,
-    /// The day of the first ticket in the cluster's present generation; `None`: it was never restored.
+    /// The day of the first ticket since the cluster was last restored, if it ever was.
     #[serde(with = "Since::<5>")]
     pub resumed: Option<Date>,
-    /// The office's own machine keeps the hall.
+    /// True while the office is offline and its own server runs the hall.
     #[serde(with = "Since::<8>")]
     pub alone: bool,
-    /// On this day numbers go on behind those that a lost machine may have given.
+    /// The day on which numbering skips the tickets that an abandoned server may have issued.
     #[serde(with = "Since::<8>")]
     pub hall_lost: Option<Date>,
 }
 
-/// The parts of a queue:
+/// A part of a queue:
 ///
-/// | Name | Is |
+/// | Name | Contents |
 /// |---|---|
-/// | `ticket:2026-11-21:А015` | a ticket, of either form |
-/// | `window:5` | a window's day |
+/// | `ticket:2026-11-21:А015` | a ticket, in either format |
+/// | `window:5` | a window's state for the day |
 /// | `booking:2026-11-21:052916` | a booking, by the day of its slot |
 /// | `board:017` | an entry of the hall board; the number is its sequence modulo [`super::BOARD_TAIL`] |
 /// | `stats:d:2026-11-21:hour:10`, `stats:m:2026-11:all` | a tally of a day or a month |
-/// | `seen:2026-11-21:<system>:<id>` | an outside event that was taken |
-/// | `work:<case>` | which officer a case was given to |
+/// | `seen:2026-11-21:<system>:<id>` | a processed external event |
+/// | `work:<case>` | a case's assignment to an officer |
 /// | `day:2026-11-21` | the end of a day |
 /// | `consultation:2026-11-21:0007` | a consultation |
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,9 @@
-//! The old form of a ticket, frozen: it is read for ever and written no more. The first release wrote it until its
-//! cluster had reached level [`crate::level::BASE`], so a cluster that was stopped in its first second may hold it.
+//! The legacy ticket format. It is frozen: always readable, but no longer written. The first release wrote it
+//! until its cluster reached level [`crate::level::BASE`], so a cluster that was stopped in its first second
+//! may contain it.
 //!
-//! Invariant: what a ticket becomes is a function of the old form alone, so that loading and folding agree.
+//! Invariant: the conversion to a current ticket depends only on the legacy record, so loading and folding
+//! agree.
 
 use super::types::{Purpose, Ticket, TicketRef, TicketState};
 use serde::{Deserialize, Serialize};
@@ -12,14 +14,14 @@ pub struct TicketV1 {
     pub purpose: Purpose,
     pub service: String,
     pub category: String,
-    /// Called before those without (R-Q12).
+    /// True if the ticket is called before all tickets without priority (R-Q12).
     pub priority: bool,
-    /// Order of taking within the queue; never used again.
+    /// The ticket's position in the order of issue. It is never reused within the queue.
     pub sequence: u64,
     pub taken_ms: i64,
-    /// One of the first four states.
+    /// The ticket's state, which is one of the first four variants.
     pub state: TicketState,
-    /// Ids of the cases opened from it.
+    /// The ids of the cases opened from the ticket.
     pub cases: Vec<String>,
 }
 
@@ -35,7 +37,7 @@ impl From<&TicketV1> for Ticket {
             service: old.service.clone(),
             category: old.category.clone(),
             priority: old.priority,
-            // Whoever had priority was before everybody.
+            // In the legacy format, priority tickets went before all others.
             rank_ms: if old.priority { i64::MIN } else { old.taken_ms },
             state: old.state.clone(),
             calls: u8::from(called_first_ms.is_some()),

@@ -1,7 +1,9 @@
-//! Windows: opening, closing, breaks; workstations that are lost (R-R1); calls by load (R-C13).
+//! Decides the states of windows: opening, closing, breaks, lost workstations (R-R1) and automatic calls by
+//! workload (R-C13).
 //!
-//! A window that nobody opened or closed today is opened by its first call. A lost workstation does not close its
-//! window: attendance is kept apart, so that everything is as it was when it returns.
+//! A window that was not opened or closed today is opened by its first call. A lost workstation does not
+//! close its window: attendance is tracked separately, so the window's state is unchanged when the
+//! workstation returns.
 
 use super::{
     Due, Event, Move, Moved, Queue, Reply, TicketState,
@@ -20,42 +22,43 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Visitors called by load in one commit: the next command calls the next ones.
+/// The maximum number of automatic calls per commit. The next command makes any remaining ones.
 const CALLS_BY_LOAD_MAX: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeskState {
     Open,
-    /// Over by itself: the next call ends it.
+    /// The window is on a break. After `until_ms`, the next call reopens it.
     Break {
         until_ms: i64,
     },
     Closed,
 }
 
-/// Nobody is at the window.
+/// The state of a window whose workstation is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unattended {
     pub since_ms: i64,
-    /// Until then a called visitor keeps standing there.
+    /// The end of the grace period, until which a called visitor stays at the window.
     pub until_ms: i64,
-    /// The grace time is over, and whoever was called has gone back to the queue.
+    /// True once the grace period has ended and any called visitor has returned to the queue.
     pub over: bool,
 }
 
-/// A window's day.
+/// The state of a window on one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Desk {
     pub window: String,
-    /// The day on which it was last opened, closed or called from; a record of another day does not count.
+    /// The day on which the window was last opened, closed or called from. A record of another day is
+    /// ignored.
     pub day: Date,
     pub state: DeskState,
     pub changed_ms: i64,
-    /// Who works there; empty: not known.
+    /// The officer who works at the window. Empty if unknown.
     pub officer: String,
     pub unattended: Option<Unattended>,
-    /// Its workstation held a lease when it last reported. The leader keeps the present leases in memory; a new
-    /// leader learns here which workstations to expect.
+    /// True if the workstation held a lease at the last report. Current leases are only in the leader's
+    /// memory, so a new leader uses this to learn which workstations to expect.
     pub leased: bool,
 }
 
@@ -64,7 +67,7 @@ impl Desk {
         format!("window:{}", self.window)
     }
 
-    /// What lists call its state.
+    /// Returns the window's status name for lists.
     pub const fn name(&self) -> &'static str {
         match (self.unattended, self.state) {
             (Some(_), _) => "unattended",
@@ -88,19 +91,20 @@ impl Queue {
         self.desks.insert(desk.window.clone(), desk);
     }
 
-    /// The window's record of the day, if there is one.
+    /// Returns the window's record for this day, if there is one.
     fn desk_of(&self, window: &str, day: Date) -> Option<&Desk> {
         self.desk(window).filter(|desk| desk.day == day)
     }
 
-    /// Somebody works at the window today, or will be back soon: who is bound to it waits for it.
+    /// Returns true if the window is staffed on this day or will be again soon. Tickets bound to it then wait
+    /// for it.
     pub(super) fn works(&self, window: &str, day: Date) -> bool {
         self.desk_of(window, day).is_some_and(|desk| {
             desk.state != DeskState::Closed && desk.unattended.is_none_or(|unattended| !unattended.over)
         })
     }
 
-    /// Refuses a window to which nobody can be sent.
+    /// Refuses a window that is unknown or closed, so that nobody is sent to it.
     pub(super) fn not_closed(&self, window: &str, at: &At<'_>) -> Result<(), Refusal> {
         self.known_window(window, at)?;
         match self.desk_of(window, at.day) {
@@ -109,7 +113,7 @@ impl Queue {
         }
     }
 
-    /// Who works at a window: the operator who calls, else whoever opened it.
+    /// Returns the officer at a window: the calling operator, or else whoever opened it.
     pub(super) fn officer_at(&self, window: &str, at: &At<'_>) -> String {
         let principal = &at.context.origin.principal;
         match principal.kind.as_str() {
@@ -118,8 +122,8 @@ impl Queue {
         }
     }
 
-    /// The window can call: it is known, free, open and attended. One not opened today is opened, and a break that is
-    /// over ends.
+    /// Checks that a window can call: it must be known, free, open and attended. Opens it if it was not
+    /// opened today or its break is over.
     pub(super) fn ready<'a>(&self, window: &str, draft: &mut Draft<'a>) -> Result<&'a Window, Refusal> {
         let at = draft.at;
         let place = self.known_window(window, at)?;
@@ -154,7 +158,7 @@ impl Queue {
         })
     }
 
-    /// The window in another state; attendance stays what it was.
+    /// Returns the window's record with a new state and unchanged attendance.
     fn desk_in(&self, window: &str, state: DeskState, at: &At<'_>) -> Desk {
         Desk {
             window: window.to_owned(),
@@ -170,7 +174,7 @@ impl Queue {
     fn set_desk(&self, desk: Desk, at: &At<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         match self.desks.get(&desk.window) {
-            // Repeated: nothing changes, and the time of the change stays.
+            // A repeated command changes nothing, including the time of the last change.
             Some(known) if Desk { changed_ms: known.changed_ms, ..desk.clone() } == **known => {
                 draft.done(Reply::Window(Arc::clone(known)))
             }
@@ -184,7 +188,8 @@ impl Queue {
 
     pub(super) fn open_window(&self, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
-        // The officer at the window says so. A workstation that was taken out of the directory never will.
+        // Opening also marks the window as attended, since a workstation that was removed from the directory
+        // would never report back.
         let desk = Desk { unattended: None, ..self.desk_in(window, DeskState::Open, at) };
         Ok(self.set_desk(desk, at))
     }
@@ -212,8 +217,9 @@ impl Queue {
         Ok(self.set_desk(self.desk_in(window, DeskState::Break { until_ms }, at), at))
     }
 
-    /// The window's workstation is lost. Whoever it has called stays there for the grace time and then goes back to
-    /// the head; whoever is being served stays. Said again, nothing happens: the grace time runs from the first.
+    /// Records that the window's workstation is lost. A called visitor stays for the grace period and then
+    /// returns to the head of the queue, while a visitor being served stays. A repeated report does not
+    /// restart the grace period.
     pub(super) fn unattended(&self, window: &str, term: u64, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         of_this_term(term, at)?;
@@ -236,8 +242,8 @@ impl Queue {
         Ok(draft.done(Reply::Window(desk)))
     }
 
-    /// The window's workstation is there, or back: within the grace time its visitor is still there, after it the window
-    /// is free.
+    /// Records that the window's workstation is present or back. Within the grace period its visitor is still
+    /// there; after it, the window is free.
     pub(super) fn attended(&self, window: &str, term: u64, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         of_this_term(term, at)?;
@@ -252,8 +258,8 @@ impl Queue {
     }
 
     fn desk_or_new(&self, window: &str, at: &At<'_>) -> Desk {
-        // A window that holds a ticket of the old form may have no record: it works. Any other was not opened today, and
-        // is as if it had been closed the day before: the first call opens it.
+        // A window that holds a legacy ticket may have no record, and is treated as open. Any other is
+        // treated as closed yesterday, so its first call opens it.
         let works = self.held_by(window, at.day).is_some();
         let yesterday = || at.day.yesterday().unwrap_or(at.day);
         self.desk(window).cloned().unwrap_or_else(|| Desk {
@@ -267,7 +273,7 @@ impl Queue {
         })
     }
 
-    /// The grace time of a window is over.
+    /// Ends a window's grace period, and returns its called visitor to the head of the queue.
     pub(super) fn grace_over(&self, window: &str, draft: &mut Draft<'_>) {
         let Some(desk) = self.desk(window) else { return };
         let mut desk = desk.clone();
@@ -281,13 +287,14 @@ impl Queue {
             ticket.state = TicketState::Waiting;
             ticket.at_head = true;
             ticket.calls = 0;
-            // Bound to a window that nobody attends: any window that serves the group may call.
+            // Even if the ticket is bound to this unattended window, any window that serves its group may now
+            // call it.
             draft.moved(ticket, Move::ReturnedToHead, window);
         }
     }
 
-    /// Where the office wants it, free windows are given their next visitor in the same commit: the window that has
-    /// served the fewest today first.
+    /// If the office enables automatic calls, gives free windows their next visitors in the same commit. The
+    /// window that has served the fewest today goes first.
     pub(super) fn with_calls_by_load(&self, mut decision: Decision<Self>, at: &At<'_>) -> Decision<Self> {
         if !at.settings.auto_call || !self.may_call_by_load(&decision.events, at) {
             return decision;
@@ -307,8 +314,8 @@ impl Queue {
         decision
     }
 
-    /// Somebody may wait and some window may be free, now or after these events. Most commands of a busy hall end here,
-    /// before the queue is copied to see what they lead to.
+    /// Returns true if a visitor may be waiting and a window may be free after these events. This cheap check
+    /// spares most commands in a busy hall from copying the queue.
     fn may_call_by_load(&self, events: &[Event], at: &At<'_>) -> bool {
         let moved = |event: &Event, that: fn(&Moved) -> bool| match event {
             Event::Moved(moved) => that(moved),
@@ -325,7 +332,7 @@ impl Queue {
         !events.is_empty() && waiting && free()
     }
 
-    /// The window waits for a visitor. A break that is over ends by itself.
+    /// Returns true if the window is ready for a visitor. An expired break counts as ended.
     fn is_free(&self, desk: &Desk, at: &At<'_>) -> bool {
         let receives = match desk.state {
             DeskState::Open => true,
@@ -369,8 +376,8 @@ impl Queue {
     }
 }
 
-/// Refuses reports from the keeper of a former leader. If it was paused it has missed the workstations' reports, and
-/// takes some for lost that the new leader knows to be there.
+/// Refuses an attendance report from a former leader. If it was paused, it has missed workstations'
+/// heartbeats and considers some lost that the new leader knows are present.
 fn of_this_term(term: u64, at: &At<'_>) -> Result<(), Refusal> {
     let own = at.context.fence.term;
     if term == own {

@@ -1,7 +1,8 @@
-//! What a register is: its columns, who reads it, and which services' results feed it.
+//! A register's definition: its columns, who may read it, and which services' results feed it.
 //!
-//! A definition may change at any time. Entries keep what they have, each value with the kind of personal data that it is, so that no
-//! change of columns shows the public what was not published expressly.
+//! A definition may change at any time, and existing entries retain their values. Each value records which
+//! kind of personal data it holds, so a change of columns cannot make public what was not expressly
+//! published.
 
 use super::{allow_line, expect_text, wrong};
 use crate::{
@@ -15,16 +16,16 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Registers of a region: every node holds their definitions in memory.
+/// The maximum number of registers in a region. Every node holds their definitions in memory.
 pub const REGISTERS_MAX: usize = 200;
 pub const COLUMNS_MAX: usize = 20;
-/// Services that feed one register.
+/// The maximum number of services that feed one register.
 pub const SERVICES_MAX: usize = 100;
-/// Registers that one service feeds: each costs every result some commits.
+/// The maximum number of registers that one service feeds. Each adds a few commits to every result.
 pub const FED_MAX: usize = 8;
-/// Characters of a register's or a column's code.
+/// The maximum length of a register's or column's code, in characters.
 pub const CODE_MAX: usize = 32;
-/// Characters of a name, and of a value.
+/// The maximum length of a register's or column's name, in characters. The limit for values follows.
 pub const NAME_MAX: usize = 200;
 pub const VALUE_MAX: usize = 500;
 
@@ -32,14 +33,15 @@ pub const VALUE_MAX: usize = 500;
 pub struct Definition {
     pub code: String,
     pub name: String,
-    /// Anybody reads it, without signing in.
+    /// If true, anybody may read the register without signing in.
     pub public: bool,
-    /// It takes no new entries.
+    /// If true, the register accepts no new entries.
     pub closed: bool,
     pub columns: Vec<Column>,
-    /// Every result of these services makes an entry.
+    /// The services whose results each create an entry.
     pub services: Vec<String>,
-    /// Counts its changes, from 1. In a command: the one that the change rests on; 0: whatever is there.
+    /// The definition's revision, from 1. In a command, it is the expected current revision, or 0 to skip
+    /// that check.
     pub revision: u64,
 }
 
@@ -48,11 +50,11 @@ pub struct Column {
     pub code: String,
     pub name: String,
     pub kind: ValueKind,
-    /// What a result puts there.
+    /// The case data with which a result fills the column.
     pub source: Source,
-    /// Whoever writes by hand must fill it.
+    /// If true, the column must be filled in when an entry is edited by hand.
     pub required: bool,
-    /// The public sees it although it holds personal data.
+    /// If true, the column is public even though it holds personal data.
     pub publish_personal: bool,
 }
 
@@ -60,22 +62,23 @@ pub struct Column {
 pub enum ValueKind {
     #[default]
     Text,
-    /// Kept as `2026-12-25`.
+    /// A date, stored as `2026-12-25`.
     Date,
-    /// Kept as `-1234.5`.
+    /// A number, stored as `-1234.5`.
     Number,
 }
 
-/// What of a case with a result goes into a column. The applicant is the first one, or whom that one represents.
+/// The data of a case that fills a column when its result arrives. Applicant data is that of the first
+/// applicant, or of the person they represent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Source {
-    /// Nothing: people fill it.
+    /// The column is filled by hand only.
     #[default]
     Hand,
     Service,
     Office,
     ResultDate,
-    /// Number and date of the result, as they were entered.
+    /// The number and date of the result, as entered.
     ResultReference,
     ResultNote,
     CaseNumber,
@@ -86,7 +89,7 @@ pub enum Source {
 }
 
 impl Source {
-    /// It says something of a person. A note is free text, and may.
+    /// Returns true if the source may contain personal data. That includes a note, which is free text.
     pub const fn is_personal(self) -> bool {
         !matches!(self, Self::Hand | Self::Service | Self::Office | Self::ResultDate | Self::ResultReference)
     }
@@ -97,7 +100,8 @@ impl Source {
 }
 
 impl Definition {
-    /// The definition as the catalogue will hold it, with its next revision; the present one if nothing changes.
+    /// Validates the definition and returns it as the catalogue will store it. The revision is incremented
+    /// unless nothing changed.
     pub(crate) fn checked(&self, catalogue: &Catalogue) -> Result<Self, Refusal> {
         code("code", &self.code)?;
         expect_text("name", "Название", &self.name, NAME_MAX)?;
@@ -187,7 +191,8 @@ impl Definition {
         self.columns.iter().find(|column| column.code == code)
     }
 
-    /// May anybody see this value? Leave to publish names is none to publish the numbers that the column took before.
+    /// Returns true if anybody may see this value. Permission to publish one kind of personal data does not
+    /// cover another kind that the column held before.
     pub fn publishes(&self, value: &Value) -> bool {
         self.public
             && self.column(&value.column).is_some_and(|column| {
@@ -195,8 +200,8 @@ impl Definition {
             })
     }
 
-    /// The values of an entry after somebody typed these, by the code of their column. What is not named stays; an empty text
-    /// takes a value away.
+    /// Returns an entry's values after applying typed input, which is keyed by column code. Columns not
+    /// mentioned are unchanged, and an empty text removes a value.
     pub(crate) fn typed(
         &self,
         before: &[Value],
@@ -220,7 +225,7 @@ impl Definition {
                 expect_text(&field, &column.name, &text, VALUE_MAX)?;
             }
             if !text.is_empty() {
-                // A name that is put right is still a name.
+                // A corrected name is still personal data.
                 let personal = old.and_then(|old| old.personal).or(column.source.personal());
                 values.push(Value { column: column.code.clone(), text, personal });
             }
@@ -233,7 +238,7 @@ impl Definition {
 }
 
 impl Column {
-    /// A value as it is kept.
+    /// Normalises a typed value to its stored form.
     fn plain(&self, field: &str, text: &str) -> Result<String, Refusal> {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         allow_line(field, &self.name, &text, VALUE_MAX)?;
@@ -255,7 +260,7 @@ impl Column {
     }
 }
 
-/// `−1 234,5` → `-1234.5`.
+/// Normalises a typed number, e.g. `−1 234,5` to `-1234.5`.
 fn number(text: &str) -> Option<String> {
     let text = text.replace(' ', "").replace(',', ".").replace(['−', '–'], "-");
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
@@ -263,7 +268,8 @@ fn number(text: &str) -> Option<String> {
     good.then_some(text)
 }
 
-/// Codes stand in addresses of pages, where dots alone mean something else.
+/// Validates a code. It must start with a letter or digit, because codes appear in URLs, where dots alone
+/// have a special meaning.
 fn code(field: &str, text: &str) -> Result<(), Refusal> {
     if expect_code(field, text, CODE_MAX).is_ok()
         && text.starts_with(|first: char| first.is_ascii_alphanumeric())

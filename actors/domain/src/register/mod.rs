@@ -1,11 +1,12 @@
-//! Registers (реестры, R-C12): lists that a region keeps, fed by the results of cases or by hand.
+//! Registers (реестры, R-C12): lists that a region maintains, filled from the results of cases or by hand.
 //!
-//! - [`definition`]: what a register is. It stands in the catalogue, so that every case sees which registers its result feeds.
-//! - [`crate::entry`]: every entry is an entity of its own, so that a register may have millions.
-//! - Here: `register/<book>`, which only counts. A book is a register's code, or a journal such as an office's complaints of a
-//!   year.
+//! - [`definition`]: a register's definition. It is stored in the catalogue, so every case can see which
+//!   registers its result feeds.
+//! - [`crate::entry`]: a register's entries. Each is a separate entity, so a register may have millions.
+//! - This module: the counter entity `register/<name>`, which only assigns numbers. Its name is a register's
+//!   code, or that of another numbered series such as an office's complaints of one year.
 //!
-//! Invariant: the numbers of a book run from 1 without a gap, since every message is delivered exactly once.
+//! Invariant: a counter's numbers run from 1 without gaps, because every message is delivered exactly once.
 
 pub mod definition;
 pub mod words;
@@ -23,16 +24,16 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// What cases, entries, complaints and books tell each other.
+/// A message between cases, register entries, complaints and the counters that number them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Word {
-    /// Case → entry: its result is there. Answered by [`Word::Entered`].
+    /// Case → entry: creates the entry for the case's result. Answered by [`Word::Entered`].
     Enter(Box<NewEntry>),
-    /// Entry → case.
+    /// Entry → case: the entry was created.
     Entered,
-    /// Entry, complaint → book. Answered by [`Word::PlaceGiven`].
+    /// Entry or complaint → counter: requests the next number. Answered by [`Word::PlaceGiven`].
     PlaceWanted,
-    /// Book → who asked.
+    /// Counter → requester: the number assigned to it.
     PlaceGiven { number: u64 },
 }
 
@@ -58,7 +59,7 @@ impl Word {
     }
 }
 
-/// Asks a book for its next number.
+/// Returns the message that asks a counter for its next number.
 pub(crate) fn place_wanted(book: String) -> Send {
     Word::PlaceWanted.to(EntityRef { kind: Kind::Register, id: book })
 }
@@ -67,18 +68,19 @@ pub(crate) fn unexpected(source: &EntityRef, message: &Message) -> Refusal {
     refuse(MESSAGE_UNEXPECTED).with("message", message.name()).with("source", source.to_string())
 }
 
-/// A decision that tells nobody else.
+/// Returns a decision without messages or timer changes.
 pub(crate) fn quietly<E: Entity>(events: Vec<E::Event>, reply: E::Reply) -> Decision<E> {
     Decision { events, reply, sends: Vec::new(), timers: Vec::new() }
 }
 
-/// A field is wrong, in words that whoever typed it can act on.
+/// Returns the refusal of an invalid field, with messages that the person who typed it can act on.
 pub(crate) fn wrong(field: &str, russian: &str, english: &str) -> Refusal {
     let refusal = refuse(FIELD_INVALID).with(field, english);
     Refusal { text_ru: russian.to_owned(), text_en: format!("{field}: {english}"), ..refusal }
 }
 
-/// A text of at most `max` characters that must be there. `label`: what people call it.
+/// Checks that a text is not blank and has at most `max` characters. `label` is the field's Russian name for
+/// users.
 pub(crate) fn expect_text(field: &str, label: &str, text: &str, max: usize) -> Result<(), Refusal> {
     if text.trim().is_empty() {
         return Err(wrong(field, &format!("Заполните поле «{label}»"), "not empty"));
@@ -86,7 +88,7 @@ pub(crate) fn expect_text(field: &str, label: &str, text: &str, max: usize) -> R
     expect_len(field, text, max).map_err(|refusal| named(refusal, label, max))
 }
 
-/// One line of at most `max` characters, which may be empty.
+/// Checks that an optional text is one line of at most `max` characters.
 pub(crate) fn allow_line(field: &str, label: &str, text: &str, max: usize) -> Result<(), Refusal> {
     expect_line(field, text, max).map_err(|refusal| named(refusal, label, max))
 }
@@ -97,7 +99,7 @@ fn named(refusal: Refusal, label: &str, max: usize) -> Refusal {
     }
 }
 
-/// A book: it knows the last number that it gave.
+/// The counter of a register or another numbered series. It stores the last number assigned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Register(Root);
 
@@ -106,7 +108,7 @@ pub struct Root {
     pub last: u64,
 }
 
-/// Nobody commands a book.
+/// A counter has no commands.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {}
 
@@ -123,7 +125,7 @@ pub enum Event {
     PlaceGiven { number: u64 },
 }
 
-/// It has none.
+/// A counter has no parts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {}
 

@@ -1,12 +1,14 @@
-//! The words that entries and guides are found by: their beginnings count, not case, alphabet or order.
+//! Word search for register entries and guides. It matches word prefixes and ignores case, alphabet and word
+//! order.
 
 use crate::typed::name_key;
 
-/// Words of one question: more find nothing that fewer do not.
+/// The maximum number of words used from a query. More would find nothing that fewer do not.
 pub const ASKED_MAX: usize = 8;
 
-/// The words of a text as they stand in keys. A number with separators, such as СНИЛС or a cadastral number, is one word, and
-/// each of its pieces another; a date as it is kept is found as people write it, too. Frozen, as [`name_key`] is.
+/// Returns a text's search words as used in index keys. A number with separators, such as a СНИЛС or
+/// cadastral number, yields both the whole and each piece. A stored date also yields its day-first form. This
+/// function is frozen, like [`name_key`].
 pub fn of(text: &str) -> impl Iterator<Item = String> {
     let pieces = |word| str::split(word, |letter: char| !letter.is_alphanumeric());
     let words = text.split_whitespace().flat_map(move |word| std::iter::once(word).chain(pieces(word)));
@@ -16,7 +18,7 @@ pub fn of(text: &str) -> impl Iterator<Item = String> {
     words.chain(number).map(name_key).chain(date).filter(|key| !key.is_empty())
 }
 
-/// What somebody looks for.
+/// A search query: the normalised word prefixes to look for.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Asked(Vec<String>);
 
@@ -25,7 +27,7 @@ impl Asked {
         Self(text.split_whitespace().map(name_key).filter(|key| !key.is_empty()).take(ASKED_MAX).collect())
     }
 
-    /// The same without the endings of Russian words, for prose: «пошлина» finds «пошлины».
+    /// Strips Russian word endings from the query, for searching prose: «пошлина» then finds «пошлины».
     #[must_use]
     pub fn without_endings(mut self) -> Self {
         const STEM_MIN: usize = 4;
@@ -38,12 +40,12 @@ impl Asked {
         self
     }
 
-    /// The word that fewest will begin with. `None`: nothing is asked.
+    /// Returns the longest, and so most selective, word. Returns `None` if the query is empty.
     pub fn longest(&self) -> Option<&str> {
         self.0.iter().max_by_key(|word| word.chars().count()).map(String::as_str)
     }
 
-    /// Does every word that was asked begin a word of these texts?
+    /// Returns true if every word of the query is a prefix of some word in these texts.
     pub fn finds<'a>(&self, texts: impl IntoIterator<Item = &'a str>) -> bool {
         if self.0.is_empty() {
             return true;

@@ -1,4 +1,4 @@
-//! What a register makes of commands, and of what its cases report.
+//! Decides a transfer register's commands and the reports of its cases.
 
 use super::{
     Back, Command, ENTRIES_MAX, Event, Handed, LINE_MAX, LINES_MAX, Line, Order, Ordered, Print, Purpose,
@@ -35,7 +35,7 @@ fn order(case: &str, what: Ordered, context: &Context<'_>) -> Send {
     }
 }
 
-/// Gives the case of a line an order, whose answer the line then waits for.
+/// Sends an order to a line's case, and marks the line as awaiting the answer.
 fn ask(line: Line, what: Ordered, context: &Context<'_>) -> Decided {
     let send = order(&line.case, what, context);
     Ok((vec![Event::LinePut(Arc::new(Line { awaited: true, declined: None, ..line }))], vec![send]))
@@ -76,7 +76,8 @@ impl Transfer {
         Err(refuse(TRANSFER_STATE).with("state", self.state().name()))
     }
 
-    /// It has cases, and none that may still come or go: it can be printed and handed over.
+    /// Checks that the register can be printed and handed over: it is open, has cases, and has no unanswered
+    /// orders.
     pub fn expect_complete(&self) -> Result<(), Refusal> {
         self.expect(&[State::Open])?;
         if !self.is_settled() {
@@ -85,7 +86,7 @@ impl Transfer {
         if self.lines().is_empty() { Err(refuse(TRANSFER_EMPTY)) } else { Ok(()) }
     }
 
-    /// The line of a case that is on it, with no order under way.
+    /// Returns the line of a case that is on the register and has no order in flight.
     fn line_at_rest(&self, case: &str) -> Result<&Line, Refusal> {
         match self.line(case) {
             Some(line) if line.awaited => Err(refuse(TRANSFER_BUSY)),
@@ -103,7 +104,8 @@ impl Transfer {
             let known = context.catalogue.authorities().map(|authority| authority.code.as_str());
             return Err(with_known(refuse(AUTHORITY_UNKNOWN), "authority", authority, known));
         }
-        // A restored cluster counts on from its backup: sheets that were signed since then keep their numbers to themselves.
+        // A restored cluster resumes counting from its backup. The generation suffix avoids reusing the
+        // numbers of sheets signed since then.
         let number = match context.fence.generation {
             0 | 1 => n.to_string(),
             generation => format!("{n}/{generation}"),
@@ -150,7 +152,8 @@ impl Transfer {
     }
 
     fn keep_print(&self, revision: u32, file: &FileRef) -> Decided {
-        // What was signed stays. Until then the last sheet counts: a paper may have come, or a name was put right.
+        // A signed sheet is never replaced. Until then the latest one counts, since a document may have
+        // arrived or a name been corrected.
         if self.print().is_some_and(|print| self.root.handed.is_some() || print.file.id == file.id) {
             return Ok((Vec::new(), Vec::new()));
         }
@@ -161,7 +164,7 @@ impl Transfer {
         let mut sends = Vec::new();
         if !self.holds(file) {
             sends.push(file::held(file.id, self.office()));
-            // An outdated sheet was never signed.
+            // The outdated sheet was never signed, so release it.
             sends.extend(self.root.print.iter().map(|old| file::released(old.file.id)));
         }
         Ok((vec![Event::Printed(Print { revision, file: file.clone() })], sends))
@@ -232,7 +235,7 @@ impl Transfer {
             (Kind::Case, Message::TransferReport(report), Some(line)) => {
                 Some(self.told(line, report, now_ms))
             }
-            // There is no such case, or it could not write what it decided: it stands where it stood.
+            // The case does not exist or could not commit its decision, so its status is unchanged.
             (Kind::Case, Message::Refused { reason, .. }, Some(line)) => {
                 let known = refusal::all().find(|known| known.code == reason);
                 let declined = known.map_or_else(
@@ -253,7 +256,7 @@ impl Transfer {
     }
 
     fn told(&self, line: &Line, report: &Report, now_ms: i64) -> Event {
-        // What is on the signed sheet stays on the register.
+        // A case on the signed sheet stays on the register.
         let signed = self.root.handed.is_some() && line.stands != Stands::Off;
         let stands = match report.stands {
             Stands::Off | Stands::Listed if signed => Stands::Astray,

@@ -1,13 +1,17 @@
-//! A transfer register (реестр передачи, R-C4): cases that go to one authority on paper, and what of them has come back.
-//! One entity for each register, `transfer/<office>:<n>`, where `n` counts the office's registers from 1.
+//! A transfer register (реестр передачи, R-C4): a list of cases that go to one authority on paper, and of
+//! what has come back. Each is an entity `transfer/<office>:<n>`, where `n` numbers the office's registers
+//! from 1.
 //!
-//! The register gives orders, and each case decides for itself (`crate::case::handover`): that is how a case is on one
-//! register at most. A line keeps what its case reported last.
+//! The register sends orders, and each case decides for itself (`crate::case::handover`). This ensures that a
+//! case is on at most one register. The register has a line per case, which stores the case's latest report.
 //!
 //! Invariants:
-//! - a line has one order under way at most, but for the hand-over's and the cancellation's, which follow it in order;
-//! - it is handed over only as it was printed, with every order answered; from then on no line comes or goes;
-//! - it holds its print and its scans (`crate::file`).
+//!
+//! - A line has at most one order in flight, except that a handover or cancellation order may follow it in
+//!   sequence.
+//! - A register is handed over only as printed, and with every order answered. After that, no line is added
+//!   or removed.
+//! - It holds the files of its print and scans (`crate::file`).
 
 mod decide;
 pub mod types;
@@ -27,24 +31,24 @@ use crate::{
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// The id of an office's `n`-th register.
+/// Returns the id of an office's `n`-th transfer register.
 pub fn transfer_id(office: &str, n: u32) -> String {
     format!("{office}:{n}")
 }
 
-/// Office and `n` of an id. `None`: it is no id of a register.
+/// Parses a transfer register's id into office and number. Returns `None` if it is invalid.
 pub fn parse_id(id: &str) -> Option<(&str, u32)> {
     let (office, n) = id.rsplit_once(':')?;
     let n = n.parse().ok().filter(|n| *n > 0)?;
     crate::validators::code(office, 64).then_some((office, n))
 }
 
-/// How far a register is.
+/// The state of a transfer register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
-    /// Cases are put on it.
+    /// Cases can be added and removed.
     Open,
-    /// Something is still out.
+    /// The register was handed over, and some cases have not come back yet.
     HandedOver,
     Closed,
     Cancelled,
@@ -65,7 +69,7 @@ impl State {
 pub struct Transfer {
     id: Box<str>,
     root: Box<Root>,
-    /// By case.
+    /// The lines, keyed by case id.
     lines: BTreeMap<String, Arc<Line>>,
 }
 
@@ -78,7 +82,7 @@ impl Transfer {
         parse_id(&self.id).map_or("", |(office, _)| office)
     }
 
-    /// Everything but the lines.
+    /// Returns the root: the register's state without its lines.
     pub fn head(&self) -> &Root {
         &self.root
     }
@@ -92,7 +96,7 @@ impl Transfer {
         }
     }
 
-    /// The cases that are on it, in the order in which they came.
+    /// Returns the lines of the cases on the register, in the order added.
     pub fn lines(&self) -> Vec<&Line> {
         let mut lines: Vec<_> =
             self.lines.values().map(Arc::as_ref).filter(|line| line.stands != Stands::Off).collect();
@@ -100,18 +104,18 @@ impl Transfer {
         lines
     }
 
-    /// What it knows of a case, on it or not.
+    /// Returns a case's line, even if the case is no longer on the register.
     pub fn line(&self, case: &str) -> Option<&Line> {
         self.lines.get(case).map(Arc::as_ref)
     }
 
-    /// Has every case answered what it was told?
+    /// Returns true if every case has answered its orders.
     pub fn is_settled(&self) -> bool {
         let open = self.state() == State::Open;
         self.lines.values().all(|line| !line.awaited && (open || line.stands != Stands::Listed))
     }
 
-    /// The printed sheet, unless a case has come or gone since.
+    /// Returns the printed sheet, unless a case was added or removed since.
     pub fn print(&self) -> Option<&Print> {
         self.root.print.as_ref().filter(|print| print.revision == self.root.revision)
     }

@@ -1,4 +1,4 @@
-//! What a transfer register is told, what happened to it, what it is made of, and what it and its cases tell each other.
+//! The commands, events and state of a transfer register, and the messages that it exchanges with its cases.
 
 use crate::{
     case::Stamp,
@@ -10,33 +10,33 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Cases on one register: what a courier's bag holds and two people check at one go.
+/// The maximum number of cases on a register: what a courier's bag holds and two people can check at once.
 pub const LINES_MAX: usize = 100;
-/// Cases that a register has heard of, those that were declined or taken off included: bounds memory.
+/// The maximum number of lines, including those of declined or removed cases. It bounds memory.
 pub const ENTRIES_MAX: usize = 400;
-/// Scans of the signed sheets of one register.
+/// The maximum number of scans of a register's signed sheets.
 pub const SCANS_MAX: usize = 10;
-/// Characters of a name, a reason or a reference.
+/// The maximum length of a name, reason or reference, in characters.
 pub const LINE_MAX: usize = 300;
 
-/// What a register carries to the authority.
+/// The kind of items that a transfer register delivers to the authority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Purpose {
-    /// Sets of accepted cases. A result or a refusal comes back for each.
+    /// The document sets of accepted cases. A result or a refusal comes back for each.
     #[default]
     Sets,
-    /// Results that nobody came for. Nothing comes back.
+    /// Results that nobody collected. Nothing comes back.
     Unclaimed,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Refused if the office has a register with this entity's number.
+    /// Opens the register. Refused if the office already has one with this entity's number.
     Open {
         authority: String,
         purpose: Purpose,
     },
-    /// `reason`: why it goes though its set is incomplete; empty: none.
+    /// Adds a case. `reason` explains why it is sent with an incomplete set, and is otherwise empty.
     Add {
         case: String,
         reason: String,
@@ -44,12 +44,12 @@ pub enum Command {
     Remove {
         case: String,
     },
-    /// Keeps the sheet that a node printed of this revision.
+    /// Stores the sheet that a node printed for this revision.
     KeepPrint {
         revision: u32,
         file: FileRef,
     },
-    /// The names of those who signed: for the office, and for the authority.
+    /// Hands the register over, with the names of those who signed for the office and for the authority.
     HandOver {
         given_by: String,
         taken_by: String,
@@ -61,13 +61,13 @@ pub enum Command {
         case: String,
         back: Back,
     },
-    /// Only before it is handed over. Its number is not used again.
+    /// Cancels the register, which is possible only before the handover. Its number is not reused.
     Cancel,
 }
 
 rows! { Command {
     Self::Open { .. } => begins(&["/okno.v1.HandoverService/OpenTransfer"], OPERATOR).since(PAPERS),
-    // Accepted cases have terms that run.
+    // These count as completion, because the terms of accepted cases are running.
     Self::Add { .. } => completes(&["/okno.v1.HandoverService/AddToTransfer"], OPERATOR).since(PAPERS),
     Self::Remove { .. } => completes(&["/okno.v1.HandoverService/RemoveFromTransfer"], OPERATOR).since(PAPERS),
     Self::KeepPrint { .. } => completes(&["/okno.v1.HandoverService/PrintTransfer"], OPERATOR).since(PAPERS),
@@ -77,32 +77,32 @@ rows! { Command {
     Self::Cancel => completes(&["/okno.v1.HandoverService/CancelTransfer"], OPERATOR).since(PAPERS),
 } }
 
-/// What the authority sent back for a case.
+/// The result or refusal that the authority returned for a case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Back {
-    /// Why the authority refuses; `None`: it is a result.
+    /// The authority's reason for refusing, or `None` if it returned a result.
     pub refusal: Option<String>,
-    /// Number and date of the result or the refusal; may be empty.
+    /// The number and date of the result or refusal. May be empty.
     pub reference: String,
-    /// The case is made ready for issue at once.
+    /// If true, the case is made ready for hand-out at once.
     pub ready: bool,
 }
 
-/// Where a case stands with a register. The case decides; the register keeps what it was told last.
+/// A case's status on a transfer register. The case decides it, and the register stores the latest report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stands {
-    /// Not on it: not yet, declined, or taken off.
+    /// The case is not on the register: it is not added yet, was declined, or was removed.
     Off,
     Listed,
-    /// With the authority.
+    /// The case is with the authority.
     Out,
     ResultBack,
     RefusalBack,
-    /// The papers of a case that was withdrawn meanwhile.
+    /// The documents came back for a case that was withdrawn in the meantime.
     PapersBack,
-    /// An unclaimed result that the authority has again.
+    /// The unclaimed result was returned to the authority.
     Returned,
-    /// On the signed sheet, but the case went another way in the moment of the hand-over.
+    /// The case is on the signed sheet, but changed state at the moment of the handover.
     Astray,
 }
 
@@ -120,16 +120,16 @@ impl Stands {
         }
     }
 
-    /// The register is not done with the case, and the case goes on no other.
+    /// Returns true if the register still holds the case, which then cannot go on another one.
     pub const fn holds(self) -> bool {
         matches!(self, Self::Listed | Self::Out)
     }
 }
 
-/// Register → case. Answered by a [`Report`].
+/// An order from a transfer register to a case. Answered by a [`Report`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// The officer, in whose name the case takes its steps.
+    /// The officer in whose name the case takes the ordered steps.
     pub by: Origin,
     pub what: Ordered,
 }
@@ -142,42 +142,42 @@ pub enum Ordered {
     CheckOff(Back),
 }
 
-/// Case → register: where it stands now.
+/// A case's report of its current status to a transfer register.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
-    /// False: no order led to it, but a step that somebody took with the case.
+    /// True if the report answers an order. Otherwise it results from a step that somebody took on the case.
     pub answers: bool,
     pub stands: Stands,
-    /// Why the order was not followed.
+    /// The refusal, if the case declined the order.
     pub declined: Option<Refusal>,
 }
 
-/// A case that the register has heard of.
+/// A transfer register's record of one case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
     pub case: String,
-    /// Lines stand in this order.
+    /// The line's position on the register.
     pub place: u32,
     pub stands: Stands,
-    /// The case has yet to answer an order.
+    /// True if the case has yet to answer an order.
     pub awaited: bool,
-    /// Why it goes though its set is incomplete.
+    /// The reason the case is sent with an incomplete set, if it is.
     pub reason: String,
-    /// Why the last order was not followed.
+    /// The refusal, if the case declined the latest order.
     pub declined: Option<Refusal>,
     /// When `stands` last changed.
     pub since_ms: i64,
 }
 
-/// The sheet as it was printed.
+/// The printed sheet of a transfer register.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Print {
-    /// Of the register then; see [`Root::revision`].
+    /// The register's revision when it was printed; see [`Root::revision`].
     pub revision: u32,
     pub file: FileRef,
 }
 
-/// Who signed, and who wrote that down.
+/// The record of a handover: who signed for each side, and who recorded it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Handed {
     pub given_by: String,
@@ -187,14 +187,14 @@ pub struct Handed {
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// As it is printed.
+    /// The register's number as printed.
     pub number: String,
-    /// Code in the catalogue.
+    /// The authority's code in the catalogue.
     pub authority: String,
     pub purpose: Purpose,
-    /// `None`: not opened.
+    /// The stamp of the opening, or `None` if the register is not opened.
     pub opened: Option<Stamp>,
-    /// Counts the times that a case came on it or left it before the hand-over.
+    /// The number of times a case was added or removed before the handover.
     pub revision: u32,
     pub places_last: u32,
     pub print: Option<Print>,
@@ -203,7 +203,7 @@ pub struct Root {
     pub scans: Vec<FileRef>,
 }
 
-/// Parts are named `line:<case>`.
+/// A part of a transfer register, named `line:<case>`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Line(Arc<Line>),
@@ -222,7 +222,8 @@ pub enum Event {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     None,
-    /// The register's id: a repeated request may have aimed at a later number than the first.
+    /// The command succeeded. It returns the register's id, because a retry may have targeted a later number
+    /// than the original request.
     Done {
         transfer: String,
     },

@@ -1,9 +1,9 @@
-//! Codes of the catalogue and the directory as people type them: which one was meant, and which one is near.
+//! Matches typed catalogue and directory codes to known ones, and suggests the nearest one for a typo.
 
 use super::{latin, plainly};
 use crate::entity::Refusal;
 
-/// A code in the letters that codes have: Latin ones, where a Russian one only looked alike.
+/// Normalises a typed code, replacing Russian look-alikes with Latin letters.
 pub fn code(text: &str) -> String {
     let plain = plainly(text);
     let all =
@@ -11,15 +11,17 @@ pub fn code(text: &str) -> String {
     if all.is_ascii() { all } else { latin(&plain) }
 }
 
-/// A shorter text is like every other one; a longer one is no code, and comparing it takes time.
+/// The lengths for which a suggestion is made. A shorter text resembles every code, and a longer one is not a
+/// code and is slow to compare.
 const CODE_LETTERS: std::ops::RangeInclusive<usize> = 3..=64;
 
-/// What counts in a code: `Birth_Certificate` is `birth-certificate`.
+/// Returns the comparison key of a code, under which `Birth_Certificate` equals `birth-certificate`.
 fn folded(text: &str) -> String {
     code(text).chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// The known code that was meant: the same one, or the only one that differs in case and separators alone.
+/// Returns the known code that equals the text, or else the only one that differs just in case and
+/// separators.
 pub fn meant<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let wanted = folded(text);
     let mut alike = None;
@@ -28,27 +30,28 @@ pub fn meant<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option
             return Some(one);
         }
         if folded(one) == wanted {
-            // Two that differ in that alone: neither is certain.
+            // If two codes match, the text is ambiguous.
             alike = if alike.is_none() { Some(Some(one)) } else { Some(None) };
         }
     }
     alike.flatten().filter(|_| !wanted.is_empty())
 }
 
-/// The known code that is most like a typed one, if a slip of the keyboard lies between them.
+/// Returns the known code closest to the typed one, if the difference could be a typo.
 pub fn nearest<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let wanted = folded(text);
     let letters = wanted.chars().count();
     if !CODE_LETTERS.contains(&letters) {
         return None;
     }
-    // A fifth of the letters, and one at least: whoever types more of them wrong means something else.
+    // Allow a fifth of the letters to differ, from one to three. With more, a different code was meant.
     let most = (letters / 5).clamp(1, 3);
     let distances = known.into_iter().map(|one| (strsim::osa_distance(&wanted, &folded(one)), one));
     distances.filter(|(distance, _)| *distance <= most).min().map(|(_, one)| one)
 }
 
-/// Tells whoever typed an unknown code which one is near, and which there are.
+/// Adds details to the refusal of an unknown code: the typed text, the nearest known code, and all known
+/// codes.
 #[must_use]
 pub fn with_known<'a>(
     refusal: Refusal,

@@ -1,18 +1,19 @@
-//! Telephone numbers and e-mail addresses as people type and paste them.
+//! Normalises typed or pasted telephone numbers and e-mail addresses.
 
 use super::{latin, plainly, separated};
 
-/// Stands between a telephone number and the number behind it.
+/// The separator between a telephone number and its extension.
 pub const EXTENSION: &str = " доб. ";
-/// How people write that.
+/// The words and symbols with which people introduce an extension.
 const EXTENSIONS: [&str; 9] =
     ["добавочный", "доб", "внутренний", "внутр", "вн", "extension", "ext", "#", "x"];
 
-/// A telephone number with plain separators; a number behind it follows [`EXTENSION`]. What is none stays as it was typed.
+/// Normalises a telephone number's separators, and writes any extension after [`EXTENSION`]. It does not
+/// validate: other text is passed through.
 pub fn phone(text: &str) -> String {
     let text = separated(text);
     let lower = text.to_lowercase();
-    // Lower case keeps the places of Russian and Latin letters; of others there are none in a number.
+    // Lower-casing preserves the byte offsets of Russian and Latin letters, and a number contains no others.
     let mark = EXTENSIONS.iter().find_map(|mark| Some((lower.find(mark)?, mark.len())));
     let parted = mark.filter(|_| lower.len() == text.len()).and_then(|(at, length)| {
         let number = text.get(..at)?.trim_end_matches([' ', ',', ';', '(']);
@@ -26,12 +27,13 @@ pub fn phone(text: &str) -> String {
     }
 }
 
-/// Dots and slashes part the groups of a number, too.
+/// Converts the dots and slashes between digit groups to hyphens.
 fn dashed(number: &str) -> String {
     number.trim_end_matches(['.', ',', ';']).replace(['.', '/'], "-")
 }
 
-/// An e-mail address without what mail programs put around it, and in one alphabet where letters only looked alike.
+/// Normalises an e-mail address: strips what mail programs put around it, and replaces Russian look-alikes in
+/// Latin parts.
 pub fn email(text: &str) -> String {
     let text = plainly(text);
     let within = text.rsplit_once('<').and_then(|(_, address)| address.split_once('>'));

@@ -1,9 +1,9 @@
-//! Days as people write them. In Russia the day comes before the month.
+//! Parses dates as people write them. In Russia, the day comes before the month.
 
 use super::plainly;
 use jiff::civil::Date;
 
-/// Beginnings of the months' names.
+/// The Russian and English prefixes of month names.
 const MONTHS: [(&str, &str); 12] = [
     ("янв", "jan"),
     ("фев", "feb"),
@@ -18,11 +18,12 @@ const MONTHS: [(&str, &str); 12] = [
     ("ноя", "nov"),
     ("дек", "dec"),
 ];
-/// Years are written with four digits.
+/// The accepted years, which must have four digits.
 const YEARS: std::ops::RangeInclusive<i16> = 1_000..=9_999;
 
-/// `2026-02-01`, `01.02.2026`, `1/2/2026`, `01022026`, `«1» февраля 2026 г.` and what looks like them; a midnight behind it, as
-/// spreadsheets add, says nothing. `None`: no date, or one whose century nobody can tell.
+/// Parses a date such as `2026-02-01`, `01.02.2026`, `1/2/2026`, `01022026` or `«1» февраля 2026 г.`,
+/// ignoring a trailing midnight as spreadsheets add. Returns `None` if the text is not a date or its century
+/// is ambiguous.
 pub fn date(text: &str) -> Option<Date> {
     let text = plainly(text).to_lowercase();
     let text = text.trim_end_matches('.');
@@ -33,10 +34,10 @@ pub fn date(text: &str) -> Option<Date> {
     let parts: Vec<&str> = parts.collect();
     let (day, month, year) = match parts[..] {
         [year, month, day] if year.len() == 4 => (day, month, year),
-        // "February 1, 2026".
+        // The English order, as in "February 1, 2026".
         [month, day, year] if year.len() == 4 && named(month).is_some() => (day, month, year),
         [day, month, year] if year.len() == 4 => (day, month, year),
-        // No year begins with a month: the two forms cannot be taken for each other.
+        // No plausible year starts with a month's number, so YYYYMMDD and DDMMYYYY cannot be confused.
         [all] if all.len() == 8 && all.is_ascii() && &all[4..6] <= "12" => (&all[6..], &all[4..6], &all[..4]),
         [all] if all.len() == 8 && all.is_ascii() => (&all[..2], &all[2..4], &all[4..]),
         _ => return None,
@@ -47,7 +48,7 @@ pub fn date(text: &str) -> Option<Date> {
     YEARS.contains(&date.year()).then_some(date)
 }
 
-/// `0:00`, `00:00:00` or `00:00:00.000`.
+/// Returns true for a midnight such as `0:00`, `00:00:00` or `00:00:00.000`.
 fn midnight(time: &str) -> bool {
     time.contains(':') && time.chars().all(|letter| matches!(letter, '0' | ':' | '.'))
 }
