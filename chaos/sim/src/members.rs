@@ -1,10 +1,10 @@
-//! Changes of members during a run: machines join, members are removed, a member is away until it needs a copy, and a new
-//! cluster is made from the last survivor of the old one.
+//! Membership faults: hosts join, members are removed, a member is absent until it needs a snapshot, and
+//! forced recovery creates a new cluster from the last survivor of the old one.
 //!
-//! Invariants
-//! - The voters are those of the node that has applied most. Changes and damage are chosen so that a majority of voters
-//!   stays sound, even if a pending change takes effect.
-//! - A node id is used once: a machine that joins gets a place, and so an id, that was never used.
+//! Invariants:
+//! - The voters are taken from the node that has applied the most. Changes and damage are chosen so that a
+//!   majority of voters stays healthy, even if a pending change takes effect.
+//! - A node id is never reused: a joining host gets an unused host index, and therefore an unused id.
 
 use crate::{
     config::Kind,
@@ -33,43 +33,43 @@ use rand_chacha::ChaCha8Rng;
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// Places for machines that may join.
+/// The number of spare hosts that may join.
 pub const SPARES: usize = 3;
-/// How often operators check whether a change has taken effect.
+/// The interval at which the simulated operators poll whether a change has taken effect.
 const LOOK_EVERY_US: u64 = 50_000;
-/// After so many checks an absent member comes back, even if the log was not cut.
+/// The number of polls after which an absent member returns, even if the log was not truncated.
 const AWAY_LOOKS: u32 = 160;
-/// After so many checks nobody waits for a copy to be installed any more.
+/// The number of polls after which the fault stops waiting for a snapshot to be installed.
 const BACK_LOOKS: u32 = 200;
-/// How long a machine of an abandoned cluster runs.
+/// How long a host of an abandoned cluster runs after it comes back.
 const GHOST_US: u64 = 1_500_000;
 
-/// A member that is to be away until it needs a copy.
+/// The state of a fault that stops a member until it needs a snapshot.
 #[derive(Debug, Clone)]
 pub struct Absence {
     node: usize,
     kind: Kind,
     looks: u32,
-    /// Set once it is back: the number of copies it had installed before.
+    /// Set once the member has returned, to the number of snapshots it had installed before.
     back: Option<u64>,
-    /// Absences still to come.
+    /// The number of further absences to inject.
     again: u32,
 }
 
-/// Changes of members that operators are carrying out.
+/// The membership changes that the simulated operators have in progress.
 #[derive(Debug, Default)]
 pub struct Tending {
-    /// Founders of the present cluster.
+    /// The founders of the current cluster.
     pub founders: Vec<Member>,
-    /// Machines that are to join, and the kind of fault they belong to.
+    /// The hosts waiting to join, each with the kind of fault that requested it.
     joining: Vec<(usize, Kind)>,
-    /// Node ids to remove, the kind of fault, and the machine that must have joined first.
+    /// The node ids to remove, each with the kind of fault and the host that must join first, if any.
     leaving: Vec<(u64, Kind, Option<usize>)>,
     recovered: bool,
 }
 
 impl World {
-    /// Carries out a fault of this module's kinds.
+    /// Injects a membership, absence or recovery fault.
     pub fn member_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         match kind {
             Kind::Join => {
@@ -123,18 +123,18 @@ impl World {
         !machine.damaged && !machine.gone
     }
 
-    /// A voter whose data are whole.
+    /// Returns true if the node is a voter with intact data.
     fn is_sound_voter(&self, node: usize) -> bool {
         self.is_sound(node) && self.w.voters().contains(&node)
     }
 
-    /// A running node knows of a pending change of members.
+    /// Returns true if any running node knows of a pending membership change.
     fn is_changing(&self) -> bool {
         self.machines.iter().any(|m| m.live.as_ref().is_some_and(Live::is_changing))
     }
 
-    /// A change of members may still take effect: one is pending, or stands unapplied in the log of a member, which may be
-    /// down.
+    /// Returns true if a membership change may still take effect: one is pending, is not yet known to a
+    /// majority, or is unapplied in the log of a member, which may be down.
     fn may_change(&self) -> bool {
         let applied = self.w.watch.last();
         let holds = |node: usize| {
@@ -144,8 +144,9 @@ impl World {
         self.is_changing() || !self.is_removal_known() || (0..self.machines.len()).any(holds)
     }
 
-    /// A majority of the remaining voters knows of all removals, and so will any leader they elect. Before that, losing one
-    /// of these may leave the others needing the vote of a removed member (ADR 0012, what is left).
+    /// Returns true if a majority of the remaining voters, and so any leader they elect, knows of all
+    /// removals. Until then, losing one of them may leave the others needing the vote of a removed member (a
+    /// known limit, see ADR 0012).
     fn is_removal_known(&self) -> bool {
         let voters = self.w.voters();
         let knows = |node: &usize| {
@@ -155,17 +156,18 @@ impl World {
         voters.iter().filter(|node| knows(node)).count() > voters.len() / 2
     }
 
-    /// Voters whose data are lost or wrong.
+    /// Returns the number of voters whose data is lost or corrupt.
     fn unsound(&self) -> usize {
         self.w.voters().into_iter().filter(|node| !self.is_sound(*node)).count()
     }
 
-    /// One more node's data may be lost or wrong: a majority stays whole.
+    /// Returns true if a majority stays intact when one more node's data is lost or corrupted.
     pub fn may_damage(&self) -> bool {
         !self.may_change() && self.unsound() < self.w.voters().len().saturating_sub(1) / 2
     }
 
-    /// This one may be taken out: a sound majority is left, and all clocks are right.
+    /// Returns true if the node may be removed: it is not a voter, or a healthy majority remains, all clocks
+    /// are correct and no other change is pending.
     fn may_lose(&self, node: usize) -> bool {
         if !self.w.voters().contains(&node) {
             return true;
@@ -175,7 +177,8 @@ impl World {
         left > 0 && unsound <= (left - 1) / 2 && self.w.bad_clocks() == 0 && !self.may_change()
     }
 
-    /// The result of `okno init` on a member that lost its data: the same id, another incarnation.
+    /// Returns the identity that `okno init` creates on a member that lost its data: the same id with a new
+    /// incarnation.
     pub fn made_anew(&self, node: usize, incarnation: u128) -> IdentityRecord {
         let founders = &self.tending.founders;
         let mut record = image::joining(node, self.w.cluster, founders);
@@ -184,7 +187,8 @@ impl World {
         record
     }
 
-    /// Starts an unused machine; operators ask for its membership until it is a member.
+    /// Starts a spare host and returns its index. The operators then request its membership until it is a
+    /// member.
     fn join(&mut self, kind: Kind) -> Option<usize> {
         let nodes = self.w.tune.nodes;
         let unused = |place: &usize| self.w.of[*place].is_nil();
@@ -201,8 +205,7 @@ impl World {
         Some(place)
     }
 
-    /// The next step of the operators: add members that are to join, remove those that are to go. True: nothing is left to
-    /// do.
+    /// Performs the operators' next pending membership change. Returns true if none remains.
     pub fn tend_members(&mut self) -> bool {
         let table = self.w.table.clone();
         let Some(leader) = self.ready_leader() else { return self.tending.is_done() };
@@ -234,7 +237,8 @@ impl World {
         false
     }
 
-    /// Notes which changes have taken effect.
+    /// Records the membership changes that have taken effect, and checks that promoted learners had caught
+    /// up.
     pub fn look_at_members(&mut self) {
         while let Some((node, index)) = self.w.promoted.pop() {
             self.w.watch.figures.members += 1;
@@ -270,14 +274,14 @@ impl World {
         });
     }
 
-    /// One step of the operators; schedules the next check.
+    /// Performs one operator step and schedules the next poll if work remains.
     pub fn tend_on(&mut self, looks: u32) {
         if !self.tend_members() && looks > 0 {
             self.later(LOOK_EVERY_US, Undo::Tend { looks: looks - 1 });
         }
     }
 
-    /// Once faults have ended: switches off removed members and machines of an abandoned cluster.
+    /// Shuts down removed members and hosts of an abandoned cluster. Called when faults end.
     pub fn end_members(&mut self) {
         for node in 0..self.machines.len() {
             self.machines[node].held = false;
@@ -288,12 +292,12 @@ impl World {
         }
     }
 
-    /// Its `identity` names an abandoned cluster.
+    /// Returns true if the node's `identity` file names an abandoned cluster.
     pub fn is_foreign(&self, node: usize) -> bool {
         self.w.of[node] != self.w.cluster && !self.w.of[node].is_nil()
     }
 
-    /// Every sound machine that is to join is a voter, and every member that is to go and may go is gone.
+    /// Returns true if every healthy joining host is a voter and every removal that can be made is complete.
     pub fn members_at_rest(&self) -> bool {
         let learners = self.w.table.learners().filter(|id| self.is_sound(*id as usize - 1)).count();
         let joining = self.tending.joining.iter().filter(|(place, _)| self.is_sound(*place)).count();
@@ -301,14 +305,15 @@ impl World {
         learners + joining == 0 && !leaving && !self.is_changing()
     }
 
-    /// It is a member, it may be removed, and its replacement has joined.
+    /// Returns true if a planned removal can proceed: the node is still a member, losing it is safe, and its
+    /// replacement has joined.
     fn is_to_go(&self, (id, _, once): &(u64, Kind, Option<usize>)) -> bool {
         let votes =
             |place: usize| self.w.table.get(place as u64 + 1).is_some_and(|m| m.role == MemberRole::Voter);
         once.is_none_or(votes) && self.w.table.get(*id).is_some() && self.may_lose(*id as usize - 1)
     }
 
-    // Away.
+    // Absences.
 
     fn absence(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         let leader = self.ready_leader()?;
@@ -337,7 +342,7 @@ impl World {
         self.later(LOOK_EVERY_US, Undo::Absent(absence));
     }
 
-    /// Checks a member that is away, or back.
+    /// Polls a member that is absent or has just returned.
     pub fn absent_on(&mut self, mut absence: Absence) {
         let node = absence.node;
         if self.w.table.get(node as u64 + 1).is_none() || !self.is_sound(node) || self.is_foreign(node) {
@@ -390,8 +395,9 @@ impl World {
 
     // Forced recovery.
 
-    /// Stops everything; the member whose log is furthest becomes a cluster of its own, all others are abandoned. Nothing
-    /// applied or acknowledged is lost: an acknowledged entry is on a majority, and so in the furthest log.
+    /// Stops all nodes, makes the member with the most advanced log a new cluster, and abandons the others.
+    /// Nothing applied or acknowledged is lost: an acknowledged entry is on a majority, and therefore in the
+    /// most advanced log.
     fn recover(&mut self, r: &mut ChaCha8Rng) -> Option<String> {
         self.ready_leader()?;
         if self.tending.recovered || self.w.bad_clocks() > 0 || self.w.tune.from_nothing {
@@ -408,7 +414,7 @@ impl World {
         let cluster = Uuid::from_u128(0x0c1_0000 + u128::from(r.r#gen::<u32>()));
         let incarnation = Uuid::from_u128(0xC000 + u128::from(r.r#gen::<u32>()));
         if r.gen_bool(0.3) {
-            // Interrupted before `identity` is written: nothing may have changed.
+            // A recovery interrupted before `identity` is written must change nothing.
             let before = self.machines[survivor].identity();
             self.recover_at(survivor, cluster, incarnation, true);
             if self.machines[survivor].identity() != before {
@@ -440,8 +446,9 @@ impl World {
             }
         }
         self.start_later(survivor, (1, 50_000));
-        // An undamaged machine of the abandoned cluster may come back: alone it is no majority. It must not come back if its
-        // log may hold a change of members, because then it could rightly go on as the old cluster.
+        // An undamaged host of the abandoned cluster may come back, since it is not a majority by itself. It
+        // must not if its log may contain a membership change, because it could then legitimately continue as
+        // the old cluster.
         let may_come =
             |n: &&usize| !self.machines[**n].damaged && !self.machines[**n].holds_change_after(applied);
         if let Some(ghost) = was.iter().find(may_come).copied() {
@@ -453,13 +460,14 @@ impl World {
         Some(format!("n{} is what is left, up to {index}", survivor + 1))
     }
 
-    /// Did the cluster ever go on from what was left of it?
+    /// Returns true if a forced recovery happened in this run.
     pub fn was_recovered(&self) -> bool {
         let generations = self.machines.iter().filter_map(|machine| machine.identity());
         generations.map(|record| record.later.generation).any(|generation| generation > FIRST_GENERATION)
     }
 
-    /// As `oknoctl recover` does it: on a copy, and then one write of `identity`. Returns the last index recovered.
+    /// Recovers a node as `oknoctl recover` does: on a copy of the database, followed by one write of
+    /// `identity`. Returns the last recovered index. With `broken_off`, stops before that write.
     fn recover_at(&mut self, node: usize, cluster: Uuid, incarnation: Uuid, broken_off: bool) -> Option<u64> {
         let old = self.machines[node].identity()?;
         let live = self.machines[node].engine()?;
@@ -501,8 +509,8 @@ impl World {
         Some(recovered.index)
     }
 
-    /// Applies the unapplied rest of the log on a copy, so that the checks see these entries too. Returns the last index and
-    /// the chain there.
+    /// Applies the unapplied log tail to a copy of the database, so that the invariant monitor sees these
+    /// entries too. Returns the last index and its chain hash.
     fn watch_the_rest(
         &mut self,
         node: usize,
@@ -528,7 +536,7 @@ impl World {
         Some((mark.index, mark.chain))
     }
 
-    /// A machine of the abandoned cluster comes back, and is later switched off again.
+    /// Starts a host of the abandoned cluster or, if `over` is true, shuts it down again.
     pub fn ghost_on(&mut self, node: usize, over: bool) {
         if !self.is_foreign(node) {
             return;
@@ -553,7 +561,8 @@ impl Tending {
     }
 }
 
-/// Applies the rest of the log, as recovery does; returns the highest term that the node may have taken part in.
+/// Applies the rest of the log, as recovery does, and returns the highest term that the node may have taken
+/// part in.
 fn rest_of(engine: &MemoryEngine, old: &IdentityRecord) -> Result<u64, okno_storage::error::StorageError> {
     use okno_storage::state::{Genesis, StateStore};
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
@@ -566,14 +575,14 @@ fn rest_of(engine: &MemoryEngine, old: &IdentityRecord) -> Result<u64, okno_stor
 }
 
 impl Machine {
-    /// (term, index) of the last entry on its disk.
+    /// Returns the term and index of the last log entry on the host's disk.
     pub fn log_end(&self) -> Option<(u64, u64)> {
         let log = LogStore::open(Arc::new(self.engine()?)).ok()?;
         let last = log.last_index();
         Some((log.term(last).ok().flatten()?, last))
     }
 
-    /// A change of members stands in the log on its disk, beyond `index`.
+    /// Returns true if the log on the host's disk contains a membership change after `index`.
     fn holds_change_after(&self, index: u64) -> bool {
         let Some(Ok(log)) = self.engine().map(|engine| LogStore::open(Arc::new(engine))) else {
             return false;

@@ -1,7 +1,8 @@
-//! From a run that fails to the smallest one found that fails alike: fewer steps, fewer kinds of faults, fewer clients.
+//! Shrinks a failing run to one with fewer steps, fault kinds and clients that violates the same invariant.
 //!
-//! Every kind of fault has its own randomness, so leaving one out leaves the others where they were; still the run takes another
-//! course, and not every part that is needless can be left out alone. What is found is small, not smallest of all.
+//! Each fault kind has its own random stream, so removing one does not move the others. The run still takes a
+//! different course, so an irrelevant part cannot always be removed by itself. The result is small, but not
+//! necessarily minimal.
 
 use crate::{
     config::Config,
@@ -9,28 +10,28 @@ use crate::{
 };
 use std::collections::BTreeSet;
 
-/// Runs tried for one failure: a minute at most.
+/// The maximum number of runs tried for one failure, which takes at most a minute.
 pub const RUNS_MAX: usize = 240;
-/// Bisecting ends at this many steps, or at a fiftieth.
+/// Bisection stops when the interval is this many steps or a fiftieth of the run, whichever is larger.
 const STEPS_NEAR: u64 = 16;
 
-/// A run that fails like the one it came from.
+/// The smallest run found that violates the same invariant as the original.
 #[derive(Debug, Clone)]
 pub struct Smallest {
     pub config: Config,
     pub failure: Failure,
-    /// Runs it took to find it.
+    /// The number of runs that the search took.
     pub runs: usize,
 }
 
-/// `None`: the run does not fail.
+/// Minimises a failing run. Returns `None` if the run does not fail.
 pub fn minimise(config: &Config) -> Option<Smallest> {
     let config = Config { trace: false, ..config.clone() };
     let report = Run::new(config.clone()).execute();
     let failure = report.failure?;
     let mut smaller = config.clone();
     if report.steps > 0 {
-        // What happened after the failure, and kinds that did not happen before it, have no part in it.
+        // Steps after the failure, and kinds that were not injected before it, cannot have caused it.
         smaller.steps = config.steps.min(report.steps + 1);
         let happened: BTreeSet<_> = report.injected.keys().copied().collect();
         smaller.kinds = &config.kinds & &happened;
@@ -38,7 +39,7 @@ pub fn minimise(config: &Config) -> Option<Smallest> {
     Some(minimise_by(&config, &smaller, failure, &mut |tried| Run::new(tried.clone()).execute().failure))
 }
 
-/// As [`minimise`], by any way of telling whether a run fails. `guess` is tried first.
+/// Minimises like [`minimise`], using `fails` to execute candidate runs. `guess` is tried first.
 pub fn minimise_by(
     config: &Config,
     guess: &Config,
@@ -63,7 +64,7 @@ pub fn minimise_by(
         let fewer = Config { steps: guess.steps, ..best.config.clone() };
         attempt(&mut best, fewer);
     }
-    // Twice: fewer kinds may need fewer steps.
+    // Two passes, because fewer kinds may need fewer steps.
     for _ in 0..2 {
         let mut low = 0;
         while best.config.steps.saturating_sub(low) > STEPS_NEAR.max(best.config.steps / 50) {
@@ -99,7 +100,7 @@ mod tests {
         let failure = |invariant| Failure { invariant: Some(invariant), detail: String::new() };
         let mut fails = |tried: &Config| {
             let lost = tried.steps >= 700 && tried.kinds.contains(&Kind::PowerLoss);
-            // Another failure than the one looked for.
+            // A different failure from the one being minimised.
             let other = tried.steps < 300;
             match (lost, other) {
                 (true, _) => Some(failure(Invariant::Acknowledged)),

@@ -1,10 +1,11 @@
-//! The simulated network: directed links between nodes, connections of clients. What a link does to a packet is drawn when
-//! it is sent; whether the packet gets through is seen when it arrives.
+//! The simulated network: directed links between nodes, and client connections. A packet's delay, loss or
+//! duplication is drawn when it is sent, and the link is checked again when it arrives.
 //!
-//! Invariants
-//! - Between nodes only raft messages and gossip are lost, doubled or reordered: they are made for it. Forwarded calls, their
-//!   answers and what clients send travel on connections: in order, once, or gone with the connection.
-//! - What was on its way when a connection broke does not arrive.
+//! Invariants:
+//! - Only raft messages and gossip are lost, duplicated or reordered, because they are designed to tolerate
+//!   it. Forwarded calls, their responses and client requests use connections: they arrive in order and once,
+//!   or are lost with the connection.
+//! - Packets in flight when a connection breaks never arrive.
 
 use crate::{
     core::Core,
@@ -22,16 +23,16 @@ use std::{
 };
 use uuid::Uuid;
 
-/// Raft messages remembered, to arrive again much later.
+/// The number of raft messages retained for redelivery by the `stale` fault.
 const OLD_MAX: usize = 256;
-/// The usual time a packet travels, microseconds.
+/// The range of normal packet delays, in microseconds.
 const DELAY_US: (u64, u64) = (80, 600);
-/// What a lost segment costs a connection.
+/// The range of extra delay that a lost segment causes on a connection.
 const RETRANSMIT_US: (u64, u64) = (200_000, 400_000);
-/// A link cut for so long is known to be down on both sides.
+/// The time after which both sides know that a cut link is down.
 pub const KNOWN_DOWN_US: u64 = 2_000_000;
 
-/// Who sends or receives. Nodes are counted from 0 here.
+/// The sender or receiver of a packet. Nodes are identified by zero-based host index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     Node(usize),
@@ -42,25 +43,25 @@ pub enum Packet {
     Raft(Vec<Message>),
     Gossip {
         gossip: Box<Gossip>,
-        /// Of the node that is spoken to, if the speaker has taken its hello.
+        /// The receiver's incarnation, if the sender has accepted its hello.
         taken: Option<Uuid>,
     },
     Hello {
         hello: Box<Hello>,
-        /// Of the node that is spoken to, when this answers its hello.
+        /// The receiver's incarnation, if this hello responds to the receiver's hello.
         answers: Option<Uuid>,
     },
-    /// A hello was refused: another incarnation of the speaker is pinned here.
+    /// Rejects a hello because a different incarnation of its sender is pinned.
     Disowned,
-    /// A hello was refused: the speaker was removed.
+    /// Rejects a hello because its sender was removed from the cluster.
     Removed,
-    /// A transfer of a copy begins.
+    /// Starts a snapshot transfer.
     CopyBegin {
         transfer: u64,
         manifest: Bytes,
         message: Box<Message>,
     },
-    /// The receiver wants this next.
+    /// The snapshot receiver requests the next chunk.
     CopyWanted {
         transfer: u64,
         wanted: Wanted,
@@ -79,7 +80,7 @@ pub enum Packet {
         id: u64,
         payload: Bytes,
     },
-    /// The answer to a forward; `None`: refused, it was never begun.
+    /// The response to a forwarded call. `None` means that the call was rejected and never started.
     Forwarded {
         id: u64,
         result: Option<Bytes>,
@@ -92,11 +93,12 @@ pub enum Packet {
         attempt: port::AttemptId,
         query: Box<dyn port::Query>,
     },
-    /// A program attached to the node says something that is not answered.
+    /// A one-way message from a program attached to the node.
     Word(port::Word),
-    /// A node tells the leader of the workstations attached to it, and how long they count as that.
+    /// Reports to the leader the workstations attached to a node, each with how long it still counts as
+    /// attached.
     Attendance(Vec<(String, u64)>),
-    /// A node asks the leader's keeper about deliveries, and is told.
+    /// A query about deliveries to the leader's lease task. `DeliveriesTold` is the response.
     Deliveries {
         id: u64,
         ask: okno_runtime::channels::Ask,
@@ -158,15 +160,16 @@ impl fmt::Debug for Packet {
 pub struct Arrival {
     pub from: End,
     pub to: End,
-    /// Of the connection it travels on; `None` survives any break.
+    /// The epoch of the connection that carries the packet. With `None`, the packet survives connection
+    /// resets.
     epoch: Option<u32>,
     pub packet: Packet,
 }
 
-/// One direction between two nodes.
+/// A directed link between two nodes.
 #[derive(Debug, Clone)]
 pub struct Link {
-    /// Since when it is cut.
+    /// The time at which the link was cut, if it is cut.
     pub cut: Option<u64>,
     pub loss_pm: u32,
     pub duplicate_pm: u32,
@@ -190,7 +193,7 @@ impl Default for Link {
     }
 }
 
-/// A client's way to a node.
+/// The link between a client and a node.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ClientLink {
     pub cut: bool,
@@ -202,7 +205,7 @@ pub struct Net {
     nodes: usize,
     links: Vec<Link>,
     clients: Vec<ClientLink>,
-    /// Attempts on their way: (client, attempt) → node.
+    /// The attempts in flight, mapping (client, attempt) to the node.
     pub open: BTreeMap<(usize, port::AttemptId), usize>,
     old: VecDeque<(usize, usize, Message)>,
     pub keep_old: bool,
@@ -236,13 +239,13 @@ impl Net {
         self.clients.len() / self.nodes.max(1)
     }
 
-    /// A link is as it should be.
+    /// Clears all faults on a link.
     pub fn restore(&mut self, from: usize, to: usize) {
         let link = self.link(from, to);
         *link = Link { epoch: link.epoch, last_us: link.last_us, ..Link::default() };
     }
 
-    /// All is well again.
+    /// Clears all faults on all links.
     pub fn heal(&mut self) {
         for link in &mut self.links {
             *link = Link { epoch: link.epoch, last_us: link.last_us, ..Link::default() };
@@ -252,12 +255,12 @@ impl Net {
         }
     }
 
-    /// The connection that `from` opened to `to` breaks.
+    /// Resets the connection that `from` opened to `to`.
     pub fn break_connection(&mut self, from: usize, to: usize) {
         self.link(from, to).epoch += 1;
     }
 
-    /// Connections of a client to a node break; which attempts were on them.
+    /// Resets a client's connections to a node and returns the attempts that were in flight.
     pub fn break_client(&mut self, client: usize, node: usize) -> Vec<port::AttemptId> {
         self.client(client, node).epoch += 1;
         let gone: Vec<_> = self
@@ -272,13 +275,13 @@ impl Net {
         gone
     }
 
-    /// A raft message sent long ago, to arrive again.
+    /// Returns a previously sent raft message for redelivery.
     pub fn old(&mut self, pick: usize) -> Option<(usize, usize, Message)> {
         let at = pick % self.old.len().max(1);
         self.old.get(at).cloned()
     }
 
-    /// What was remembered was of a cluster that is no more.
+    /// Discards the retained raft messages, because their cluster no longer exists.
     pub fn forget(&mut self) {
         self.old.clear();
     }
@@ -311,7 +314,8 @@ impl Core {
         self.queue.push(at, To::World, What::Arrive(Box::new(Arrival { from, to, epoch, packet })));
     }
 
-    /// Sends a node's raft messages, one packet a receiver unless the link is in trouble.
+    /// Sends a node's raft messages: one packet per receiver, or one per message if the link is faulty or
+    /// messages are being retained.
     pub fn send_raft(&mut self, from: usize, messages: Vec<Message>) {
         let mut by_node: Vec<Vec<Message>> = vec![Vec::new(); self.net.nodes];
         for message in messages {
@@ -367,13 +371,13 @@ impl Core {
         }
     }
 
-    /// A message of long ago arrives once more, whatever became of the connection it was sent on.
+    /// Redelivers an old message, regardless of the state of its original connection.
     pub fn send_old(&mut self, from: usize, to: usize, message: Message) {
         let at = self.now + 1;
         self.arrive(at, End::Node(from), End::Node(to), None, Packet::Raft(vec![message]));
     }
 
-    /// Gossip and hellos: may be lost.
+    /// Sends gossip or a hello, which may be lost.
     pub fn send_news(&mut self, from: usize, to: usize, packet: Packet) {
         let at = self.travel((from, to), true);
         let link = self.net.link(from, to);
@@ -383,7 +387,7 @@ impl Core {
         }
     }
 
-    /// A forwarded call; false: the connection is known to be down, it was not sent.
+    /// Sends a forwarded call. Returns false, without sending, if the link is known to be down.
     pub fn send_forward(&mut self, from: usize, to: usize, id: u64, payload: Bytes) -> bool {
         let now = self.now;
         if self.net.link(from, to).cut.is_some_and(|since| now >= since + KNOWN_DOWN_US) {
@@ -394,7 +398,7 @@ impl Core {
         true
     }
 
-    /// The answer to a forward, on the connection the call came on.
+    /// Sends the response to a forwarded call on the connection that the call arrived on.
     pub fn send_forwarded(&mut self, from: usize, to: usize, id: u64, result: Option<Bytes>) {
         self.send_on_connection((from, to), (to, from), Packet::Forwarded { id, result });
     }
@@ -411,14 +415,14 @@ impl Core {
         }
     }
 
-    /// `from` learns that its connection to `to` is gone.
+    /// Notifies `from`, within `after_us`, that its connection to `to` is lost.
     pub fn unreachable(&mut self, from: usize, to: usize, after_us: u64) {
         let Some(boot) = self.boots[from] else { return };
         let at = self.now + self.rng.net.gen_range(1..=after_us.max(1));
         self.queue.push(at, To::Node { node: from, boot }, What::Unreachable(to));
     }
 
-    /// A client's attempt sets out.
+    /// Sends a client's attempt to a node.
     pub fn send_from_client(&mut self, client: usize, node: usize, attempt: port::AttemptId, packet: Packet) {
         self.net.open.insert((client, attempt), node);
         let at = self.now + self.rng.net.gen_range(DELAY_US.0..=DELAY_US.1);
@@ -428,7 +432,7 @@ impl Core {
         }
     }
 
-    /// A client says something that is not answered.
+    /// Sends a one-way message from a client to a node.
     pub fn send_word(&mut self, client: usize, node: usize, word: port::Word) {
         let at = self.now + self.rng.net.gen_range(DELAY_US.0..=DELAY_US.1);
         let link = *self.net.client(client, node);
@@ -437,7 +441,7 @@ impl Core {
         }
     }
 
-    /// A node answers an attempt.
+    /// Sends a node's response to a client's attempt.
     pub fn send_to_client(
         &mut self,
         node: usize,
@@ -445,7 +449,7 @@ impl Core {
         attempt: port::AttemptId,
         event: port::Event,
     ) {
-        // Given up with its connection: nobody waits.
+        // The attempt was abandoned with its connection, so nobody is waiting.
         if !self.net.open.contains_key(&(client, attempt)) {
             return;
         }
@@ -457,7 +461,7 @@ impl Core {
         }
     }
 
-    /// The connection an attempt is on is gone.
+    /// Notifies a client, within `after_us`, that the connection of an attempt is lost.
     pub fn broken(&mut self, client: usize, attempt: port::AttemptId, sent: bool, after_us: u64) {
         self.net.open.remove(&(client, attempt));
         let at = self.now + self.rng.net.gen_range(1..=after_us.max(1));
@@ -465,7 +469,7 @@ impl Core {
         self.queue.push(at, To::World, What::Client { client, event });
     }
 
-    /// Does it get through?
+    /// Returns true if an arriving packet is delivered: its link is not cut and its connection was not reset.
     pub fn gets_through(&mut self, arrival: &Arrival) -> bool {
         match (arrival.from, arrival.to) {
             (End::Node(from), End::Node(to)) => {

@@ -1,109 +1,110 @@
-//! Between the simulated clients and the simulated cluster: what a client may do and what it learns.
+//! The interface between simulated clients and the simulated cluster.
 //!
-//! The world owns time, network and nodes; clients (`clients/`) own what they ask for, what they believe and when they try
-//! again. A client is given one event at a time and answers with actions; it never sees the world.
+//! The world owns time, the network and the nodes. Clients (`clients/`) own their requests, their knowledge
+//! of the state and their retries. A client receives one [`Event`] at a time and responds with [`Action`]s.
+//! It has no access to the world.
 
 use okno_runtime::call::CallResult;
 use okno_storage::state::StateView;
 use uuid::Uuid;
 
-/// Names one attempt of one client; never reused within a run.
+/// Identifies one attempt of one client. It is never reused within a run.
 pub type AttemptId = u64;
 pub type NodeId = u64;
 
-/// What a client does.
+/// An action that a client asks the world to perform.
 pub enum Action {
-    /// Sends one attempt of a command to a node. The simulated network may lose the request or the answer, or delay
-    /// them for any time, but never doubles them: a connection carries a request once, and only the client sends it
-    /// again.
+    /// Sends one attempt of a command to a node. The network may lose or arbitrarily delay the request or the
+    /// response, but never duplicates them. Only the client resends.
     Command { attempt: AttemptId, node: NodeId, request: Box<CommandRequest> },
-    /// A linearizable read at a node: ReadIndex, then `read` on a view of that node's own store.
+    /// Performs a linearizable read at a node: a ReadIndex request, then `query` on that node's own store.
     Read { attempt: AttemptId, node: NodeId, query: Box<dyn Query> },
-    /// Says something to a node that it does not answer: lost as easily as an attempt. Where nobody listens to it the
-    /// client learns so, as of the attempt [`SAID`].
+    /// Sends a one-way message to a node, which may be lost like an attempt. If nothing is listening, the
+    /// client may get [`Event::Broken`] for the attempt [`SAID`].
     Tell { node: NodeId, word: Word },
-    /// Time goes by: all clocks, the clients' too, move on together by so many milliseconds.
+    /// Advances all clocks, including the clients', by `ms` milliseconds.
     Pass { ms: i64 },
-    /// Be woken at this virtual time.
+    /// Requests an [`Event::Awake`] at this virtual time.
     Wake { at_us: u64 },
 }
 
-/// Names no attempt: what was said.
+/// The reserved attempt id that stands for one-way messages.
 pub const SAID: AttemptId = 0;
 
-/// What a node hears of the programs that are attached to it. No commit follows at once.
+/// A one-way message to a node from an attached program. It does not directly cause a commit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Word {
-    /// A workstation is there: its heartbeat.
+    /// A workstation's heartbeat.
     Here { workstation: String },
-    /// Of a connector's stream.
+    /// A message on a connector's stream.
     Stream { channel: &'static str, connector: &'static str, up: Up },
 }
 
-/// What a connector says on its stream. The first thing it says attaches it.
+/// A message from a connector on its stream. The first message attaches the connector.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Up {
     Heartbeat,
-    /// These deliveries arrived.
+    /// Acknowledges receipt of these deliveries.
     Acknowledgement(Vec<okno_runtime::channels::Delivered>),
-    /// The connection ends; after a goodbye it will not come back for what it has.
+    /// The connection ends. With `goodbye`, the connector will not return to finish the deliveries it holds.
     End {
         goodbye: bool,
     },
 }
 
-/// A command as a workstation sends it; the node adds nothing but its own clock.
+/// A command as a workstation sends it. The node adds only its own time.
 #[derive(Debug, Clone)]
 pub struct CommandRequest {
     pub principal: okno_domain::entity::Principal,
     pub workstation: String,
     pub request_id: Uuid,
-    /// 1 for the first attempt.
+    /// The attempt number, starting at 1.
     pub attempt_number: u32,
     pub hash: [u8; 32],
     pub target: okno_domain::entity::EntityRef,
     pub command: okno_domain::registry::AnyCommand,
-    /// Milliseconds the client waits; the node does not begin it later.
+    /// How long the client waits, in milliseconds. The node does not start the command after that.
     pub timeout_ms: u64,
 }
 
-/// Carried out on the node's view once its applied index has passed the read index.
+/// A read that runs on a node's state once its applied index has reached the read index.
 pub trait Query: Send {
-    /// An error is the store's: what it means for the node is the world's affair.
+    /// Runs the read. An error is a storage error, and the world decides its effect on the node.
     fn run(&self, view: &StateView) -> Result<Observed, okno_storage::error::StorageError>;
 }
 
-/// What a read saw, in the checkers' words.
+/// The result of a read, in the checkers' format.
 pub type Observed = okno_checks::history::Seen;
 
-/// What a client learns.
+/// An event delivered to a client.
 #[derive(Debug)]
 pub enum Event {
-    /// The run begins, or the time asked for has come.
+    /// The run has started, or a requested wake-up time has come.
     Awake,
-    /// An attempt's answer came back, perhaps long after the client gave it up.
+    /// The response to a command attempt. It may arrive long after the client gave up.
     Answer { attempt: AttemptId, result: CallResult, leader_hint: Option<NodeId> },
-    /// Of a read; one that failed changed nothing.
+    /// The response to a read attempt. A failed read has no effect.
     Seen { attempt: AttemptId, result: Result<Observed, ReadFailed>, leader_hint: Option<NodeId> },
-    /// The connection broke, the node died or cut the stream: the attempt's outcome is not known if it was `sent`;
-    /// if not, nobody listened there and it never left.
+    /// The connection broke, the node died, or it closed the stream. If `sent` is true, the outcome is
+    /// unknown. Otherwise nothing was listening and the attempt was never sent.
     Broken { attempt: AttemptId, sent: bool },
 }
 
-/// Why a read was not answered, as a node says it.
+/// The reason that a node gives for a failed read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadFailed {
     pub reason: &'static str,
     pub retry_after_ms: u64,
 }
 
-/// Clients as the world sees them.
+/// The simulated clients of a run, as the world drives them.
 pub trait Clients {
     fn count(&self) -> usize;
-    /// `now_us` is virtual; `wall_ms` is what this client's own clock says (request ids are UUIDv7 of it).
+    /// Delivers an event to a client. `now_us` is virtual time, and `wall_ms` is the client's own clock, from
+    /// which it derives UUIDv7 request ids.
     fn on(&mut self, client: usize, event: Event, now_us: u64, wall_ms: i64, out: &mut Vec<Action>);
-    /// No new operations from now on; what is under way goes on until it is known.
+    /// Stops starting new operations. Operations in progress continue until their outcome is known.
     fn wind_down(&mut self);
-    /// True once nothing is under way.
+    /// Returns true once no operation is in progress.
     fn idle(&self) -> bool;
 }

@@ -1,12 +1,13 @@
-//! Events in virtual time, in the order of (time, sequence): who comes first at the same moment is who was scheduled first.
+//! The event queue. Events are ordered by virtual time, and simultaneous events by the order in which they
+//! were scheduled.
 
 use crate::{core::End, net::Arrival, office::Happening, port};
 use std::{cmp::Ordering, collections::BinaryHeap};
 
-/// What can happen. What carries no node is the world's own.
+/// A simulation event, addressed either to a node's process or to the world.
 #[derive(Debug)]
 pub enum What {
-    // At a node; gone with its process.
+    // Events of a node. They are dropped when its process ends.
     Tick,
     Raft,
     Disk,
@@ -19,30 +20,30 @@ pub enum What {
     Courier,
     Scanner,
     Gossip,
-    /// A call looks again; the round tells whether it still waits for that.
+    /// A waiting call is polled again. `round` identifies the wait, so that outdated events are ignored.
     Call {
         call: u64,
         round: u32,
     },
     /// A call's deadline.
     Deadline(u64),
-    /// A forwarded call's deadline on the side that took it.
+    /// The deadline of a forwarded call on the node that received it.
     Received(u64),
-    /// The process ends by itself after a hang.
+    /// The watchdog ends the process if this append still hangs.
     Watchdog {
         append: u64,
     },
-    /// A copy of the database is taken.
+    /// A snapshot of the database is taken.
     Copy,
-    /// Nothing was heard of this transfer of a copy for long enough.
+    /// The inactivity timeout of this snapshot transfer expires.
     CopyPatience(u64),
-    /// The wait of a graceful stop is over.
+    /// The waiting period of a graceful shutdown ends.
     Halt,
-    /// The process ends by a fault.
+    /// A fault ends the process.
     Cut(End),
-    /// The link to this node is known to be gone.
+    /// The connection to this node is known to be lost.
     Unreachable(usize),
-    // Of the world.
+    // Events of the world.
     Arrive(Box<Arrival>),
     Client {
         client: usize,
@@ -51,13 +52,13 @@ pub enum What {
     Start {
         node: usize,
     },
-    /// A fault ends, or goes on to its next stage.
+    /// A fault ends or continues with its next stage.
     Fault(usize),
     Office(Box<Happening>),
 }
 
 impl What {
-    /// What the trace's hash takes it for.
+    /// Returns the number that represents this kind of event in the trace hash.
     pub const fn tag(&self) -> u64 {
         match self {
             Self::Tick => 1,
@@ -87,11 +88,11 @@ impl What {
     }
 }
 
-/// Where an event belongs.
+/// The recipient of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum To {
     World,
-    /// A node, and which of its lives.
+    /// A node's process, identified by its boot number.
     Node {
         node: usize,
         boot: u32,
@@ -102,7 +103,7 @@ pub enum To {
 pub struct Entry {
     pub at: u64,
     pub seq: u64,
-    /// When it was meant to happen; differs from `at` if the node stood still.
+    /// The time for which the event was scheduled. It differs from `at` if the node was paused.
     pub due: u64,
     pub to: To,
     pub what: What,
@@ -120,7 +121,7 @@ impl PartialOrd for Entry {
     }
 }
 impl Ord for Entry {
-    /// The earliest is the greatest: the heap gives out its greatest.
+    /// Reverses the order, so that the max-heap pops the earliest event.
     fn cmp(&self, other: &Self) -> Ordering {
         (other.at, other.seq).cmp(&(self.at, self.seq))
     }
@@ -138,7 +139,7 @@ impl Queue {
         self.heap.push(Entry { at, seq: self.seq, due: at, to, what });
     }
 
-    /// Puts an event off; it stays behind what was put off before it.
+    /// Postpones an event to `at`, behind the events already scheduled for that time.
     pub fn defer(&mut self, mut entry: Entry, at: u64) {
         self.seq += 1;
         (entry.at, entry.seq) = (at, self.seq);
@@ -158,7 +159,7 @@ impl Queue {
     }
 }
 
-/// When a thread takes its next turn: the earliest wish counts, later ones are covered by it.
+/// The next wake-up time of a simulated thread. The earliest request wins and also serves the later ones.
 #[derive(Debug, Clone, Copy)]
 pub struct Wakeup(u64);
 
@@ -169,7 +170,7 @@ impl Default for Wakeup {
 }
 
 impl Wakeup {
-    /// True: an event must be scheduled for this moment.
+    /// Requests a wake-up at `at`. Returns true if the caller must schedule an event for it.
     pub fn want(&mut self, at: u64) -> bool {
         let sooner = at < self.0;
         if sooner {
@@ -178,7 +179,7 @@ impl Wakeup {
         sooner
     }
 
-    /// An event due then has come; false: an earlier turn has made it needless.
+    /// Consumes the wake-up scheduled for `due`. Returns false if an earlier wake-up has superseded it.
     pub fn take(&mut self, due: u64) -> bool {
         let mine = self.0 == due;
         if mine {

@@ -1,4 +1,4 @@
-//! One run from seed to report.
+//! Executes one run, from its configuration to its report.
 
 use crate::{
     clients::fixtures,
@@ -20,19 +20,20 @@ use std::{
     sync::Once,
 };
 
-/// So many times its steps a run may take for who is away.
+/// The factor by which a run may exceed its configured steps while waiting for an absent member.
 const LONGEST: u64 = 4;
 
 /// Why a run failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// The invariant that broke; a panic outside every entity is one entity's trouble that was not its own.
+    /// The violated invariant. A panic outside any entity is reported as a violation of
+    /// [`Invariant::NeighboursUnharmed`].
     pub invariant: Option<Invariant>,
     pub detail: String,
 }
 
 impl Failure {
-    /// What reports call it.
+    /// Returns the id under which reports list the failure.
     pub fn id(&self) -> &'static str {
         self.invariant.map_or("panic", Invariant::id)
     }
@@ -43,27 +44,27 @@ pub struct RunReport {
     pub config: Config,
     pub nodes: usize,
     pub trace_hash: u64,
-    /// Events handed to cores, those after the faults included.
+    /// The number of events delivered, including those after the faults ended.
     pub steps: u64,
     pub virtual_ms: u64,
-    /// Faults by kind.
+    /// The number of injected faults by kind.
     pub injected: BTreeMap<Kind, u64>,
-    /// Operations of clients by how they ended.
+    /// The number of client operations by outcome.
     pub outcomes: BTreeMap<String, u64>,
     pub operations: u64,
     pub figures: Figures,
-    /// What was judged of a hall, of channels and of an office, in runs that have them.
+    /// Event counts from the hall, channel and office checkers, in runs that have them.
     pub facts: Facts,
-    /// Every bound that was watched: name, highest seen, bound.
+    /// The name, highest observed size and limit of each monitored resource.
     pub peaks: Vec<(&'static str, usize, usize)>,
     pub verdicts: Vec<Verdict>,
     pub failure: Option<Failure>,
-    /// The last lines of the readable trace, if asked for.
+    /// The last lines of the readable trace, if it was enabled.
     pub trace: Vec<String>,
 }
 
 impl RunReport {
-    /// The same as far as a seed decides it.
+    /// Returns true if two reports agree on the results that the seed determines.
     pub fn same(&self, other: &Self) -> bool {
         (self.trace_hash, self.steps, self.virtual_ms) == (other.trace_hash, other.steps, other.virtual_ms)
             && self.outcomes == other.outcomes
@@ -81,7 +82,7 @@ impl Run {
         Self { config }
     }
 
-    /// Plays the run. A planted fault must have been chosen before: it is the whole process's.
+    /// Executes the run. A mutant is process-wide and must have been selected beforehand.
     pub fn execute(self) -> RunReport {
         let config = self.config;
         let outcome = quietly(|| play(&config));
@@ -109,7 +110,7 @@ impl Run {
 
 fn play(config: &Config) -> RunReport {
     let mut world = World::new(config);
-    // Who is away comes back first: what it is to meet then needs clients that go on.
+    // Keep going until an absent member has returned, because the rest of its fault needs active clients.
     let longest = LONGEST * config.steps;
     let steps = config.steps * if world.office.is_some() { office::LONGER } else { 1 };
     let goes_on = |world: &World| world.steps < steps || world.steps < longest && world.is_somebody_away();
@@ -179,11 +180,12 @@ fn report(config: &Config, mut world: World) -> RunReport {
 }
 
 thread_local! {
-    /// A run is under way on this thread; where it panicked last.
+    /// `Some` while a run executes on this thread, holding the location of its last panic.
     static PLAYING: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Runs with panics caught and not printed: damaged logs make raft panic by design, and a run that panics is a report.
+/// Calls `play`, catching panics without printing them. Raft panics by design on a corrupt log, and any other
+/// panic becomes the run's failure.
 fn quietly<T>(play: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {

@@ -1,5 +1,6 @@
-//! Feeds the judges of halls and channels during a run: events of commits, answers to callers, and in the end the stores,
-//! translated into the types of `okno-checks`. The only thing worked out here is which call led to which commit.
+//! Feeds the hall and channel checkers of `okno-checks` during a run. It translates committed events,
+//! responses to callers and the final stores into the checkers' types. The only thing derived here is which
+//! call caused which commit.
 
 use crate::clients::{hall::StationSeen, places, translate};
 use okno_checks::{
@@ -40,7 +41,7 @@ use words::{asked, channel_move, hall_move, message, said, slot, ticket, token, 
 
 mod words;
 
-/// Commits of one queue read at a time.
+/// The number of a queue's commits read per page.
 const HISTORY_PAGE: usize = 1_024;
 
 /// A call: its caller, target and command.
@@ -51,7 +52,7 @@ struct Request {
     command: AnyCommand,
 }
 
-/// What was judged of halls, channels and offices.
+/// Event counts from the hall, channel and office checkers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Facts {
     pub hall: hall::Facts,
@@ -60,7 +61,8 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// Figures for the summary of many runs. They show whether the runs reach the situations they are meant to test.
+    /// Returns named counters for the summary of a batch. They show whether the runs reach the situations
+    /// they are meant to test.
     pub fn named(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let Self { hall, exchange, office } = self;
         [
@@ -102,21 +104,21 @@ impl Facts {
     }
 }
 
-/// The judges of a run's hall and channels.
+/// The checkers of a run's hall and channels.
 #[derive(Debug, Default)]
 pub struct Services {
     hall: Option<(&'static str, Hall)>,
     exchange: Option<Exchange>,
     requests: BTreeMap<Uuid, Request>,
-    /// Requests that changed an entity, and the index of the commit.
+    /// The commit index of each request that changed an entity.
     done: BTreeMap<Uuid, u64>,
-    /// Strangers who spoke for an outside queue system, and were refused.
+    /// The number of refused calls from principals that posed as an external queue system.
     foreign: u64,
     breaches: Breaches,
 }
 
 impl Services {
-    /// `None`: the run has neither.
+    /// Creates the checkers, or returns `None` if the run has neither a hall nor channels.
     pub fn new(hall: Option<&'static str>, exchange: bool) -> Option<Self> {
         let rules = Rules {
             fairness_ms: i64::from(places::FAIRNESS_MINUTES) * MINUTE_MS,
@@ -130,7 +132,7 @@ impl Services {
         })
     }
 
-    /// The cluster goes on from what is left of it.
+    /// Records a forced recovery of the cluster.
     pub fn recovered(&mut self) {
         if let Some((_, hall)) = &mut self.hall {
             hall.recovered();
@@ -144,35 +146,35 @@ impl Services {
         }
     }
 
-    /// A node became leader in this term.
+    /// Records that a node became leader in this term.
     pub fn leads(&mut self, term: u64) {
         if let Some(judge) = &mut self.exchange {
             judge.leads(term);
         }
     }
 
-    /// The leader's keeper has heard that a delivery arrived.
+    /// Records that the leader's lease task received the acknowledgement of a delivery.
     pub fn acknowledged(&mut self, term: u64, id: &str, of: channel::Token) {
         if let Some(judge) = &mut self.exchange {
             judge.acknowledged(term, id, token(of));
         }
     }
 
-    /// The leader's keeper has heard of a report on a delivery.
+    /// Records that the leader's lease task received a report on a delivery.
     pub fn reported(&mut self, term: u64, id: &str, of: channel::Token) {
         if let Some(judge) = &mut self.exchange {
             judge.reported(term, id, token(of));
         }
     }
 
-    /// A node reports that it lost the connection to the holder of these deliveries.
+    /// Records that a node lost its connection to the holder of these deliveries.
     pub fn given_back(&mut self, deliveries: &[Delivered], gone: bool) {
         if let Some(judge) = &mut self.exchange {
             deliveries.iter().for_each(|own| judge.given_back(&own.id, token(own.token), gone));
         }
     }
 
-    /// The leader's keeper says that the clocks of these have run out.
+    /// Records that the leader's lease task declared the leases of these deliveries expired.
     pub fn lapses(&mut self, term: u64, lapsed: &[channel::Lapsed]) {
         let why = |why| match why {
             channel::Lapse::Unheard => exchange::Why::Unheard,
@@ -184,14 +186,14 @@ impl Services {
         }
     }
 
-    /// A call sets out.
+    /// Records a call when it is first sent.
     pub fn asked(&mut self, id: Uuid, principal: &Principal, target: &EntityRef, command: &AnyCommand) {
         let request =
             || Request { principal: principal.clone(), target: target.clone(), command: command.clone() };
         self.requests.entry(id).or_insert_with(request);
     }
 
-    /// Breaches found since the last call.
+    /// Returns the violations found since the last call.
     pub fn take_breaches(&mut self) -> Vec<Breach> {
         let mut all = self.breaches.take();
         all.extend(self.hall.iter_mut().flat_map(|(_, hall)| hall.take_breaches()));
@@ -199,7 +201,7 @@ impl Services {
         all
     }
 
-    /// What was judged, for reports.
+    /// Returns the checkers' event counts, for reports.
     pub fn facts(&self) -> Facts {
         let hall = self.hall.as_ref().map(|(_, hall)| hall.facts()).unwrap_or_default();
         Facts {
@@ -209,7 +211,7 @@ impl Services {
         }
     }
 
-    /// A commit applied, on the first node that came so far.
+    /// Checks a commit when the first node applies it.
     pub fn committed(&mut self, index: u64, commit: &Commit, time_ms: i64) {
         let Some(this) = entity_ref(&commit.entity).filter(|_| !commit.events.is_empty()) else { return };
         let request = commit.replies.first().map(|reply| reply.request.key.id);
@@ -370,7 +372,7 @@ impl Services {
         Ok(())
     }
 
-    /// A call was answered, perhaps long after its caller had given up.
+    /// Checks the response to a call, which may arrive long after the caller gave up.
     pub fn answered(&mut self, id: Uuid, result: &CallResult) {
         let Some(request @ Request { command, target, .. }) = self.requests.get(&id) else { return };
         if let Some(telling) = telling(request) {
@@ -402,7 +404,7 @@ impl Services {
                     told(judge, &target.id, command, reply);
                 }
             }
-            // The refusal of a call with a single verdict is the result of that verdict.
+            // If a call carries a single verdict, the call's refusal is the result of that verdict.
             (
                 CallResult::Refused(refusal),
                 AnyCommand::Channel(channel::Command::Exchange { verdicts, .. }),
@@ -415,7 +417,8 @@ impl Services {
         }
     }
 
-    /// Checks a node's store when everything has come to rest. `cases`: those that may have been opened.
+    /// Checks a node's store after the cluster has settled. `cases` lists the cases that may have been
+    /// opened.
     pub fn held<'a>(
         &mut self,
         node: u64,
@@ -437,12 +440,12 @@ impl Services {
         Ok(())
     }
 
-    /// No grace time of a window runs any more.
+    /// Returns true if no window's grace period is still running.
     pub fn graces_over(&self) -> bool {
         self.hall.as_ref().is_none_or(|(_, judge)| judge.graces_over())
     }
 
-    /// Workstations whose windows do not know yet whether they are connected.
+    /// Returns the workstations whose windows do not yet reflect whether they are connected.
     pub fn unheard_of<'a>(&self, stations: impl Iterator<Item = StationSeen> + 'a) -> Vec<StationSeen> {
         let Some((_, judge)) = &self.hall else { return Vec::new() };
         let known = |station: &StationSeen| {
@@ -456,7 +459,8 @@ impl Services {
     }
 }
 
-/// True if the channels have no work left: no message, no letter on its way, no request without an answer.
+/// Returns true if the channels have no work left: no outbound message, no inbound message being routed, and
+/// no unanswered request.
 pub fn channels_rest<'a>(
     view: &StateView,
     cases: impl Iterator<Item = &'a str>,
@@ -504,7 +508,7 @@ fn told(judge: &mut Exchange, code: &str, command: &channel::Command, reply: &ch
     }
 }
 
-/// The outside queue system's event in this call, if it is one.
+/// Returns the external queue system's event that this call reports, if any.
 fn telling(request: &Request) -> Option<outside::Telling> {
     let AnyCommand::Queue(queue::Command::Outside(event)) = &request.command else { return None };
     Some(outside::Telling {
@@ -514,7 +518,7 @@ fn telling(request: &Request) -> Option<outside::Telling> {
     })
 }
 
-/// The form in which an outside queue system gets an event of ours.
+/// Converts a queue event to the form in which an external queue system receives it.
 fn told_outside(office: &str, event: &queue::Event, at_ms: i64) -> Option<outside::Told> {
     use hall::Stand;
     let queue::Event::Moved(moved) = event else { return None };
@@ -539,7 +543,7 @@ fn told_outside(office: &str, event: &queue::Event, at_ms: i64) -> Option<outsid
     Some(outside::Told { id: told.id, ticket, stand })
 }
 
-/// Ids of all events of an office's queue that a node's journal has for an outside system.
+/// Returns the ids of all events of an office's queue that a node's journal exports to an external system.
 fn exported(view: &StateView, office: &str) -> Result<Vec<String>, StorageError> {
     let Ok(key) = entity_key(&places::queue(office)) else { return Ok(Vec::new()) };
     let (mut ids, mut after) = (Vec::new(), 0);
@@ -547,7 +551,7 @@ fn exported(view: &StateView, office: &str) -> Result<Vec<String>, StorageError>
         let page = view.history(&key, after, HISTORY_PAGE)?;
         for row in &page {
             after = row.index;
-            // What cannot be read leaves a gap, which the judge sees.
+            // An undecodable event leaves a gap, which the checker detects.
             let events =
                 row.events.iter().filter_map(|record| codec::decode(What::Event(Kind::Queue), record).ok());
             let time_ms = row.time_ms;
@@ -559,7 +563,7 @@ fn exported(view: &StateView, office: &str) -> Result<Vec<String>, StorageError>
     }
 }
 
-/// The cause of a commit by the leader of this term.
+/// Returns the cause of a commit that the leader of `term` made for this request.
 fn cause(request: &Request, term: u64) -> Cause {
     match &request.command {
         AnyCommand::Channel(channel::Command::Exchange { verdicts, .. }) => Cause::Exchange {
@@ -602,7 +606,8 @@ fn held_channels<'a>(
     for code in places::CHANNELS {
         let Some(read) = load_state::<Channel>(view, &places::channel(code))? else { continue };
         held.messages.extend(read.state.messages().map(|own| (code.to_owned(), message(own))));
-        // A letter that a case has taken is checked there: the case keeps the body, or deletes it after its year.
+        // An inbound message that a case has accepted is checked with the case, which retains the body or
+        // deletes it after a year.
         for letter in read.state.letters() {
             if !matches!(letter.state, channel::LetterState::Taken { .. }) {
                 body(format!("letter {} of {code}", letter.number), &letter.body)?;

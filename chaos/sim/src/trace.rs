@@ -1,8 +1,8 @@
-//! What happened: a running hash always, and lines a person can follow when asked for.
+//! The trace of a run: a running hash of all events and, if enabled, human-readable lines.
 
 use std::fmt::{self, Write as _};
 
-/// Lines kept of a readable trace: the last ones tell why a run failed.
+/// The maximum number of trace lines retained. The oldest are dropped, since the last ones explain a failure.
 pub const LINES_MAX: usize = 200_000;
 
 #[derive(Debug)]
@@ -16,10 +16,10 @@ impl Trace {
         Self { hash: 0xcbf2_9ce4_8422_2325, lines: readable.then(Vec::new) }
     }
 
-    /// Mixes in a number; order counts.
+    /// Mixes a number into the hash. The order of calls matters.
     #[inline]
     pub fn mix(&mut self, number: u64) {
-        // The multiplication of wyhash: two halves of a 128-bit product.
+        // The wyhash mixing step: XOR the two halves of a 128-bit product.
         let product = u128::from(self.hash ^ number ^ 0xa076_1d64_78bd_642f)
             * u128::from(0xe703_7ed1_a0b4_28db_u64 ^ number);
         self.hash = (product as u64) ^ ((product >> 64) as u64) ^ self.hash.rotate_left(23);
@@ -34,7 +34,7 @@ impl Trace {
         self.lines.is_some()
     }
 
-    /// A line; guard what is costly to format by [`Trace::on`].
+    /// Appends a line if the readable trace is enabled. Guard expensive formatting with [`Trace::on`].
     pub fn say(&mut self, now_us: u64, what: fmt::Arguments<'_>) {
         let Some(lines) = &mut self.lines else { return };
         if lines.len() >= LINES_MAX {

@@ -1,12 +1,15 @@
-//! What differs between runs beside their faults: size, bounds, speed. Drawn from the seed.
+//! The parameters of a run other than its faults, such as cluster size, limits and latencies. They are drawn
+//! from the seed.
 
 use crate::{config::Config, core::stream};
 use okno_runtime::ShardSettings;
 use rand::Rng;
 
-/// Proposals in flight that a node with small bounds admits: few enough that a burst of clients meets the bound.
+/// The limit on in-flight proposals in runs with small limits. It is low enough for a burst of clients to
+/// reach it.
 const SMALL_IN_FLIGHT: usize = 6;
-/// What one turn of a shard may hand in at most: its callers and all that courier and scanner have under way.
+/// The maximum number of commits that one shard turn can submit: its calls, plus all that the courier and the
+/// timer scanner have in flight.
 pub const TURN_MAX: usize = 8_192 + 512;
 
 #[derive(Debug, Clone)]
@@ -15,21 +18,21 @@ pub struct Tune {
     pub clients: usize,
     pub shards: u16,
     pub shard: ShardSettings,
-    /// Proposals in flight on one node, and open reads.
+    /// The limit on in-flight proposals per node. `reads_max` limits open reads.
     pub in_flight_max: usize,
     pub reads_max: usize,
-    /// The usual time of an append, microseconds.
+    /// The normal duration range of a log append, in microseconds.
     pub append_us: (u64, u64),
-    /// The usual time of a slice.
+    /// The normal duration range of applying a slice of entries.
     pub apply_us: (u64, u64),
-    /// The usual time of a decision.
+    /// The normal duration range of deciding a command.
     pub decide_us: (u64, u64),
-    /// Activations are told later than they are made.
+    /// If true, entity activations are reported to the shard with a delay.
     pub late_loads: bool,
-    /// Slices are sometimes shorter than what waits.
+    /// If true, apply sometimes takes fewer entries than are waiting.
     pub short_slices: bool,
     pub marker_every_ms: i64,
-    /// The cluster is made in the run: nothing is pinned, founded or furnished.
+    /// If true, the run starts from empty disks, with no pins, founding or fixtures.
     pub from_nothing: bool,
 }
 
@@ -81,7 +84,7 @@ impl Tune {
         }
     }
 
-    /// A quiet world, as images are made in.
+    /// Returns the parameters of the fault-free world in which images are built.
     pub fn plain(nodes: usize) -> Self {
         Self {
             nodes,

@@ -1,7 +1,9 @@
-//! What is seen from outside while a run goes on, and judged at once: leaders, votes, what applies where, messages, timers,
-//! bounds, stamps. The clients' side — histories — is `okno-checks`'.
+//! The invariant monitor. It observes a run from outside and immediately checks leaders, votes, applied
+//! entries, messages, timers, resource limits and timestamps. Client histories are checked separately by
+//! `okno-checks`.
 //!
-//! Invariant: `rows` holds what the first node to apply an index made of it, without gaps behind `base`.
+//! Invariant: `rows` holds, for every index after `base` and without gaps, the outcome on the first node that
+//! applied it.
 
 use crate::{
     office,
@@ -29,33 +31,33 @@ struct Row {
 
 #[derive(Debug, Default)]
 pub struct Watch {
-    /// Term → who led in it.
+    /// The leader of each term.
     leaders: BTreeMap<u64, usize>,
-    /// (node, term) → whom it voted for.
+    /// The candidate that each (node, term) voted for.
     votes: BTreeMap<(usize, u64), u64>,
-    /// Everything up to here stood in the image.
+    /// The last index that was already applied in the initial image.
     base: u64,
     rows: Vec<Row>,
-    /// Replicated time as the applied entries make it.
+    /// Replicated time, as derived from the applied entries.
     time_ms: i64,
     outbox: BTreeSet<MessageKey>,
     timers: BTreeSet<TimerKey>,
-    /// Indexes answered as done, and what was done.
+    /// The number of success responses for each acknowledged log index.
     acknowledged: BTreeMap<u64, u64>,
     breaches: Breaches,
     broken: BTreeSet<Invariant>,
     pub figures: Figures,
-    /// The judges of the run's hall and channels, if it has any.
+    /// The checkers of the run's hall and channels, if it has any.
     pub services: Option<Services>,
-    /// The judge of the run's office, if it has one.
+    /// The checker of the run's office, if it has one.
     pub office: Option<Ledger>,
-    /// Commits of files with their indexes, until the world has looked at them.
+    /// File commits, with their indexes, that the world has not processed yet.
     pub of_files: Vec<(u64, Commit)>,
-    /// Name → the highest seen and the bound.
+    /// The highest size seen and the limit of each bounded resource, by name.
     peaks: BTreeMap<&'static str, (usize, usize)>,
 }
 
-/// What happened inside, for reports and to see that runs reach what they should.
+/// Counters of internal events. Reports use them to show that runs reach the intended situations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Figures {
     pub applied: u64,
@@ -71,19 +73,20 @@ pub struct Figures {
     pub quarantines: u64,
     pub markers: u64,
     pub acknowledged: u64,
-    /// Times the log was cut.
+    /// The number of log truncations.
     pub cuts: u64,
-    /// Copies taken, and installed.
+    /// The number of snapshots taken. `installed` counts those installed.
     pub copies: u64,
     pub installed: u64,
-    /// Hellos that were refused because they came from the cluster that was given up.
+    /// The number of hellos rejected because they came from an abandoned cluster.
     pub foreign: u64,
-    /// Changes of members that took effect.
+    /// The number of membership changes that took effect.
     pub members: u64,
-    /// Files committed, and removed by a commit.
+    /// The number of files committed. `files_removed` counts those removed by a commit.
     pub files_stored: u64,
     pub files_removed: u64,
-    /// Copies of files that members fetched, dropped, and lost unsynced with their power.
+    /// The number of file replicas that members fetched. The next two fields count replicas deleted, and
+    /// unsynced replicas lost to a power failure.
     pub files_fetched: u64,
     pub files_dropped: u64,
     pub files_unsynced: u64,
@@ -118,7 +121,7 @@ impl Figures {
 }
 
 impl Watch {
-    /// The run begins from a state that has applied `base`.
+    /// Initialises the monitor from a state that has applied up to `base`.
     pub fn begin(&mut self, base: u64, time_ms: i64, outbox: Vec<MessageKey>, timers: Vec<TimerKey>) {
         (self.base, self.time_ms) = (base, time_ms);
         self.outbox = outbox.into_iter().collect();
@@ -148,7 +151,8 @@ impl Watch {
         }
     }
 
-    /// A vote is about to be given: it is on disk, or believed to be.
+    /// Checks a vote that is about to be sent, and which the node believes is durable. A node must vote once
+    /// per term.
     pub fn votes(&mut self, node: usize, term: u64, vote: u64) {
         if vote == 0 {
             return;
@@ -160,7 +164,7 @@ impl Watch {
         }
     }
 
-    /// A process begins with this term and vote: what it told others before it ended it must still know.
+    /// Checks that a restarted process has not forgotten the last term and vote that it sent to its peers.
     pub fn begins_with(&mut self, node: usize, term: u64, vote: u64) {
         let told = self.votes.range((node, 0)..=(node, u64::MAX)).next_back();
         let Some((&(_, told), &given)) = told else { return };
@@ -173,7 +177,8 @@ impl Watch {
         }
     }
 
-    /// A node has applied a slice; `chain` is its chain at the slice's end.
+    /// Checks a slice that a node applied against the other nodes. `chain` is the node's chain hash at the
+    /// end of the slice.
     pub fn applied(&mut self, node: usize, entries: &[LogEntry], slice: &AppliedSlice, chain: [u8; 32]) {
         for (entry, applied) in entries.iter().zip(&slice.entries) {
             let Some(place) = applied.index.checked_sub(self.base + 1) else { continue };
@@ -222,7 +227,7 @@ impl Watch {
         self.figures.markers += u64::from(slice.marker.is_some());
     }
 
-    /// Checks that no log entry has a form that the level at the end of its slice does not allow.
+    /// Checks that no log entry uses an encoding above the feature level in force at the end of its slice.
     pub fn encoded(&mut self, entries: &[LogEntry], level: u32) {
         for entry in entries {
             let needed = level::needed_by(&entry.data);
@@ -236,7 +241,7 @@ impl Watch {
         }
     }
 
-    /// What an entry changes for messages and timers, once for all nodes.
+    /// Tracks and checks an entry's effects, such as messages and timers, when the first node applies it.
     fn first(&mut self, entry: &LogEntry, outcome: &Outcome) {
         match outcome {
             Outcome::Applied => self.figures.applied += 1,
@@ -297,7 +302,7 @@ impl Watch {
         }
     }
 
-    /// Takes in what the judges of hall and channels have found.
+    /// Collects the violations found by the hall and channel checkers.
     pub fn judge_services(&mut self) {
         let found = self.services.as_mut().map(Services::take_breaches).unwrap_or_default();
         for (id, detail) in found {
@@ -305,7 +310,7 @@ impl Watch {
         }
     }
 
-    /// The same of the office's.
+    /// Collects the violations found by the office checker.
     pub fn judge_office(&mut self) {
         for (id, detail) in self.office.as_mut().map(Ledger::take_breaches).unwrap_or_default() {
             self.breach(id, detail);
@@ -346,7 +351,8 @@ impl Watch {
         }
     }
 
-    /// A leader stamped `time_ms` although it could know that nothing later than `bound_ms` is right.
+    /// Checks a leader's timestamp `time_ms` against `bound_ms`, the latest time that the clocks it hears can
+    /// justify.
     pub fn stamped(&mut self, node: usize, time_ms: i64, bound_ms: i64) {
         if time_ms > bound_ms.max(self.time_ms) {
             let ahead = time_ms - bound_ms;
@@ -356,13 +362,13 @@ impl Watch {
         }
     }
 
-    /// A caller was told that its command is done.
+    /// Records that a caller received a success response for the entry at `index`.
     pub fn acknowledged(&mut self, index: u64) {
         self.figures.acknowledged += 1;
         *self.acknowledged.entry(index).or_default() += 1;
     }
 
-    /// Something bounded was seen at this size.
+    /// Records the current size of a bounded resource and checks it against its limit.
     pub fn peak(&mut self, name: &'static str, value: usize, bound: usize) {
         let peak = self.peaks.entry(name).or_insert((0, bound));
         if value > peak.0 {
@@ -377,7 +383,7 @@ impl Watch {
         self.peaks.iter().map(|(name, (value, bound))| (*name, *value, *bound))
     }
 
-    // What the end is compared with.
+    // The expected state, with which the stores are compared at the end.
 
     pub fn outbox(&self) -> &BTreeSet<MessageKey> {
         &self.outbox
@@ -395,12 +401,12 @@ impl Watch {
     pub fn last(&self) -> u64 {
         self.base + self.rows.len() as u64
     }
-    /// Indexes callers were told.
+    /// Returns the log indexes that were acknowledged to callers.
     pub fn acknowledged_indexes(&self) -> impl Iterator<Item = u64> {
         self.acknowledged.keys().copied()
     }
 
-    /// One verdict for each invariant that is judged here.
+    /// Returns one result for each invariant that the monitor checks.
     pub fn verdicts(&self) -> Vec<Verdict> {
         let f = &self.figures;
         let Facts { hall, exchange, office } = self.facts();

@@ -1,4 +1,4 @@
-//! The world of one run: machines, clients, network and faults around one queue of events.
+//! The simulated world of one run: hosts, clients, network and faults, driven by a single event queue.
 
 use crate::{
     clients::{Population, crowd::Crowd, fixtures, workload::Workload},
@@ -26,15 +26,15 @@ use uuid::Uuid;
 
 const _: () = assert!(START_MS == fixtures::START_MS, "nodes and clients agree on when a run begins");
 
-/// A process that ended is started again within this, microseconds.
+/// The range of delays before an exited process is restarted, in microseconds.
 const RESTART_US: (u64, u64) = (50_000, 1_500_000);
-/// Raft messages and calls that wait for a process that stands still; beyond it they are lost.
+/// The maximum number of packets buffered for paused processes. Further packets are lost.
 const PILE_MAX: usize = 4_096;
-/// Ends of a damaged node's process after which it is taken out.
+/// The number of exits after which a damaged node is taken out of service.
 const DAMAGED_STARTS_MAX: u32 = 4;
-/// Longer than any run: see [`World::note_clocks`].
+/// A duration longer than any run. See [`World::note_clocks`].
 const HORIZON_MS: i64 = 10 * 60_000;
-/// Steps between two looks at the bounds.
+/// The number of steps between checks of the resource limits.
 const SAMPLE_EVERY: u64 = 64;
 
 pub struct World {
@@ -46,16 +46,16 @@ pub struct World {
     pub files: Files,
     pub office: Option<Box<Offices>>,
     pub seed: u64,
-    /// Events handed to cores.
+    /// The number of events delivered so far.
     pub steps: u64,
-    /// Since when the fastest clock may have said what.
+    /// Pairs of a virtual time and a wall time that the fastest clock may have shown from then on.
     pub clocks: Vec<(u64, i64)>,
-    /// What it said whenever a clock was set.
+    /// The virtual time and the fastest clock's reading at each moment when a clock was changed.
     pub fastest: Vec<(u64, i64)>,
     boots: u32,
     piled: usize,
     starts: Vec<u32>,
-    /// Attempts of who is judged as it goes: (client, attempt) → request.
+    /// The request id of each (client, attempt) of the clients that are checked during the run.
     requests: BTreeMap<(usize, AttemptId), Uuid>,
 }
 
@@ -70,7 +70,7 @@ impl World {
         if with_office {
             workload.clients = 0;
         }
-        // Asked for even if it is not used: all runs of a process find it made.
+        // Build the image even if this run does not use it, so that all runs of the process find it ready.
         let image = image::image(tune.nodes);
         let mut machines = if tune.from_nothing { image::empty(tune.nodes) } else { image.machines() };
         if [Kind::Join, Kind::Replace, Kind::Recover].iter().any(|kind| Faults::plans(config, *kind)) {
@@ -98,7 +98,7 @@ impl World {
         world
     }
 
-    /// A world without clients and faults, from nothing.
+    /// Creates a world with empty disks, no clients and no faults.
     pub fn quiet(tune: Tune) -> Self {
         let nodes = tune.nodes;
         let workload = Workload { clients: 0, ..Workload::draw(0) };
@@ -137,7 +137,7 @@ impl World {
         }
         let Some(live) = &world.machines[0].live else { return world };
         let view = live.reader.view();
-        // A store just opened and not damaged can be read.
+        // A freshly opened, undamaged store is always readable.
         let outbox = view.outbox(None, usize::MAX).unwrap_or_default();
         let timers = view.timers(None, i64::MAX, usize::MAX).unwrap_or_default();
         let (index, time_ms) = live.reader.applied();
@@ -153,8 +153,8 @@ impl World {
         }
     }
 
-    /// What the fastest clock says now, and what it will say before the run ends, may be said from now on: midnight may be
-    /// near, and each of both dates is one that something happens on.
+    /// Records the fastest clock's current reading, and the reading it may reach before the run ends. Both
+    /// are needed because midnight may be near, so events can be dated on either day.
     pub fn note_clocks(&mut self) {
         let (now, together) = (self.w.now, self.w.together_ms);
         let fastest = self.machines.iter().map(|m| m.clock.wall_ms(now, together)).max();
@@ -162,7 +162,7 @@ impl World {
         self.fastest.extend(fastest.map(|wall| (now, wall)));
     }
 
-    /// Takes the next event; the world never stands still.
+    /// Processes the next event. An empty queue is a progress violation.
     pub fn step(&mut self) {
         let Some(entry) = self.w.queue.pop() else {
             self.w.watch.breach(Invariant::Progress, "nothing is left to happen".into());
@@ -220,7 +220,7 @@ impl World {
                 if let At::Node(node) = arrival.to
                     && self.machines[node].paused_until > self.w.now
                 {
-                    // It waits in the machine's buffers.
+                    // The packet waits in the paused host's buffers.
                     if self.piled < PILE_MAX {
                         self.piled += 1;
                         let until = self.machines[node].paused_until;
@@ -258,7 +258,7 @@ impl World {
         }
     }
 
-    /// Something comes out of the network.
+    /// Delivers a packet from the network. Returns false if it was dropped.
     fn arrive(&mut self, arrival: Arrival) -> bool {
         if !self.w.gets_through(&arrival) {
             return false;
@@ -282,7 +282,7 @@ impl World {
         }
         let foreign = self.is_foreign(node);
         let Some(live) = self.machines[node].live.as_mut().filter(|_| {
-            // Nobody asks a cluster that was given up.
+            // Clients never contact an abandoned cluster.
             !foreign || matches!(arrival.from, At::Node(_))
         }) else {
             self.nobody_there(node, arrival);
@@ -328,9 +328,9 @@ impl World {
         true
     }
 
-    /// Is there a connection for this packet? One comes about when both have taken the other's hello. Raft's messages and
-    /// copies of a cluster that was given up are let through all the same, to who must refuse them itself: the new
-    /// cluster remembers the ids of the one it was recovered from.
+    /// Returns true if a connection exists for this packet, meaning that both sides have accepted each
+    /// other's hello. Raft messages and snapshots from an abandoned cluster are let through anyway: the new
+    /// cluster remembers the old cluster's ids, and the receiver must reject them itself.
     fn is_connected(&self, from: usize, to: usize, packet: &Packet) -> bool {
         let (sender, receiver) = (&self.machines[from], &self.machines[to]);
         let took = |machine: &Machine, other: &Machine, place| {
@@ -343,7 +343,7 @@ impl World {
         }
     }
 
-    /// The process is down: whoever has a connection to it learns that, if the machine still says so.
+    /// Handles a packet for a process that is down. The sender is usually, but not always, notified.
     fn nobody_there(&mut self, node: usize, arrival: Arrival) {
         let says_so = self.w.rng.net.gen_bool(0.7);
         match (arrival.from, arrival.packet) {
@@ -410,7 +410,7 @@ impl World {
         }
     }
 
-    /// Time goes by: all clocks move on together.
+    /// Advances all clocks together by `ms`.
     pub fn pass(&mut self, ms: i64) {
         self.w.together_ms += ms;
         self.note_clocks();
@@ -418,14 +418,14 @@ impl World {
 
     // Processes.
 
-    /// Starts a node's process, if it is down and may run.
+    /// Starts a node's process if it is down and allowed to run.
     pub fn start(&mut self, node: usize) {
         let machine = &mut self.machines[node];
         if machine.live.is_some() || machine.gone || machine.held {
             return;
         }
         self.boots += 1;
-        // Timers of raft are drawn from the seed, so that a run's elections differ from another's.
+        // Raft's timers are drawn from the seed, so that elections differ between runs.
         match Live::start(machine, self.boots, self.seed, &mut self.w) {
             Ok(live) => {
                 self.w.boots[node] = Some(live.boot);
@@ -449,7 +449,7 @@ impl World {
         }
     }
 
-    /// A process ends; what it had not answered is broken off.
+    /// Stops a node's process and breaks the attempts that it had not answered.
     pub fn stop(&mut self, node: usize, how: End) {
         let machine = &mut self.machines[node];
         let Some(live) = &machine.live else { return };
@@ -460,7 +460,7 @@ impl World {
         if self.w.trace.on() {
             self.w.trace.say(self.w.now, format_args!("n{} is down: {how:?}", node + 1));
         }
-        // A machine without power says nothing to anybody.
+        // A host that lost power may not reset its connections.
         let quiet = how == End::PowerLost && self.w.rng.net.gen_bool(0.5);
         for other in 0..self.machines.len() {
             if other != node {
@@ -481,7 +481,7 @@ impl World {
         }
     }
 
-    /// A process ended by itself.
+    /// Handles the exit of a process and schedules its restart.
     fn ended(&mut self, exit: Exit) {
         let Exit { node, how, reason, expected } = exit;
         if self.machines[node].live.is_none() {
@@ -497,7 +497,7 @@ impl World {
         self.stop(node, how);
         if self.machines[node].damaged {
             self.starts[node] += 1;
-            // Somebody looks at a machine that fails again and again.
+            // An operator takes a repeatedly failing host out of service.
             self.machines[node].gone |= self.starts[node] >= DAMAGED_STARTS_MAX;
         }
         self.start_later(node, RESTART_US);
@@ -518,9 +518,9 @@ impl World {
         self.note_clocks();
     }
 
-    // Looking.
+    // Queries.
 
-    /// The node that leads and is ready; the one of the highest term, if there seem to be several.
+    /// Returns the ready leader. If several nodes claim to lead, returns the one with the highest term.
     pub fn ready_leader(&self) -> Option<usize> {
         let leads = |(node, machine): (usize, &Machine)| {
             let live = machine.live.as_ref().filter(|live| live.is_open() && live.ready())?;
@@ -530,17 +530,17 @@ impl World {
         self.machines.iter().enumerate().filter(own).filter_map(leads).max().map(|(_, node)| node)
     }
 
-    /// It counts: it belongs to the cluster.
+    /// Returns true if the node is a member of the current cluster.
     pub fn is_member(&self, node: usize) -> bool {
         !self.is_foreign(node) && self.w.table.get(node as u64 + 1).is_some()
     }
 
-    /// The node has applied everything this release may write.
+    /// Returns true if the node has applied the highest feature level that this release knows.
     pub fn is_raised(&self, node: usize) -> bool {
         self.machines[node].live.as_ref().is_some_and(|live| live.reader.level() >= level::known())
     }
 
-    /// Every member that runs has applied all there is.
+    /// Returns true if every running member has applied all entries.
     pub fn equally_far(&self) -> bool {
         let mut running =
             self.machines.iter().filter_map(|m| m.live.as_ref()).filter(|live| self.is_member(live.ix));

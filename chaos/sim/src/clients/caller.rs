@@ -1,5 +1,5 @@
-//! One program that calls the cluster — a kiosk, a workstation, a connector: one call at a time, over its attempts as
-//! [`Course`] has it. What it asks for is its owner's affair.
+//! A simulated program that calls the cluster, such as a kiosk, a workstation or a connector. It makes one
+//! call at a time and retries it according to [`Course`]. Its owner chooses the calls.
 
 use super::{
     course::{Ask, Attempt, Course, Ended, Endpoints, Next, Patience},
@@ -15,18 +15,18 @@ use okno_domain::{
 use okno_runtime::call::CallResult;
 use uuid::Uuid;
 
-/// How long a program tries, and how long it waits for one answer.
+/// The deadline of a call across all attempts. `ATTEMPT_US` is the range of timeouts for one attempt.
 const DEADLINE_US: u64 = 6_000_000;
 const ATTEMPT_US: (u64, u64) = (500_000, 2_000_000);
 
-/// A call, as it can be made again.
+/// A call, with everything needed to resend it.
 #[derive(Debug, Clone)]
 pub struct Asked {
     pub principal: Principal,
     pub target: EntityRef,
     pub command: AnyCommand,
     pub request: Uuid,
-    /// Attempts that were made with this id.
+    /// The number of attempts made with this request id.
     pub attempts: u32,
 }
 
@@ -48,12 +48,12 @@ pub enum Ending {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Doing {
     Free,
-    /// An attempt is under way; nobody waits for it longer than until then.
+    /// An attempt is in flight and times out at `until`.
     Wait {
         attempt: AttemptId,
         until: u64,
     },
-    /// Between two attempts.
+    /// The caller is backing off between two attempts.
     Pause {
         until: u64,
     },
@@ -87,18 +87,18 @@ impl Caller {
         matches!(self.doing, Doing::Free)
     }
 
-    /// A new request's id.
+    /// Generates a new request id.
     pub fn request(&mut self, wall_ms: i64) -> Uuid {
         let millis = u64::try_from(wall_ms).unwrap_or(0);
         uuid::Builder::from_unix_timestamp_millis(millis, &self.random.bytes()).into_uuid()
     }
 
-    /// The node it would turn to now.
+    /// Returns the node that the next attempt would go to.
     pub fn node(&self, now: u64) -> NodeId {
         self.endpoints.pick(now)
     }
 
-    /// Begins a call. The caller is free.
+    /// Starts a call. No other call may be in progress.
     pub fn call(&mut self, asked: Asked, now: u64, out: &mut Vec<Action>) {
         let ask = Ask::Command {
             command: asked.command.clone(),
@@ -108,17 +108,17 @@ impl Caller {
         let patience = Patience { deadline: now + DEADLINE_US, attempt: self.attempt_us, hangs_up: false };
         let course = Course::new(0, ask, asked.attempts + 1, patience, self.random.below(u64::MAX));
         self.call = Some((asked, course));
-        // A new call has time for its first attempt.
+        // A new call always has time for its first attempt.
         let _ = self.attempt(now, out);
     }
 
-    /// The program is gone, and what it had under way with it.
+    /// Simulates a crash of the program, dropping the call in progress.
     pub fn die(&mut self) {
         self.call = None;
         self.doing = Doing::Free;
     }
 
-    /// `Some`: there is no time left for another one, and this is what the call has come to.
+    /// Sends the next attempt. If the deadline has passed, returns the call's final outcome instead.
     fn attempt(&mut self, now: u64, out: &mut Vec<Action>) -> Option<Outcome> {
         let attempt = self.next_attempt;
         let (asked, course) = self.call.as_mut()?;
@@ -143,7 +143,7 @@ impl Caller {
         None
     }
 
-    /// What an event makes of the call under way; `Some`: it has ended.
+    /// Applies an event to the call in progress. Returns the call and its outcome once it has ended.
     pub fn on(&mut self, event: Event, now: u64, out: &mut Vec<Action>) -> Option<(Asked, Ending)> {
         let ended = match (event, self.doing) {
             (Event::Awake, Doing::Pause { until }) if now >= until => None,
@@ -188,7 +188,7 @@ impl Caller {
     }
 }
 
-/// One content a request.
+/// Returns the content hash for a request id. Each id is used with only one content.
 fn hash(request: Uuid) -> [u8; 32] {
     super::hash_of(request)
 }

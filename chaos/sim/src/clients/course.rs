@@ -1,5 +1,6 @@
-//! One call over its attempts. What comes next and what the call has come to is decided by `okno-client`'s own core,
-//! [`okno_client::retry`]; here that core is told, in its words, what simulated nodes answer.
+//! The retry state of one simulated call. Retry decisions and the final outcome come from the production
+//! logic in [`okno_client::retry`]. This module translates the simulated nodes' responses into that logic's
+//! types.
 
 use super::translate;
 use crate::port::{NodeId, ReadFailed};
@@ -13,7 +14,7 @@ use okno_runtime::call::{CallResult, Cause};
 use std::time::Duration;
 use uuid::Uuid;
 
-/// Which nodes a client knows and which it turns to.
+/// The nodes that a client knows, and its choice among them.
 #[derive(Debug)]
 pub struct Endpoints {
     nodes: Vec<NodeId>,
@@ -25,13 +26,13 @@ impl Endpoints {
         Self { nodes: nodes.to_vec(), known: retry::Endpoints::new(nodes.len(), start, route) }
     }
 
-    /// The node it would turn to now.
+    /// Returns the node that the next attempt would go to.
     pub fn pick(&self, now: u64) -> NodeId {
         self.nodes[self.known.pick(at(now))]
     }
 }
 
-/// Virtual time, as the core counts it.
+/// Converts virtual time to the representation used by the retry logic.
 fn at(us: u64) -> Duration {
     Duration::from_micros(us)
 }
@@ -40,7 +41,7 @@ fn us(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// What is asked.
+/// The payload of a call: a command or a read.
 #[derive(Debug, Clone)]
 #[allow(clippy::large_enum_variant, reason = "one a client")]
 pub enum Ask {
@@ -51,16 +52,16 @@ pub enum Ask {
 /// How one attempt ended.
 #[derive(Debug)]
 pub enum Ended {
-    /// By a node that named this leader.
+    /// A node responded, with its hint about the leader.
     Answered(CallResult, Option<NodeId>),
     ReadFailed(ReadFailed, Option<NodeId>),
-    /// Nobody listened.
+    /// The node was not listening.
     Unreachable,
-    /// The connection broke, or nothing came in time.
+    /// The connection broke, or the attempt timed out.
     Silence,
 }
 
-/// What to do after an attempt.
+/// The next step after an attempt: finish with an outcome, or retry at a given time.
 #[derive(Debug, PartialEq)]
 pub enum Next {
     Over(Outcome),
@@ -72,37 +73,38 @@ pub enum Next {
 pub struct Attempt {
     pub node: NodeId,
     pub number: u32,
-    /// The time the node is given.
+    /// The timeout sent to the node.
     pub timeout_ms: u64,
-    /// Nobody waits for an answer longer than until then.
+    /// The time at which the client stops waiting for a response.
     pub until: u64,
 }
 
-/// When a call ends, and how long its attempts may take, in microseconds.
+/// The deadline of a call and the timeout of each attempt, in microseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct Patience {
     pub deadline: u64,
     pub attempt: u64,
-    /// The caller hangs up at the deadline, without a moment more for what is on its way.
+    /// If true, the caller disconnects exactly at the deadline, with no grace period for a response in
+    /// flight.
     pub hangs_up: bool,
 }
 
 #[derive(Debug)]
 pub struct Course {
-    /// Place of the operation in the history.
+    /// The index of the operation in the history.
     pub operation: usize,
     pub ask: Ask,
     pub first_attempt: u32,
     patience: Patience,
-    /// The number grows with every attempt, as in a program without our library.
+    /// If true, the attempt number grows with every attempt, as in a program that does not use `okno-client`.
     counts_all: bool,
-    /// Endpoint of the attempt under way.
+    /// The endpoint of the current attempt.
     endpoint: usize,
     core: retry::Course,
 }
 
 impl Course {
-    /// `jitter`: the seed of its pauses.
+    /// Creates the retry state of a call. `jitter` seeds its backoff delays.
     pub fn new(operation: usize, ask: Ask, first_attempt: u32, patience: Patience, jitter: u64) -> Self {
         let limits = Limits {
             deadline: at(patience.deadline),
@@ -121,18 +123,18 @@ impl Course {
         }
     }
 
-    /// The same call of a program that counts every attempt.
+    /// Sets whether the attempt number grows with every attempt.
     pub fn counting_all(mut self, counts_all: bool) -> Self {
         self.counts_all = counts_all;
         self
     }
 
-    /// Attempts made.
+    /// Returns the number of attempts made.
     pub fn attempts(&self) -> u32 {
         self.core.attempts()
     }
 
-    /// Begins an attempt. `None`: the call is over, see [`Self::outcome`].
+    /// Starts an attempt. Returns `None` if the call is over; see [`Self::outcome`].
     pub fn attempt(&mut self, endpoints: &Endpoints, now: u64) -> Option<Attempt> {
         let attempt = self.core.begin(&endpoints.known, at(now))?;
         self.endpoint = attempt.endpoint;
@@ -149,12 +151,12 @@ impl Course {
         })
     }
 
-    /// The endpoint of the attempt under way has answered: which node it is, and who leads.
+    /// Records that the current attempt's endpoint responded, along with its hint about the leader.
     pub fn heard(&self, endpoints: &Endpoints, leader: Option<NodeId>) {
         endpoints.known.learn(self.endpoint, endpoints.nodes[self.endpoint], leader.unwrap_or(0));
     }
 
-    /// Takes in how the attempt under way ended.
+    /// Records how the current attempt ended and returns the next step.
     pub fn settle(&mut self, ended: Ended, now: u64, endpoints: &Endpoints) -> Next {
         if let Ended::Answered(_, leader) | Ended::ReadFailed(_, leader) = &ended {
             self.heard(endpoints, *leader);

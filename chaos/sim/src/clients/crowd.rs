@@ -1,18 +1,18 @@
-//! All clients of a run: the officers, whose histories are checked for an order, and in some runs a hall, channels with
-//! their connectors, and officers who race for the visitors of one office.
+//! All clients of a run. There are always officers, whose histories are checked for linearizability. Some
+//! runs add a hall, channels with connectors, and officers who compete for the visitors of one office.
 
 use super::{Population, exchange::Exchange, hall::Hall, random::Random};
 use crate::port::{Action, Clients, Event, NodeId};
 
-/// Streams of randomness: far from those of the officers, which are numbered from 0.
+/// Random stream numbers, far from the officers' streams, which start at 0.
 const DRAW: u64 = 1 << 40;
 const HALL: u64 = 2 << 40;
 const EXCHANGE: u64 = 3 << 40;
 const DESKS: u64 = 4 << 40;
-/// Chance in percent that a run has a hall; channels.
+/// The percentage of runs with a hall. `EXCHANGES` is the percentage with channels.
 const HALLS: u64 = 30;
 const EXCHANGES: u64 = 30;
-/// Chance in percent that there are those who race.
+/// The percentage of runs with officers who compete for visitors.
 const DESKS_TOO: u64 = 25;
 
 pub struct Crowd {
@@ -23,7 +23,8 @@ pub struct Crowd {
 }
 
 impl Crowd {
-    /// What else a run has follows from its seed alone, and changes nothing about its officers.
+    /// Adds further clients to the officers. The choice depends only on the seed and does not affect the
+    /// officers.
     pub fn draw(seed: u64, nodes: &[NodeId], officers: Population) -> Self {
         let mut random = Random::new(seed, DRAW);
         let (hall, exchange) = (random.percent(HALLS), random.percent(EXCHANGES));

@@ -1,10 +1,11 @@
-//! What those do who work at the windows of one office, all for the same few visitors: everything that `docs/administrator/queue.md` lets a
-//! window do, two at once with the same ticket as often as not. Their history is judged for an order, as the officers' is.
+//! The workload of officers who compete for the same few visitors at the windows of one office. They use
+//! every window operation in `docs/administrator/queue.md`, often two at once on the same ticket. Their
+//! history is checked for linearizability.
 
 use super::{fixtures, random::Random, workload::Workload};
 use okno_checks::history::{Call, Destination, Phase, Purpose, TicketName};
 
-/// Tickets that are worked on at once: few, so that windows meet.
+/// The target number of open tickets. It is small so that windows contend for them.
 const FEW: usize = 5;
 
 pub fn workload(seed: u64, stream: u64) -> Workload {
@@ -23,7 +24,7 @@ pub fn workload(seed: u64, stream: u64) -> Workload {
     }
 }
 
-/// What is asked next, given the tickets anybody has seen.
+/// Chooses the next call, given the tickets that any client has seen.
 pub fn wish(tickets: &[(TicketName, Phase)], random: &mut Random) -> Call {
     let open = |(_, phase): &&(TicketName, Phase)| !matches!(phase, Phase::Finished(_));
     let live: Vec<&(TicketName, Phase)> = tickets.iter().filter(open).collect();
@@ -64,7 +65,7 @@ fn of_window(window: String, random: &mut Random) -> Call {
     }
 }
 
-/// The next thing with the visitor a window is believed to have.
+/// Chooses the next call for the visitor that a window is believed to hold.
 fn with_held(ticket: TicketName, window: String, phase: &Phase, random: &mut Random) -> Call {
     let to = destination(random);
     match (phase, random.below(100)) {
@@ -80,7 +81,7 @@ fn with_held(ticket: TicketName, window: String, phase: &Phase, random: &mut Ran
     }
 }
 
-/// Something with a visitor whom another may have just now.
+/// Chooses a call for a visitor that another window may hold.
 fn with_any(ticket: TicketName, window: String, phase: &Phase, random: &mut Random) -> Call {
     let other = (*random.one_of(&fixtures::WINDOWS).unwrap_or(&"1")).to_owned();
     match (phase, random.below(100)) {

@@ -1,12 +1,15 @@
-//! Simulated users of channels. Officers open cases and send requests; connectors take deliveries, acknowledge them,
-//! complete, fail, reject and report, ask other channels first, and bring letters from outside. Connectors also misbehave:
-//! they use old tokens and messages of others, repeat verdicts and letters, answer late, die and come back with nothing.
+//! Simulated users of channels. Officers open cases and send outbound requests. Connectors take and
+//! acknowledge deliveries; complete, fail, reject or report on them; make nested requests to other channels;
+//! and submit inbound messages. Connectors also misbehave: they use old tokens and other connectors'
+//! messages, repeat verdicts and inbound messages, respond late, and crash.
 //!
-//! The results are judged from commits (`crate::services`) and from the answers to calls.
+//! The results are checked from the commits (`crate::services`) and from the responses to calls.
 //!
 //! Invariants:
-//! - a dead connector sends nothing, and has forgotten its deliveries (old tokens are kept only for lies);
-//! - once the run winds down nobody asks or lies any more, and connectors work until nothing is left.
+//! - A crashed connector sends nothing and has forgotten its deliveries. Old tokens are retained only to
+//!   forge verdicts.
+//! - During wind-down there are no new requests or forged verdicts, and connectors work until nothing is
+//!   left.
 
 use super::{
     caller::{Asked, Caller, Ending},
@@ -28,26 +31,27 @@ use okno_domain::{
 use okno_runtime::channels::Delivered;
 use std::collections::VecDeque;
 
-/// Cases of one run: bounds what is read at the end.
+/// The maximum number of cases in a run, which bounds the final reads.
 const CASES_MAX: usize = 8;
-/// Most requests of one case; after that it is replaced by a new one.
+/// The number of past deliveries retained for forging verdicts.
 const OLD_MAX: usize = 24;
 const REPEATS_MAX: usize = 6;
-/// Outside ids of letters, of which some come again.
+/// The number of distinct external ids of inbound messages. It is small so that some repeat.
 const LETTERS_MAX: u64 = 12;
-/// How long a connector that died stays away.
+/// The range of downtimes of a crashed connector.
 const AWAY_US: (u64, u64) = (600_000, 4_000_000);
-/// Pause between two calls of a connector that has nothing to do, and while the run winds down.
+/// The range of pauses between calls of an idle connector, and of all clients during wind-down.
 const QUIET_US: (u64, u64) = (150_000, 450_000);
 /// Interval of a connector's heartbeats on its stream.
 const HEARTBEAT_US: u64 = 300_000;
-/// Deliveries a connector takes at once.
+/// The maximum number of deliveries that a connector takes in one call.
 const TAKE_MAX: u64 = 4;
-/// How long until a request within a request expires. Only this ends requests that wait for each other.
+/// The range of expiry times of nested requests. Expiry is the only thing that ends requests that wait for
+/// each other.
 const WITHIN_MS: (u64, u64) = (200, 3_000);
-/// One more request to other channels than a message may make.
+/// One more than the number of nested requests that a message may make.
 const TOO_MANY: u64 = 9;
-/// Of a hundred verdicts, one that fails.
+/// A random draw (out of 100) that selects a failure verdict.
 const FAILS: u64 = 70;
 /// A channel that does not exist.
 const NO_CHANNEL: &str = "nowhere";
@@ -56,18 +60,19 @@ const NO_CHANNEL: &str = "nowhere";
 enum Role {
     Asker(usize),
     Connector(usize),
-    /// Looks after the channels: stops and starts them, tries dead letters again, gives them up in the end.
+    /// The administrator, who pauses and resumes channels, redrives dead letters, and discards them at the
+    /// end.
     Keeper,
 }
 
-/// A delivery a connector works on.
+/// A delivery that a connector is working on.
 #[derive(Debug, Clone)]
 struct Delivery {
     id: String,
     token: Token,
     due_us: u64,
     depth: u8,
-    /// Other channels were asked already.
+    /// True if nested requests were already made for this delivery.
     asked: bool,
 }
 
@@ -89,19 +94,19 @@ struct KnownCase {
     over: bool,
 }
 
-/// See the module.
+/// The officers, connectors and administrator that use the channels in a run.
 pub struct Exchange {
     actors: Vec<Actor>,
     cases: Vec<KnownCase>,
-    /// Deliveries that were handed to any connector; lies use them.
+    /// Recent deliveries to any connector, used to forge verdicts.
     old: VecDeque<(String, Token)>,
     think_us: (u64, u64),
-    /// Chance in percent of a lie, of dying.
+    /// The percentage chance of a forged verdict. `deaths` is the chance of a crash.
     lies: u64,
     deaths: u64,
-    /// Chance in percent that other channels are asked first.
+    /// The percentage chance that a connector makes nested requests first.
     asks: u64,
-    /// Chance in percent that the outside system is down.
+    /// The percentage chance that the external system is down.
     down: u64,
     bodies: u64,
     winding_down: bool,
@@ -144,7 +149,7 @@ impl Exchange {
         self.actors.len()
     }
 
-    /// Ids of the cases that anybody opened, or may have.
+    /// Returns the ids of the cases that were or may have been opened.
     pub fn cases(&self) -> impl Iterator<Item = &str> {
         self.cases.iter().map(|case| case.id.as_str())
     }
@@ -153,7 +158,7 @@ impl Exchange {
         self.winding_down = true;
     }
 
-    /// Nothing is under way.
+    /// Returns true if the run is winding down and no call is in progress.
     pub fn idle(&self) -> bool {
         self.winding_down && self.actors.iter().all(|actor| actor.caller.is_free())
     }
@@ -163,7 +168,7 @@ impl Exchange {
             return;
         }
         if matches!(event, Event::Broken { attempt: SAID, .. }) {
-            // Its stream ended: it attaches again, to any node that answers.
+            // The stream ended, so the connector reattaches to any node that responds.
             self.actors[at].stream = None;
         }
         self.attend(at, now, out);
@@ -176,7 +181,7 @@ impl Exchange {
         }
     }
 
-    /// Keeps a connector's stream open, to the node that its calls go to. Sometimes the stream breaks for no reason.
+    /// Maintains a connector's stream to the node that its calls go to, and occasionally breaks it at random.
     fn attend(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
         let Actor { role, caller, stream, .. } = &mut self.actors[at];
         if !matches!(role, Role::Connector(_)) {
@@ -219,7 +224,7 @@ impl Exchange {
                 }
             }
             Ending::Done { reply: AnyReply::Case(reply), .. } => self.learn(&asked.target.id, reply),
-            // A verdict that does not count: the delivery is lost.
+            // A refused verdict means that the connector has lost the delivery.
             Ending::Refused(_) => {
                 if let AnyCommand::Channel(Command::Exchange { verdicts, .. }) = &asked.command {
                     for verdict in verdicts {
@@ -242,7 +247,8 @@ impl Exchange {
         self.rest(at, now, pause, out);
     }
 
-    /// A connector's call was answered: it forgets what it settled and holds what it was handed.
+    /// Handles the response to a connector's call: drops the settled deliveries and holds the newly
+    /// dispatched ones.
     fn took(&mut self, at: usize, asked: &Asked, exchanged: &Exchanged, now: u64, out: &mut Vec<Action>) {
         let AnyCommand::Channel(Command::Exchange { verdicts, .. }) = &asked.command else { return };
         let Self { actors, old, .. } = self;
@@ -320,7 +326,8 @@ impl Exchange {
         Content(format!("{what} {}", self.bodies).into_bytes())
     }
 
-    /// Opens a case, has it accepted, asks; sometimes gives up or withdraws.
+    /// Makes an officer's next call: opens or accepts a case, sends an outbound request, or occasionally
+    /// cancels a request or withdraws the case.
     fn ask(&mut self, at: usize, own: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let principal = Principal { kind: "operator".into(), id: places::ASKERS[own].into() };
         let request = self.actors[at].caller.request(wall_ms);
@@ -389,7 +396,8 @@ impl Exchange {
     }
 
     fn die(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
-        // A killed process has its connections closed, a machine without power just goes silent, a clean end says goodbye.
+        // A killed process has its connections closed, a host without power goes silent, and a clean shutdown
+        // sends a goodbye.
         if let Some((node, _)) = self.actors[at].stream.take() {
             let how = self.actors[at].caller.random.below(3);
             if how < 2 {
@@ -404,7 +412,7 @@ impl Exchange {
         out.push(Action::Wake { at_us: actor.away_until });
     }
 
-    /// Its verdicts on deliveries that it has worked on long enough.
+    /// Returns the connector's verdicts on the deliveries whose processing time has elapsed.
     fn verdicts(&mut self, at: usize, now: u64) -> Vec<Verdict> {
         let honest = self.winding_down;
         let due: Vec<Delivery> =
@@ -437,12 +445,14 @@ impl Exchange {
             .collect()
     }
 
-    /// Asks other channels first: sometimes too many, its own, or one that does not exist.
+    /// Randomly makes nested requests to other channels. Some are invalid: too many, to its own channel, or
+    /// to a nonexistent one.
     fn others_first(&mut self, at: usize, delivery: &Delivery) -> Option<Said> {
         let Role::Connector(own) = self.actors[at].role else { return None };
         let (_, channel) = places::CONNECTORS[own];
         let random = &mut self.actors[at].caller.random;
-        // What lies deep goes deeper, so that runs see the bound; what comes back is asked about again now and then.
+        // Nested requests are likelier to nest further, so that runs reach the depth limit. A delivery that
+        // already made some occasionally makes more.
         let chance = match (delivery.asked, delivery.depth) {
             (true, _) => self.asks / 4,
             (false, depth) => self.asks << depth,
@@ -469,7 +479,8 @@ impl Exchange {
             key => format!("key-{key}"),
         };
         let span = u32::try_from(random.within(WITHIN_MS.0, WITHIN_MS.1)).unwrap_or(1);
-        // A request without a key waits only for a connector, so it may do without an expiry (then it has a day).
+        // A request without a key waits only for a connector, so it may omit the expiry (which defaults to a
+        // day).
         let expires_ms = (!key.is_empty() || random.percent(70)).then_some(span);
         SubAsk {
             channel: channel.into(),
@@ -481,7 +492,7 @@ impl Exchange {
         }
     }
 
-    /// A verdict that does not count, on a delivery that it never held or no longer holds.
+    /// Forges an invalid verdict on a delivery that the connector never held or no longer holds.
     fn lie(&mut self, at: usize) -> Option<Verdict> {
         let body = self.content("a lie");
         let random = &mut self.actors[at].caller.random;
@@ -498,7 +509,7 @@ impl Exchange {
         Some(Verdict { id, token, said })
     }
 
-    /// Letters from outside: some come again, a few with other bytes.
+    /// Builds a command that submits inbound messages. Some are repeats, a few with a different body.
     fn letters(&mut self, at: usize) -> Command {
         let case = self.actors[at].caller.random.one_of(&self.cases).map(|case| case.id.clone());
         let random = &mut self.actors[at].caller.random;
@@ -507,7 +518,7 @@ impl Exchange {
             .map(|_| {
                 let number = random.below(LETTERS_MAX);
                 let other = if random.percent(8) { " другое" } else { "" };
-                // A third of the letters never names a case; the others name one if any is known yet.
+                // A third of the messages never refer to a case. The others do if any case is known yet.
                 let about =
                     if number.is_multiple_of(3) { String::new() } else { case.clone().unwrap_or_default() };
                 NewLetter {

@@ -1,19 +1,15 @@
-//! Simulated clients: officers who open cases, add documents and take steps, and who hand out, call and finish
-//! tickets; several at once, on the same few entities. `okno-client` decides how they retry, and sometimes they do what
-//! only bad luck or bad clients do: ask again what succeeded, give up and come back, use an id twice.
+//! Simulated officers, who concurrently work on a few shared entities: they open cases, add documents,
+//! advance cases, and issue, call and finish tickets. `okno-client` decides how they retry. They sometimes
+//! behave like unlucky or buggy clients: they repeat a successful request, give up and retry later, or reuse
+//! a request id.
 //!
-//! - [`workload`]: what they ask for · [`course`]: one call over its attempts · [`translate`]: words
-//! - [`desks`]: what those do who race for one office's visitors
-//! - [`fixtures`]: the region they work in · [`places`]: its halls and channels
-//! - [`hall`]: kiosks, windows and workstations of a hall · [`exchange`]: those who ask channels, and connectors, both
-//!   made of [`caller`]s · [`crowd`]: all of a run together
-//!
-//! Everything follows from the seed and from what the world answers. What they saw becomes a
-//! [`okno_checks::history::History`].
+//! Their behaviour is determined by the seed and the world's responses. Their observations form an
+//! [`okno_checks::history::History`]. [`crowd`] combines them with the other clients of a run.
 //!
 //! Invariants:
-//! - a client has at most one call under way; every call is in the history from its first attempt on;
-//! - an attempt's id is never reused; a late answer to an abandoned attempt is kept as evidence and decides nothing.
+//! - A client has at most one call in progress, and every call is in the history from its first attempt on.
+//! - An attempt id is never reused. A late response to an abandoned attempt is recorded as evidence but does
+//!   not affect the client.
 
 pub mod caller;
 pub mod course;
@@ -38,31 +34,31 @@ use std::collections::{BTreeMap, VecDeque};
 use uuid::Uuid;
 use workload::{Beliefs, Wish, Workload};
 
-/// Requests a client remembers for asking again.
+/// The number of requests per list that a client remembers for resending.
 const REMEMBERED_MAX: usize = 24;
-/// A call given up almost at once: within this.
+/// The maximum deadline of an impatient call, which is abandoned almost at once.
 const IMPATIENCE_US: u64 = 8_000;
-/// How long a call that must come to an end tries: longer than any run.
+/// The deadline of a call that must complete. It is longer than any run.
 const PATIENT_US: u64 = u64::MAX / 2;
 
-/// A request that was made, for asking again.
+/// A past request, retained so that it can be resent.
 #[derive(Debug, Clone)]
 struct Asked {
     operation: usize,
     ask: Ask,
-    /// Attempts made with this id, over all calls.
+    /// The number of attempts made with this request id across all calls.
     attempts: u32,
 }
 
 #[derive(Debug)]
 enum Doing {
-    /// Nothing until then.
+    /// The client is idle until the given time.
     Rest { until: u64 },
-    /// An attempt is under way; nobody waits for it longer than until then.
+    /// An attempt is in flight and times out at `until`.
     Wait { attempt: AttemptId, until: u64 },
-    /// Between two attempts.
+    /// The client is backing off between two attempts.
     Pause { until: u64 },
-    /// Nothing more to do.
+    /// The client has finished.
     Over,
 }
 
@@ -76,20 +72,22 @@ struct Client {
     settled: VecDeque<Asked>,
     /// Requests whose outcome is unknown.
     open: VecDeque<Asked>,
-    /// Entities this client still reads before it ends; `None`: it is not ending.
+    /// The entities that the client has yet to read before it finishes, or `None` if its final reads have not
+    /// begun.
     last_reads: Option<VecDeque<Subject>>,
 }
 
-/// All clients of a run; see the module.
+/// A group of simulated officers that share one workload and one history.
 pub struct Population {
     workload: Workload,
     clients: Vec<Client>,
     beliefs: Beliefs,
     operations: Vec<Operation>,
-    /// Attempts given up whose answer may still come, and their operation.
+    /// The operation index of each abandoned attempt whose response may still arrive.
     given_up: BTreeMap<AttemptId, usize>,
     next_attempt: AttemptId,
-    /// The last moment given to an operation's begin or end: each is later than the one before, as it happened.
+    /// The last timestamp assigned to the start or end of an operation. Timestamps increase strictly in the
+    /// order of events.
     moment: u64,
     winding_down: bool,
 }
@@ -99,7 +97,7 @@ impl Population {
         Self::with(seed, nodes, workload, 0, Beliefs::new())
     }
 
-    /// Those who race for the visitors of one office; `stream`: their randomness.
+    /// Creates officers who compete for the visitors of one office, using random streams from `stream` on.
     pub fn of_desks(seed: u64, nodes: &[NodeId], stream: u64) -> Self {
         Self::with(seed, nodes, desks::workload(seed, stream), stream + 1, Beliefs::of_desks())
     }
@@ -136,8 +134,8 @@ impl Population {
         &self.operations
     }
 
-    /// Everything the clients saw. `clocks`, `fastest`: see [`fixtures::setting`]; `finals`: what the nodes' stores hold in
-    /// the end, by [`translate::final_of`].
+    /// Returns the clients' history. For `clocks` and `fastest` see [`fixtures::setting`]. `finals` is the
+    /// final state of the nodes' stores, from [`translate::final_of`].
     pub fn history(self, clocks: &[(u64, i64)], fastest: &[(u64, i64)], finals: Vec<Final>) -> History {
         History { setting: fixtures::setting(clocks, fastest), operations: self.operations, finals }
     }
@@ -147,7 +145,7 @@ impl Population {
         self.moment
     }
 
-    /// The client is free: what does it do next?
+    /// Starts an idle client's next call.
     fn begin(&mut self, client: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let Some((subject, call, ask, first_attempt)) = self.next_call(client, wall_ms) else {
             self.clients[client].doing = Doing::Over;
@@ -181,12 +179,14 @@ impl Population {
         let patience = Patience { deadline, attempt: self.workload.attempt_timeout_us, hangs_up: impatient };
         let jitter = self.clients[client].random.below(u64::MAX);
         let course = Course::new(operation, ask, first_attempt, patience, jitter);
-        // Both kinds of programs call: ours, and those that raise the number each time.
+        // Half of the clients imitate third-party programs that increment the attempt number on every
+        // attempt.
         self.clients[client].course = Some(course.counting_all(client % 2 == 1));
         self.attempt(client, now, out);
     }
 
-    /// What to call, as what, and from which attempt number on. `None`: this client is done.
+    /// Chooses a client's next call, returning its entity, call, request and first attempt number, or `None`
+    /// if the client has finished.
     fn next_call(&mut self, client: usize, wall_ms: i64) -> Option<(Subject, Call, Ask, u32)> {
         if self.winding_down {
             return self.last_call(client);
@@ -217,7 +217,7 @@ impl Population {
                     )
                 }
             };
-            // Queues take no documents: the entity is a case whatever it is called.
+            // Queues take no documents, so always address a case, whatever its id.
             let subject = match subject {
                 Subject::Case(id) => Subject::Case(id),
                 Subject::Queue(office) => Subject::Case(office),
@@ -232,7 +232,7 @@ impl Population {
             Wish::Of(subject, call) => (subject, call),
             Wish::Open(call) => {
                 let id = okno_domain::ids::case_id(&fixtures::officer(client), request);
-                // Others may come to it before it is there.
+                // Other clients may address the case before it exists.
                 if random.percent(25) {
                     self.beliefs.heard_of(&id);
                 }
@@ -246,17 +246,17 @@ impl Population {
         Some((subject, call, ask, 1))
     }
 
-    /// The same request once more, with the next attempt number.
+    /// Builds a repeat of a past request, with the next attempt number.
     fn again(&self, asked: Asked) -> (Subject, Call, Ask, u32) {
         let operation = &self.operations[asked.operation];
         (operation.entity.clone(), operation.call.clone(), asked.ask, asked.attempts + 1)
     }
 
-    /// In the end every client finds out what became of most of its open requests, then reads its share of all
-    /// entities.
+    /// Chooses a client's next call during wind-down. The client resolves most of its unknown requests, then
+    /// reads its share of the entities.
     fn last_call(&mut self, client: usize) -> Option<(Subject, Call, Ask, u32)> {
         while let Some(asked) = self.clients[client].open.pop_front() {
-            // Some stay open for ever.
+            // Some requests stay unknown forever.
             if self.clients[client].random.percent(70) {
                 return Some(self.again(asked));
             }
@@ -310,7 +310,7 @@ impl Population {
         out.push(Action::Wake { at_us: until });
     }
 
-    /// The attempt under way has ended.
+    /// Handles the end of the current attempt by retrying or finishing the call.
     fn ended(&mut self, client: usize, ended: Ended, now: u64, out: &mut Vec<Action>) {
         let Client { course, endpoints, .. } = &mut self.clients[client];
         let Some(under_way) = course else { return };
@@ -324,7 +324,7 @@ impl Population {
         }
     }
 
-    /// The call is over.
+    /// Records the outcome of the current call and lets the client rest.
     fn over(&mut self, client: usize, outcome: Outcome, now: u64, out: &mut Vec<Action>) {
         if let Some(course) = self.clients[client].course.take() {
             self.note(client, course, outcome, now);
@@ -364,7 +364,7 @@ impl Population {
         out.push(Action::Wake { at_us: until });
     }
 
-    /// A read's answer, or a command's, came to its attempt.
+    /// Handles the end of an attempt. A response to an abandoned attempt is only recorded as late.
     fn answered(&mut self, client: usize, attempt: AttemptId, ended: Ended, now: u64, out: &mut Vec<Action>) {
         match self.clients[client].doing {
             Doing::Wait { attempt: current, .. } if current == attempt => self.ended(client, ended, now, out),
@@ -416,7 +416,7 @@ impl Clients for Population {
                     }
                     self.ended(client, Ended::Silence, now_us, out);
                 }
-                // A wake that was asked for before something else came.
+                // An outdated wake-up, requested before another event changed the state.
                 Doing::Rest { .. } | Doing::Pause { .. } | Doing::Wait { .. } | Doing::Over => {}
             },
             Event::Answer { attempt, result, leader_hint } => {
@@ -447,7 +447,8 @@ impl Clients for Population {
     }
 }
 
-/// Stands for the hash over method and body: as different as the requests are.
+/// Returns a stand-in for the hash of a request's method and body. It differs exactly when the request ids
+/// differ.
 pub(crate) fn hash_of(request: Uuid) -> [u8; 32] {
     let mut hash = [0; 32];
     hash[..16].copy_from_slice(request.as_bytes());
