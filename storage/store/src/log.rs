@@ -1,9 +1,11 @@
-//! Raft's log of this node over an [`crate::engine::Engine`].
+//! This node's raft log, stored in an [`crate::engine::Engine`].
 //!
-//! Indexes are contiguous from `first_index` to `last_index`. Recent entries are kept in memory, shared by the raft
-//! thread, which appends, and by the apply thread and senders, which read: in the usual run nothing is read back
-//! from the engine. The log's head is cut in steps: `truncated` moves in the batch that deletes, and in memory before
-//! that, so that a reader who misses an entry can see that it was cut.
+//! Indexes are contiguous from `first_index` to `last_index`. Recent entries are cached in memory and shared
+//! between the raft thread, which appends, and the apply thread and senders, which read. In normal operation
+//! nothing is read back from the engine.
+//!
+//! The log's prefix is truncated in steps. `truncated` is updated in memory first and then in the batch that
+//! deletes the entries, so a reader that misses an entry can tell that it was truncated.
 
 use crate::{
     codec::{self, corrupt, kind},
@@ -19,17 +21,18 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::{collections::VecDeque, ops::ControlFlow, sync::Arc};
 
-/// Bytes of recent entries kept in memory: some ten seconds of full load, far more than apply or a healthy
-/// follower lags behind; what lags further is read from the engine.
+/// The size of the cache of recent entries: about ten seconds at full load, far more than apply or a healthy
+/// follower lags. Older entries are read from the engine.
 pub const LOG_CACHE_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Charged for an entry beside its data, so that empty entries count too.
+/// The cache cost of an entry besides its data, so that empty entries count too.
 const ENTRY_OVERHEAD: usize = 96;
-/// Bytes of entries checked for contiguity, and taken into the cache, at start: a crash can only have damaged the log's
-/// tail, and older entries are checked when they are read.
+/// The size of the tail that is checked and cached at startup. A crash can corrupt only the tail, and older
+/// entries are checked when they are read.
 const OPEN_CHECK_BYTES: usize = 16 * 1024 * 1024;
 /// Bytes of entries read at a time by [`LogStore::verify`].
 const VERIFY_BYTES: usize = 4 * 1024 * 1024;
-/// Entries cut at a time by [`LogStore::cut`]: a step costs a millisecond, whatever the log's length.
+/// The maximum number of entries that one [`LogStore::cut`] removes. This keeps a step at about a
+/// millisecond, however long the log is.
 pub const CUT_ENTRIES_MAX: u64 = 16_384;
 const VERSION: u16 = 1;
 
@@ -49,7 +52,7 @@ pub struct LogEntry {
     pub data: Bytes,
 }
 
-/// Raft's durable vote and commit index.
+/// Raft's durable state: term, vote and commit index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct HardState {
     pub term: u64,
@@ -61,11 +64,11 @@ pub struct HardState {
 #[derive(Serialize, Deserialize)]
 struct HardStateV1(u64, u64, u64);
 
-/// Index and term of the last entry cut away.
+/// The stored index and term of the last truncated entry.
 #[derive(Serialize, Deserialize)]
 struct TruncatedV1(u64, u64);
 
-/// Stored entry: term (8), kind (1), data, in one frame.
+/// The size of the term (8 bytes) and kind (1 byte) that precede the data in a stored entry's frame.
 const ENTRY_PREFIX: usize = 9;
 
 fn encode(entry: &LogEntry) -> Vec<u8> {
@@ -97,8 +100,11 @@ fn cost(entry: &LogEntry) -> usize {
     entry.data.len() + ENTRY_OVERHEAD
 }
 
-/// Invariants: `cache` holds contiguous entries that end at `last`, at most [`LOG_CACHE_BYTES_MAX`] of them by
-/// cost but always the last one of a log that is not empty; `truncated.0 <= last`; everything here is in the engine.
+/// The in-memory state of the log.
+///
+/// Invariants: `cache` holds contiguous entries that end at `last`. Their cost is at most
+/// [`LOG_CACHE_BYTES_MAX`], but the last entry of a non-empty log is always cached. `truncated.0 <= last`.
+/// Everything here is also in the engine.
 pub(crate) struct Inner {
     pub last: u64,
     pub truncated: (u64, u64),
@@ -119,7 +125,7 @@ impl Inner {
         }
     }
 
-    /// Forgets entries from `index` on.
+    /// Drops the entries from `index` on.
     fn cut(&mut self, index: u64) {
         while self.cache.back().is_some_and(|e| e.index >= index) {
             if let Some(entry) = self.cache.pop_back() {
@@ -129,7 +135,7 @@ impl Inner {
         self.last = self.last.min(index.saturating_sub(1));
     }
 
-    /// Forgets entries up to `index`, which are cut away; `term` is its term.
+    /// Drops the entries up to and including `index`, whose term is `term`.
     fn behead(&mut self, index: u64, term: u64) {
         while self.cache.front().is_some_and(|e| e.index <= index) {
             if let Some(entry) = self.cache.pop_front() {
@@ -150,29 +156,30 @@ struct Shared {
     inner: Mutex<Inner>,
 }
 
-/// The log with its cache of recent entries. Clones share it: the raft thread appends, the apply thread and
-/// senders read. Only the raft thread calls `persist`.
+/// The raft log with its cache of recent entries. Clones share the same log. Only the raft thread may call
+/// `persist`; the apply thread and senders read.
 #[derive(Clone)]
 pub struct LogStore(Arc<Shared>);
 
 impl LogStore {
-    /// Opens the log; checks that its ends fit and that the indexes of its tail are contiguous. (Older entries are
-    /// checked whenever they are read: reading all of a large log would make every start slow.)
+    /// Opens the log, checking that it starts at the truncation point and that its tail is contiguous. Older
+    /// entries are checked when read, because reading a large log in full would slow every start.
     pub fn open(engine: Arc<dyn Engine>) -> Result<Self, StorageError> {
         let inner = Mutex::new(load(&*engine)?);
         Ok(Self(Arc::new(Shared { engine, inner })))
     }
 
-    /// Reads the log again after the engine below was exchanged.
+    /// Reloads the log after the underlying engine was replaced.
     pub fn reload(&self) -> Result<(), StorageError> {
         let inner = load(&*self.0.engine)?;
         *self.0.inner.lock() = inner;
         Ok(())
     }
 
-    /// Cuts the head up to and including `through`, at most [`CUT_ENTRIES_MAX`] entries of it: one batch, not synced (a
-    /// crash may bring entries back, never lose one more). Returns how far the log is cut now; call again until that is
-    /// `through`. Refuses what is not applied here. Only the raft thread calls it.
+    /// Truncates the log's prefix up to and including `through`, by at most [`CUT_ENTRIES_MAX`] entries.
+    /// Returns the new truncation index; call it again until that is `through`. Fails if `through` is not
+    /// applied yet. The write is not synced, so a crash may restore entries but never loses more. Only the
+    /// raft thread may call it.
     pub fn cut(&self, through: u64) -> Result<u64, StorageError> {
         let (from, _) = self.truncated();
         let through_now = through.min(from.saturating_add(CUT_ENTRIES_MAX));
@@ -192,24 +199,24 @@ impl LogStore {
         let mut batch = Batch::default();
         batch.delete_range(Cf::Log, keys::log(from).to_vec(), keys::log(through_now + 1).to_vec());
         batch.put(Cf::Meta, keys::TRUNCATED.to_vec(), truncated_row((through_now, term))?);
-        // In memory first: a reader that then misses an entry sees that it was cut.
+        // Update memory first, so that a reader that then misses an entry sees that it was truncated.
         self.0.inner.lock().behead(through_now, term);
         self.0.engine.write(batch, Sync::No)?;
         Ok(through_now)
     }
 
-    /// The first index kept. A log that never had entries has first 1 and last 0.
+    /// Returns the index of the first retained entry. A new log has first index 1 and last index 0.
     pub fn first_index(&self) -> u64 {
         self.0.inner.lock().truncated.0 + 1
     }
     pub fn last_index(&self) -> u64 {
         self.0.inner.lock().last
     }
-    /// Index and term just before `first_index`.
+    /// Returns the index and term of the entry just before `first_index`.
     pub fn truncated(&self) -> (u64, u64) {
         self.0.inner.lock().truncated
     }
-    /// Term of an entry in `[truncated index, last]`, else `None`.
+    /// Returns the term of an entry in `[truncated index, last]`, or `None` outside that range.
     pub fn term(&self, index: u64) -> Result<Option<u64>, StorageError> {
         {
             let inner = self.0.inner.lock();
@@ -226,19 +233,20 @@ impl LogStore {
         match self.0.engine.get(Cf::Log, &keys::log(index))? {
             Some(bytes) => Ok(Some(decode(index, &bytes)?.term)),
             None => match self.truncated() {
-                // Cut away meanwhile.
+                // The entry was truncated concurrently.
                 (at, term) if index <= at => Ok((index == at).then_some(term)),
                 _ => Err(corrupt("log", format!("entry {index} is missing"))),
             },
         }
     }
-    /// Entries in `[from, to)`, at least one if any, then until `bytes_max`. What lies outside the log is left out.
+    /// Returns the entries in `[from, to)` that the log holds, up to `bytes_max` in total but at least one if
+    /// any exist.
     pub fn entries(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
         loop {
             let (cut, _) = self.truncated();
             let read = self.entries_once(from, to, bytes_max);
-            // The missing entries were cut away while they were read: begin behind the cut. This ends, because the log
-            // is cut no further than apply has come.
+            // The missing entries were truncated during the read, so retry after the new truncation point.
+            // This terminates, because truncation never passes apply.
             if read.is_err() && self.truncated().0 > cut.max(from.saturating_sub(1)) {
                 continue;
             }
@@ -262,7 +270,7 @@ impl LogStore {
         };
         self.read(from, to.min(cached_from), &mut room, &mut out)?;
         if !room.full() && to > cached_from {
-            // Between the two locks the cache can only have lost entries at its front.
+            // Between the two locks, the cache can only have evicted entries from its front.
             let missing = {
                 let inner = self.0.inner.lock();
                 let now_from = inner.cache.front().map_or(inner.last + 1, |e| e.index);
@@ -278,8 +286,8 @@ impl LogStore {
         Ok(out)
     }
 
-    /// Reads the whole log from the engine and checks every entry: checksum, and that none is missing. Slow; for
-    /// an offline check.
+    /// Reads the whole log from the engine, verifying checksums and contiguity. It is slow and meant for
+    /// offline checks.
     pub fn verify(&self) -> Result<(), StorageError> {
         let (mut next, last) = (self.first_index(), self.last_index());
         while next <= last {
@@ -323,9 +331,9 @@ impl LogStore {
     pub fn hard_state(&self) -> Result<HardState, StorageError> {
         Ok(self.0.inner.lock().hard_state)
     }
-    /// Cuts a conflicting tail if `entries` begins at or before `last_index`, appends, writes the hard state:
-    /// one batch, synced when `sync`. On return (with sync) everything is on stable storage. An error is final for the
-    /// process: what the log holds then is known only after a restart.
+    /// Appends entries and writes the hard state in one batch, first removing a conflicting tail if `entries`
+    /// starts at or before `last_index`. With `sync`, everything is on stable storage on return. An error is
+    /// fatal, because the log's contents are unknown until a restart.
     pub fn persist(
         &self,
         entries: Vec<LogEntry>,
@@ -356,7 +364,8 @@ impl LogStore {
         Ok(())
     }
 
-    /// Puts the entries into the batch, behind the deletion of the tail they replace. Returns where the cut is.
+    /// Adds the entries to the batch, after deleting the tail that they replace. Returns the first replaced
+    /// index, if any.
     fn stage(&self, entries: &[LogEntry], batch: &mut Batch) -> Result<Option<u64>, StorageError> {
         let Some(first) = entries.first() else { return Ok(None) };
         let (last, truncated) = {
@@ -386,7 +395,7 @@ impl LogStore {
     }
 }
 
-/// Counts bytes given out; the first entry is always given.
+/// The byte budget of one read. The first entry always fits.
 struct Room {
     bytes: usize,
     max: usize,
@@ -416,7 +425,7 @@ fn take_cached(inner: &Inner, from: u64, to: u64, room: &mut Room, out: &mut Vec
     }
 }
 
-/// Raft's hard state as stored; all zero if none was.
+/// Reads raft's stored hard state, which is all zeros if none was written.
 pub(crate) fn stored_hard_state(read: &dyn Read) -> Result<HardState, StorageError> {
     let Some(bytes) = read.get(Cf::Meta, keys::HARD_STATE)? else { return Ok(HardState::default()) };
     let (_version, payload) = codec::unframe_own("hard state", &bytes, kind::HARD_STATE, VERSION)?;
@@ -424,17 +433,17 @@ pub(crate) fn stored_hard_state(read: &dyn Read) -> Result<HardState, StorageErr
     Ok(HardState { term, vote, commit })
 }
 
-/// The row that says how far the log is cut.
+/// Encodes the row that holds the log's truncation point.
 pub(crate) fn truncated_row((index, term): (u64, u64)) -> Result<Vec<u8>, StorageError> {
     codec::frame_own(kind::TRUNCATED, VERSION, &TruncatedV1(index, term))
 }
 
-/// The row of raft's hard state.
+/// Encodes the row that holds raft's hard state.
 pub(crate) fn hard_state_row(HardState { term, vote, commit }: HardState) -> Result<Vec<u8>, StorageError> {
     codec::frame_own(kind::HARD_STATE, VERSION, &HardStateV1(term, vote, commit))
 }
 
-/// What an engine holds of a log, checked as [`LogStore::open`] says.
+/// Loads the log's in-memory state from an engine, with the checks of [`LogStore::open`].
 pub(crate) fn load(engine: &dyn Read) -> Result<Inner, StorageError> {
     let hard_state = stored_hard_state(engine)?;
     let truncated = match engine.get(Cf::Meta, keys::TRUNCATED)? {
@@ -466,7 +475,7 @@ fn first_key(engine: &dyn Read) -> Result<Option<u64>, StorageError> {
     first.transpose()
 }
 
-/// The last entries, oldest first.
+/// Reads and checks the log's last entries, oldest first.
 fn tail(engine: &dyn Read) -> Result<Vec<LogEntry>, StorageError> {
     let mut entries: Vec<LogEntry> = Vec::new();
     let mut bytes = 0;

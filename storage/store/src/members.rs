@@ -1,11 +1,12 @@
-//! Who belongs to the cluster: the replicated table of members, and what changes it.
+//! The replicated member table and the changes that can be made to it.
 //!
-//! A change of members is a configuration entry of raft whose context is a framed [`MemberChange`]. When apply reaches
-//! it, [`crate::state::StateStore::set_configuration`] writes table and raft's configuration state in one batch. The
-//! table is replicated and in the digest; without a row of its own it is what the founding commit says.
+//! A membership change is a raft configuration entry whose context is a framed [`MemberChange`]. When apply
+//! reaches it, [`crate::state::StateStore::set_configuration`] writes the table and raft's configuration
+//! state in one batch. The table is included in the digest. Until the first change it has no row and is
+//! derived from the founding commit.
 //!
-//! Invariants of [`Members`]: `current` and `removed` ascend by node id and share none; an id once removed stays so for
-//! ever.
+//! Invariants of [`Members`]: `current` and `removed` are sorted by node id and disjoint, and a removed id
+//! stays removed forever.
 
 use crate::{
     codec::{self, corrupt, kind},
@@ -18,35 +19,37 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// The newest form of changes and of the table. Only what version 1 cannot hold is written in it: moves, from level
-/// [`MOVES`](crate::level::MOVES) on.
+/// The newest format version of changes and of the table. It is used only for address changes, which version
+/// 1 cannot hold, from level [`MOVES`](crate::level::MOVES) on.
 const VERSION: u16 = 2;
-/// Members a cluster may have, learners included: raft's messages grow with each, and the table is one row.
+/// The maximum number of members, including learners. Raft's traffic grows with each, and the table is a
+/// single row.
 pub const MEMBERS_MAX: usize = 31;
-/// Length of a peer address, bytes: a host name of 253, a colon and a port.
+/// The maximum length of a peer address in bytes, enough for a 253-byte host name, a colon and a port.
 pub const PEER_ADDRESS_BYTES_MAX: usize = 260;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MemberRole {
     Voter,
-    /// Receives the log and does not vote; promoted when it has caught up.
+    /// A member that receives the log but does not vote. It is promoted when it has caught up.
     Learner,
 }
 
-/// One member as of now.
+/// A current member of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberEntry {
     pub node_id: u64,
     pub peer_address: String,
-    /// The founders' by the founding commit; of those that joined later only if it was known when they were added: each
-    /// member pins it at the first handshake.
+    /// The id of the member's data directory. A founder's comes from the founding commit. A later member has
+    /// one only if it was known when the member was added; otherwise each node pins it at the first
+    /// handshake.
     pub incarnation: Option<Uuid>,
     pub role: MemberRole,
-    /// Log index of the entry that added it; 0 for a founder.
+    /// The log index of the entry that added the member, or 0 for a founder.
     pub added_index: u64,
 }
 
-/// The context of a configuration entry: one change at a time.
+/// A single membership change, carried as the context of a raft configuration entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MemberChange {
     AddLearner {
@@ -60,18 +63,18 @@ pub enum MemberChange {
     Remove {
         node_id: u64,
     },
-    /// Members are reached at other addresses, all from the same entry on: some may take over others'.
+    /// Changes the addresses of several members atomically, so that one may take over another's.
     Move {
         addresses: BTreeMap<u64, String>,
-        /// Of the leader that proposed it; 0 until then.
+        /// The term of the leader that proposed the change, or 0 before it is proposed.
         term: u64,
     },
 }
 
-/// A place in the log: (term, index). A later entry has a higher one.
+/// A log position as (term, index). A later entry compares greater.
 pub type Place = (u64, u64);
 
-/// Why a change cannot be.
+/// The reason why a membership change is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MemberRefusal {
     #[error("node ids begin at 1")]
@@ -94,20 +97,20 @@ pub enum MemberRefusal {
     Full,
 }
 
-/// The table of members.
+/// The replicated table of current and removed members.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Members {
     pub current: Vec<MemberEntry>,
-    /// Ids that were members once and never will be again.
+    /// The ids of former members, which can never be reused.
     pub removed: Vec<u64>,
-    /// Log index of the last change; 0 as founded.
+    /// The log index of the last change, or 0 if there has been none since founding.
     pub changed_index: u64,
-    /// The last entry that moved members; (0, 0): none ever did.
+    /// The position of the last address change, or (0, 0) if there has been none.
     pub moved_at: Place,
 }
 
 impl MemberChange {
-    /// The member that comes, goes or gets a vote; `None`: all stay what they are.
+    /// Returns the node that is added, promoted or removed, or `None` for an address change.
     pub fn node_id(&self) -> Option<u64> {
         match self {
             Self::AddLearner { node_id, .. } | Self::Promote { node_id } | Self::Remove { node_id } => {
@@ -117,12 +120,12 @@ impl MemberChange {
         }
     }
 
-    /// The level from which on it may be proposed.
+    /// Returns the feature level that this change requires.
     pub fn level(&self) -> u32 {
         if self.node_id().is_some() { level::BASE } else { level::MOVES }
     }
 
-    /// The context of the configuration entry. Propose it only from [`Self::level`] on.
+    /// Encodes the change as the context of a configuration entry. Propose it only from [`Self::level`] on.
     pub fn encode(&self) -> Result<Bytes, StorageError> {
         let v1 = match self {
             Self::Move { addresses, term } => {
@@ -159,7 +162,7 @@ impl MemberChange {
 }
 
 impl Members {
-    /// As the founding commit says: all of them voters.
+    /// Builds the table from the founding commit's members, all of whom are voters.
     pub fn founded(members: &[MemberRecord]) -> Self {
         let mut current: Vec<MemberEntry> = members
             .iter()
@@ -191,8 +194,8 @@ impl Members {
         self.current.iter().filter(|m| m.role == MemberRole::Learner).map(|m| m.node_id)
     }
 
-    /// May this change follow? Depends on the table alone, so that it is judged alike before it is proposed and when it
-    /// is applied. Whether a quorum remains that is alive is for the leader to say.
+    /// Validates a change. It depends only on the table, so the result is the same at proposal and at apply.
+    /// The leader separately checks that a live quorum remains.
     pub fn check(&self, change: &MemberChange) -> Result<(), MemberRefusal> {
         let node_id = match (change, change.node_id()) {
             (MemberChange::Move { addresses, .. }, _) => return self.check_move(addresses),
@@ -252,7 +255,7 @@ impl Members {
         Ok(())
     }
 
-    /// The table after the change, which stands at `index` in the log.
+    /// Returns the table that results from the change at log index `index`.
     pub fn with(&self, change: &MemberChange, index: u64) -> Result<Self, MemberRefusal> {
         self.check(change)?;
         let mut next = Self { changed_index: index, ..self.clone() };
@@ -335,7 +338,7 @@ impl Members {
     }
 }
 
-/// [`MemberChange`] as version 1 writes it. Frozen.
+/// The frozen version 1 format of [`MemberChange`].
 #[derive(Serialize, Deserialize)]
 enum ChangeV1<'a> {
     AddLearner(u64, &'a str, Option<[u8; 16]>),
@@ -343,11 +346,11 @@ enum ChangeV1<'a> {
     Remove(u64),
 }
 
-/// [`MemberChange::Move`] as version 2 writes it: (node id, address) and the term. Frozen.
+/// The frozen version 2 format of [`MemberChange::Move`]: (node id, address) pairs and the term.
 #[derive(Serialize, Deserialize)]
 struct MoveV2<'a>(#[serde(borrow)] Vec<(u64, &'a str)>, u64);
 
-/// [`MemberEntry`] as version 1 writes it. Frozen.
+/// The frozen version 1 format of [`MemberEntry`].
 #[derive(Serialize, Deserialize)]
 struct MemberV1<'a> {
     node_id: u64,
@@ -357,7 +360,7 @@ struct MemberV1<'a> {
     added_index: u64,
 }
 
-/// [`Members`] as version 1 writes it. Frozen.
+/// The frozen version 1 format of [`Members`].
 #[derive(Serialize, Deserialize)]
 struct MembersV1<'a> {
     #[serde(borrow)]
@@ -366,7 +369,7 @@ struct MembersV1<'a> {
     changed_index: u64,
 }
 
-/// [`Members`] as version 2 writes it: version 1 and what came later. Frozen.
+/// The frozen version 2 format of [`Members`]: version 1 plus the position of the last address change.
 #[derive(Serialize, Deserialize)]
 struct MembersV2<'a> {
     #[serde(borrow)]

@@ -1,11 +1,11 @@
-//! An engine and an identity medium in memory that can lose what a power cut would lose.
+//! An in-memory engine and identity medium that can simulate a power failure.
 //!
-//! [`MemoryEngine`] models one write-ahead log: a crash keeps everything synced and any prefix of the batches
-//! written after that, log and apply alike. [`MemoryIdentity`] models a file of two slots of which the one being
-//! written tears. Both are handles on a "disk" that outlives the process that is simulated.
+//! [`MemoryEngine`] models one write-ahead log: a crash retains everything synced and any prefix of the later
+//! batches, whether from the raft log or from apply. [`MemoryIdentity`] models a two-slot file in which the
+//! slot being written can tear. Both are handles to a "disk" that outlives the simulated process.
 //!
-//! The simulator writes a great many batches and crashes now and then, so that a batch leaves behind what it takes to
-//! undo it, instead of being applied to a second store when it is synced.
+//! The simulator writes very many batches and rarely crashes, so each unsynced batch stores undo records.
+//! That is cheaper than applying it to a second store on sync.
 
 use crate::{
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync, Visit},
@@ -21,17 +21,17 @@ use std::{
     sync::Arc,
 };
 
-/// Batches written without sync that can be undone at most. Beyond it the oldest count as written back, as an
-/// operating system does; without a bound a run that never syncs would keep every value for ever.
+/// The maximum number of unsynced batches that can be undone. Older ones count as written back by the
+/// operating system. Without a limit, a run that never syncs would retain every value.
 pub const UNSYNCED_BATCHES_MAX: usize = 16_384;
 
 const FAMILIES: usize = Cf::ALL.len();
 
-/// Versions of one key, each with the write that made it; `None` is a deletion.
+/// The versions of one key, each with the sequence number of its write. `None` is a deletion.
 #[derive(Clone)]
 struct Versions {
     newest: (u64, Option<Bytes>),
-    /// What views still see, oldest first.
+    /// The older versions that views can still see, oldest first.
     older: Vec<(u64, Option<Bytes>)>,
 }
 
@@ -40,7 +40,7 @@ impl Versions {
         Self { newest: (sequence, value), older: Vec::new() }
     }
 
-    /// The version seen at `sequence`.
+    /// Returns the value visible at `sequence`.
     fn at(&self, sequence: u64) -> Option<&Bytes> {
         if self.newest.0 <= sequence {
             return self.newest.1.as_ref();
@@ -48,7 +48,7 @@ impl Versions {
         self.older.iter().rev().find(|(seq, _)| *seq <= sequence).and_then(|(_, value)| value.as_ref())
     }
 
-    /// Drops versions that nobody at or above `floor` sees.
+    /// Drops the versions that no view at or above `floor` can see.
     fn prune(&mut self, floor: u64) {
         if self.newest.0 <= floor {
             self.older = Vec::new();
@@ -60,16 +60,18 @@ impl Versions {
 
 type Family = BTreeMap<Bytes, Versions>;
 
-/// What a key held before a write of a batch.
+/// An undo record: a key and its value before a write.
 type Undo = (Cf, Bytes, Option<Bytes>);
 
-/// Invariants: undoing `unsynced` from its end leads through the stores after each of those batches back to the one
-/// that was synced; versions that no view can see are dropped at the next write.
+/// The engine's data.
+///
+/// Invariants: undoing `unsynced` from its end passes through the state after each of those batches, back to
+/// the last synced one. Versions that no view can see are dropped at the next write.
 #[derive(Default)]
 struct Inner {
     sequence: u64,
     live: [Family; FAMILIES],
-    /// Keys that kept a version for a view, and the write that superseded it.
+    /// The keys that retain an old version for a view, each with the write that superseded it.
     superseded: VecDeque<(u64, Cf, Bytes)>,
     unsynced: VecDeque<Vec<Undo>>,
     writes: u64,
@@ -79,7 +81,7 @@ struct Inner {
 #[derive(Default)]
 struct Shared {
     inner: RwLock<Inner>,
-    /// Sequence of each view alive → how many. Taken after `inner`, never before it.
+    /// The number of live views at each sequence number. Lock it after `inner`, never before.
     views: Mutex<BTreeMap<u64, usize>>,
 }
 
@@ -92,13 +94,13 @@ impl MemoryEngine {
         Self::default()
     }
 
-    /// Batches a crash could lose now.
+    /// Returns the number of unsynced batches, which a crash could lose.
     pub fn unsynced(&self) -> usize {
         self.0.inner.read().unsynced.len()
     }
 
-    /// The store as found after a crash that lost all but the first `keep` unsynced batches. This store is left
-    /// as it is, so that several crashes can be tried from one state.
+    /// Returns a copy of the store as after a crash that lost all but the first `keep` unsynced batches. This
+    /// store is unchanged, so several crashes can be tried from one state.
     pub fn crash(&self, keep: usize) -> Self {
         let inner = self.0.inner.read();
         let mut live = inner.live.clone();
@@ -122,7 +124,7 @@ impl MemoryEngine {
         Self(Arc::new(Shared { inner: RwLock::new(inner), ..Shared::default() }))
     }
 
-    /// Keys in a family, for tests and figures.
+    /// Returns the number of keys in a column family, for tests and statistics.
     pub fn len(&self, cf: Cf) -> usize {
         let inner = self.0.inner.read();
         inner.live[cf as usize].values().filter(|v| v.at(u64::MAX).is_some()).count()
@@ -131,13 +133,15 @@ impl MemoryEngine {
 
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
-/// `None` for an empty range, which `BTreeMap::range` would refuse with a panic.
+/// Converts `[from, to)` to range bounds. Returns `None` for an empty range, on which `BTreeMap::range` can
+/// panic.
 fn bounds<'a>(from: &'a [u8], to: &'a [u8]) -> Option<Bounds<'a>> {
     (from < to).then_some((Bound::Included(from), Bound::Excluded(to)))
 }
 
 impl Inner {
-    /// Sets or deletes a key; returns what it held. `floor`: what the oldest view sees, this write without one.
+    /// Sets or deletes a key and returns its previous value. `floor` is the sequence number of the oldest
+    /// view, or of this write if there is none.
     fn set(&mut self, cf: Cf, key: Bytes, value: Option<Bytes>, floor: u64) -> Option<Bytes> {
         let family = &mut self.live[cf as usize];
         if floor >= self.sequence {
@@ -161,7 +165,7 @@ impl Inner {
         held
     }
 
-    /// Drops what was kept for views that are gone.
+    /// Drops the versions retained for views that no longer exist.
     fn collect(&mut self, floor: u64) {
         while self.superseded.front().is_some_and(|(seq, ..)| *seq <= floor) {
             let Some((_, cf, key)) = self.superseded.pop_front() else { break };
@@ -226,7 +230,7 @@ impl Engine for MemoryEngine {
         let mut inner = self.0.inner.write();
         inner.sequence += 1;
         inner.writes += 1;
-        // What the oldest view sees must stay; without views only the newest version of each key does.
+        // Retain what the oldest view can see. Without views, only each key's newest version is needed.
         let floor = self.0.views.lock().keys().next().copied().unwrap_or(inner.sequence);
         inner.collect(floor);
         let undoable = sync == Sync::No;
@@ -283,7 +287,7 @@ impl Engine for MemoryEngine {
     }
 }
 
-/// The store as of one write.
+/// A view of the store as of one write.
 struct MemoryView {
     shared: Arc<Shared>,
     sequence: u64,
@@ -321,7 +325,7 @@ struct Slots {
     tear_at: Option<usize>,
 }
 
-/// Two slots in memory; clones share them, so that a restart finds what was written.
+/// An in-memory identity medium. Clones share its two slots, so a simulated restart finds what was written.
 #[derive(Clone, Default)]
 pub struct MemoryIdentity(Arc<Mutex<Slots>>);
 
@@ -330,17 +334,17 @@ impl MemoryIdentity {
         Self::default()
     }
 
-    /// The next write keeps only its first `bytes` over what stood there, and fails: the power went.
+    /// Makes the next write fail as in a power cut, after only its first `bytes` have overwritten the slot.
     pub fn tear_next_write(&self, bytes: usize) {
         self.0.lock().tear_at = Some(bytes);
     }
 
-    /// Takes back [`MemoryIdentity::tear_next_write`]: no write came, or the power did not fail.
+    /// Cancels a pending [`MemoryIdentity::tear_next_write`].
     pub fn spare_next_write(&self) {
         self.0.lock().tear_at = None;
     }
 
-    /// Flips one bit of a slot, if it holds that byte.
+    /// Flips one bit in the given byte of a slot, if the slot is that long.
     pub fn rot(&self, slot: usize, byte: usize) {
         if let Some(byte) = self.0.lock().slots[slot].as_mut().and_then(|s| s.get_mut(byte)) {
             *byte ^= 1;
@@ -448,7 +452,7 @@ mod tests {
         assert_eq!(keys(&engine.crash(1)), ["c2"]);
         assert_eq!(keys(&engine.crash(2)), ["a3", "c2"]);
         assert_eq!(all(&*view).len(), 2, "the view is as it was");
-        // A store after a crash is a store like any other.
+        // A crashed store can be written to and crashed again.
         let after = engine.crash(1);
         put(&after, "d", "1", Sync::No);
         assert_eq!(keys(&after.crash(0)), ["c2"]);

@@ -1,81 +1,86 @@
-//! Planted faults ("mutants"): each breaks one rule the product rests on, so that simulator and drills can show they would
-//! notice. Compiled in only with the feature `mutants`, which no shipped binary has; without it [`is`] is `false` at
-//! compile time and nothing of a fault is left.
+//! Mutants: deliberately injected bugs. Each breaks one rule that the product relies on, to prove that the
+//! simulator and the drills would notice. They are compiled in only with the feature `mutants`, which no
+//! shipped binary has. Without it, [`is`] is a constant `false` and the mutant code is removed.
 //!
-//! At most one is chosen at a time, for the whole process: by [`choose`] (simulator) or the environment variable
-//! `OKNO_MUTANT` (`okno-faulty`, through [`choose_by_name`]).
+//! At most one mutant is active per process. The simulator selects it with [`choose`], and `okno-faulty` with
+//! the environment variable `OKNO_MUTANT` through [`choose_by_name`].
 
-/// Every planted fault. The name is what reports and `OKNO_MUTANT` say.
+/// An injected bug. Reports and `OKNO_MUTANT` refer to it by its `name`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Mutant {
-    /// The log's append is reported as synced without a sync (`log`).
+    /// A log append is reported as synced without an fsync (`log`).
     SkipLogFsync = 1,
-    /// Messages that vouch for entries, or for a vote, leave before these are on disk (the cluster's driver).
+    /// Messages that acknowledge entries or grant a vote are sent before those are on disk (the cluster's
+    /// driver).
     SendBeforePersist,
-    /// Term and vote are not written, neither to `identity` nor beside the log (the cluster's steps, `log`).
+    /// Term and vote are written neither to `identity` nor to the database (the cluster's steps, `log`).
     ForgetVote,
-    /// A proposal is answered as applied once it stands in the leader's log (the cluster's proposals).
+    /// A proposal is reported as applied as soon as it is in the leader's log (the cluster's proposals).
     AnswerBeforeCommit,
-    /// A refusal is answered at once, even if the commits it was decided on have not applied (the runtime's shard).
+    /// A refusal is returned at once, even if the commits that it depends on are not applied (the runtime's
+    /// shard).
     RefuseFromSpeculation,
-    /// A commit applies whatever it builds on (`apply`).
+    /// A commit is applied even if its base is not the entity's last commit (`apply`).
     DropBaseCheck,
-    /// A commit's term is compared with the node's current term, as its disk has it, instead of its entry's (`apply`).
+    /// A commit's term is compared with the node's stored current term instead of its entry's term (`apply`).
     CompareCurrentTerm,
-    /// Fences look at the stored state only, not at the batch being built (`apply`).
+    /// Apply's checks see only the stored state, not the current batch (`apply`).
     FenceWithoutOverlay,
-    /// The reply of a request is not remembered (`apply`).
+    /// A request's reply is not stored for deduplication (`apply`).
     DropRememberedReply,
-    /// An outbox message is delivered twice (the runtime's courier), and may be consumed twice (`apply`): either alone
-    /// would do no harm.
+    /// An outbox message is delivered twice (the runtime's courier) and may be consumed twice (`apply`).
+    /// Either bug alone would be harmless.
     DeliverTwice,
-    /// Actors activate before the own term's entry is applied (the cluster's driver).
+    /// Actors activate before an entry of the leader's term is applied (the cluster's driver).
     ActivateEarly,
-    /// A leader stamps its own clock, however far ahead, so that replicated time, and all that expires by it, runs away
-    /// (the cluster's clock).
+    /// A leader uses its own clock however far ahead it is, so replicated time runs ahead and things expire
+    /// early (the cluster's clock).
     FastClockExpires,
-    /// The applied index is written apart from what was applied (`state`).
+    /// The applied index is written in a separate batch from the applied changes (`state`).
     SplitApplyBatch,
-    /// Commits are written in the next release's form whatever the replicated level (`schema`).
+    /// Commits are written in the next release's format regardless of the feature level (`schema`).
     EncodeBeforeLevel,
-    /// The log is cut up to its end, whatever is applied and whoever needs it (the cluster's retention, `log`).
+    /// The whole log is truncated, regardless of what is applied or still needed (the cluster's retention,
+    /// `log`).
     CutLogTooFar,
-    /// A learner becomes a voter whatever it lacks (the cluster's change of members).
+    /// A learner is promoted however far it lags (the cluster's membership changes).
     PromoteTooEarly,
-    /// A copy is installed without what stands in the second half of its files (`snapshot`).
+    /// A snapshot is installed without the data in the second half of its files (`snapshot`).
     InstallHalfSnapshot,
-    /// A node whose data were removed is admitted under its old id (the cluster's pins).
+    /// A node whose data was wiped is admitted under its old id (the cluster's pins).
     AcceptWipedId,
-    /// A connector's verdict counts whatever its token (the domain's channels).
+    /// A connector's verdict is accepted even with a stale token (the domain's channels).
     AcceptOldToken,
-    /// No timer is set for a ticket that is put off (the domain's queue).
+    /// No timer is set for a deferred ticket (the domain's queue).
     LoseDeferredTimer,
-    /// Visitors with priority are called before everybody, without the fairness bound (the domain's queue).
+    /// Priority visitors are always called first, without the fairness limit (the domain's queue).
     CallUnbounded,
-    /// Deliveries lapse by a former leader's clock (the domain's channels).
+    /// Deliveries expire by a former leader's leases (the domain's channels).
     HeedFormerClock,
-    /// A file gets its name without a sync (`files`, and the simulator's disks).
+    /// A file is renamed into place without an fsync (`files`, and the simulator's disks).
     SkipFileFsync,
-    /// A file is committed once one voter has it (the runtime's files).
+    /// A file is committed as soon as one voter has it (the runtime's files).
     CommitBeforeQuorum,
-    /// An answer of the cluster leaves an office whatever its copy has (the runtime's office).
+    /// An office passes on the cluster's response before its replica has the change (the runtime's office).
     AnswerBeforeCopy,
-    /// Changes come to an office without the requests that made them (the runtime's office).
+    /// Changes are sent to an office without their request records (the runtime's office).
     FrameWithoutRequests,
-    /// An office answers alone without a sync (the runtime's office).
+    /// An offline office responds without an fsync (the runtime's office).
     SkipOfficeFsync,
-    /// An office that starts gives the case numbers of its blocks from their beginning (the runtime's office).
+    /// A restarted office issues case numbers from the start of its blocks again (the runtime's office).
     ForgetNumberPlace,
-    /// An entry counts though the cluster has carried its request out (the runtime's cell).
+    /// An offline entry is applied although the cluster has already executed its request (the runtime's
+    /// cell).
     IgnoreRepeated,
-    /// An entry is decided again at the cluster's time (the runtime's cell).
+    /// An offline entry is replayed at the cluster's current time instead of its original time (the runtime's
+    /// cell).
     RetellAtClusterTime,
-    /// Entries that were told before are passed on again (the domain's outpost).
+    /// Entries that were already synced are passed on again (the domain's office sync).
     IgnoreCursor,
-    /// An office is reunited before its entries have reached their entities (the domain's outpost).
+    /// An office is reconnected before its entries have reached their entities (the domain's office sync).
     ReuniteUnsettled,
-    /// A machine that was given up is heard as if it were admitted (the domain's outpost).
+    /// An abandoned office server is treated as if it were still admitted (the domain's office sync).
     HeedGivenUp,
 }
 
@@ -163,31 +168,31 @@ mod chosen {
     static CHOSEN: AtomicU8 = AtomicU8::new(0);
     static NEXT_RELEASE: AtomicBool = AtomicBool::new(false);
 
-    /// Makes this process act as the release after this one: it knows one feature level more, and from that level on
-    /// writes commits in a form that this release cannot decode.
+    /// Makes this process pose as the next release. It then supports one more feature level, at which it
+    /// writes commits in a format that this release cannot decode.
     pub fn be_next_release() {
         NEXT_RELEASE.store(true, Ordering::Relaxed);
     }
 
-    /// Does this process act as the release after this one?
+    /// Returns true if this process poses as the next release.
     #[inline]
     pub fn is_next_release() -> bool {
         NEXT_RELEASE.load(Ordering::Relaxed)
     }
 
-    /// Chooses the planted fault of this process, or none.
+    /// Activates a mutant for this process, or none.
     pub fn choose(mutant: Option<Mutant>) {
         CHOSEN.store(mutant.map_or(0, |m| m as u8), Ordering::Relaxed);
     }
 
-    /// As [`choose`]; `Err` names an unknown one back.
+    /// Activates the mutant with this name. `Err` holds the name if it is unknown.
     pub fn choose_by_name(name: &str) -> Result<Mutant, String> {
         let mutant = Mutant::ALL.iter().copied().find(|m| m.name() == name).ok_or_else(|| name.to_owned())?;
         choose(Some(mutant));
         Ok(mutant)
     }
 
-    /// Is this the planted fault?
+    /// Returns true if `mutant` is active.
     #[inline]
     pub fn is(mutant: Mutant) -> bool {
         CHOSEN.load(Ordering::Relaxed) == mutant as u8
@@ -197,14 +202,14 @@ mod chosen {
 #[cfg(feature = "mutants")]
 pub use chosen::{be_next_release, choose, choose_by_name, is, is_next_release};
 
-/// Is this the planted fault? Never, in this build.
+/// Returns false, because this build has no mutants.
 #[cfg(not(feature = "mutants"))]
 #[inline(always)]
 pub const fn is(_mutant: Mutant) -> bool {
     false
 }
 
-/// Does this process act as the release after this one? Never, in this build.
+/// Returns false, because this build cannot pose as the next release.
 #[cfg(not(feature = "mutants"))]
 #[inline(always)]
 pub const fn is_next_release() -> bool {

@@ -1,19 +1,21 @@
-//! Lower priorities for work that may wait: compactions and backups.
+//! Lowers the CPU and disk priority of background work: compactions and backups.
 //!
-//! Where the kernel refuses, the work goes on as it was. The log says so once in the life of the process, because those
-//! who serve are then held up by it and nobody would know why.
+//! If the kernel refuses, the work continues at normal priority. That is logged once per process, because it
+//! can slow down requests for no visible reason.
 
 use std::{io, sync::Once};
 
-/// A tenth of the share of a thread that serves. The last place, 19, would let a machine that is at its limit put
-/// compactions off until writes are stopped for them, and left a backup 1.4 % of a core beside a busy node.
+/// The nice value of background threads, which gives them a tenth of a serving thread's CPU share. At 19, a
+/// saturated host would delay compactions until writes stall, and a backup gets only 1.4 % of a core beside a
+/// busy node.
 const NICE: libc::c_int = 10;
 
-/// Gives a thread of this process a tenth of the others' share of the processor (nice 10); 0 is the calling one. Linux
-/// keeps a nice value for each thread. Returns whether it has no more than that now.
+/// Lowers a thread of this process to nice 10; Linux has a nice value per thread. `thread` 0 is the calling
+/// thread. Returns true if its priority is now at most that.
 #[allow(unsafe_code)]
 pub fn lower(thread: libc::id_t) -> bool {
-    // SAFETY: plain numbers; no memory is touched. An error of the first call is −1, which is below.
+    // SAFETY: both calls take only integers and touch no memory. A `getpriority` error gives −1, which is
+    // below `NICE`.
     let outcome = unsafe {
         if libc::getpriority(libc::PRIO_PROCESS, thread) >= NICE {
             return true;
@@ -23,12 +25,12 @@ pub fn lower(thread: libc::id_t) -> bool {
     done(outcome.into())
 }
 
-/// Puts the calling thread last at the disk: the idle class. Returns whether it is there.
+/// Moves the calling thread to the idle I/O scheduling class. Returns true on success.
 #[allow(unsafe_code)]
 pub fn last_at_the_disk() -> bool {
     const IOPRIO_WHO_PROCESS: libc::c_int = 1;
     const IOPRIO_CLASS_IDLE: libc::c_int = 3 << 13;
-    // SAFETY: plain numbers, 0 naming the calling thread; no memory is touched.
+    // SAFETY: the call takes only integers (0 is the calling thread) and touches no memory.
     done(unsafe { libc::syscall(libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_CLASS_IDLE) })
 }
 
@@ -38,7 +40,7 @@ fn done(outcome: libc::c_long) -> bool {
         return true;
     }
     let error = io::Error::last_os_error();
-    // A thread that has ended since needs none.
+    // ESRCH means that the thread has exited, which needs no warning.
     if error.raw_os_error() != Some(libc::ESRCH) {
         TOLD.call_once(|| {
             tracing::warn!(

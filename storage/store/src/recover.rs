@@ -1,12 +1,13 @@
-//! A new cluster from what is left of one: from one survivor's directory, or from a backup's copy.
+//! Offline recovery: builds a new cluster from one surviving node's directory or from a backup.
 //!
-//! Offline. The rows, the journal and the hash chain go on; cluster id, members and their incarnations are new, the
-//! generation is higher, and so nothing of the old cluster — a member that comes back, a lease handed out, a vote —
-//! can be mistaken for the new one's. The chain is continued instead of begun anew, because the journal is proof of what
-//! happened before as well: `identity` keeps the h₀ it began with.
+//! The rows, the journal and the hash chain are preserved. The cluster id, the members and their incarnations
+//! are new, and the generation is higher, so no member, lease or vote of the old cluster can be mistaken for
+//! the new one's. The chain continues because the journal must also prove earlier history; `identity` retains
+//! its original h₀.
 //!
-//! All entries in a survivor's log are kept, also those it did not know to be committed: an acknowledged entry may exist
-//! only there. The caller of one that was not acknowledged was told "unknown", which allows either outcome.
+//! All entries in a survivor's log are applied, even those not known to be committed, because an acknowledged
+//! entry may exist only there. The caller of an unacknowledged entry got an unknown outcome, which allows
+//! either result.
 
 use crate::{
     codec::corrupt,
@@ -24,15 +25,15 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
-/// The generation of a cluster that is recovered from this node's data. Another node's data of the same cluster give another one:
-/// what is given once in a generation, such as case numbers, is not given again by whichever recovery comes second.
+/// Returns the generation of a cluster recovered from this node's data. It differs for each node of the old
+/// cluster, so two separate recoveries never issue the same per-generation values, such as case numbers.
 pub const fn recovered_generation(generation: u64, node_id: u64) -> u64 {
     generation + node_id
 }
 
-/// Terms left out between the old cluster and the new one. Commit ids, and the keys of messages that went outside, begin
-/// with their term: those of entries that are lost must not come again with other contents. Far more elections than a
-/// cluster holds between a backup and its loss.
+/// The number of terms skipped between the old cluster and the new one. Commit ids and the keys of external
+/// messages start with the term, and those of lost entries must not be reused. It far exceeds the number of
+/// elections between a backup and the cluster's loss.
 pub const TERM_GAP: u64 = 1 << 20;
 /// Bytes of log entries applied at a time.
 const SLICE_BYTES: usize = 4 * 1024 * 1024;
@@ -42,33 +43,34 @@ const SLICE_BYTES: usize = 4 * 1024 * 1024;
 pub struct PlannedMember {
     pub node_id: u64,
     pub peer_address: String,
-    /// Random and new; the same on all members, which therefore are pinned from the beginning.
+    /// A new random incarnation. All members get the same plan, so they have each other pinned from the
+    /// start.
     pub incarnation: Uuid,
 }
 
-/// The new cluster: the same for all its members but for `node_id`.
+/// The description of the new cluster. It is identical for all members except for `node_id`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecoverPlan {
     pub cluster: Uuid,
-    /// Higher than the old cluster's.
+    /// The new generation, which must be higher than the old cluster's.
     pub generation: u64,
     pub members: Vec<PlannedMember>,
-    /// The member this copy is for.
+    /// The member for which this database is prepared.
     pub node_id: u64,
 }
 
-/// What the new cluster begins with.
+/// The initial state of a recovered cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovered {
-    /// Of the new member; its sequence is 0, its `live_directory` the caller's to set.
+    /// The new member's identity. Its sequence is 0, and the caller must set `live_directory`.
     pub identity: IdentityRecord,
-    /// The last index recovered, its term, and the hash chain there.
+    /// The last recovered index. `term` and `chain` are as of this index.
     pub index: u64,
     pub term: u64,
     pub chain: [u8; 32],
-    /// Replicated time there, milliseconds since the Unix epoch.
+    /// The replicated time at that index, in Unix milliseconds.
     pub time_ms: i64,
-    /// The cluster's feature level, which stays.
+    /// The cluster's feature level, which recovery does not change.
     pub level: u32,
 }
 
@@ -89,7 +91,8 @@ impl RecoverPlan {
     }
 }
 
-/// raft's `ConfState` with these voters: field 1, numbers, one by one. Every reader of that format takes it.
+/// Encodes raft's `ConfState` with these voters, as an unpacked repeated field 1, which every protobuf reader
+/// accepts.
 fn conf_state(voters: impl Iterator<Item = u64>) -> Bytes {
     let mut out = Vec::new();
     for mut voter in voters {
@@ -103,8 +106,8 @@ fn conf_state(voters: impl Iterator<Item = u64>) -> Bytes {
     out.into()
 }
 
-/// Applies what the log holds beyond the applied index. Changes of members in it are passed over: the new cluster has its
-/// own.
+/// Applies all log entries after the applied index. Membership changes are skipped, because the new cluster
+/// has its own members.
 pub fn apply_rest(log: &LogStore, state: &mut StateStore) -> Result<(), StorageError> {
     let last = log.last_index();
     while state.mark().index < last {
@@ -123,9 +126,9 @@ pub fn apply_rest(log: &LogStore, state: &mut StateStore) -> Result<(), StorageE
     Ok(())
 }
 
-/// Makes the database in `engine`, which is nobody else's, the beginning of the planned cluster: one synced write. `old`
-/// is the identity of the member, or of the backup, that the data are from; its term is the highest that may have been
-/// used. Repeating it gives the same.
+/// Converts the database in `engine` into the initial state of the planned cluster, with one synced write.
+/// The caller must have exclusive access. `old` is the identity of the source member or backup, and its term
+/// must be the highest that may have been used. The operation is idempotent.
 pub fn convert(
     engine: &dyn Engine,
     plan: &RecoverPlan,
@@ -198,7 +201,7 @@ pub use self::survivor::{Survivor, SurvivorReport};
 
 #[cfg(feature = "rocksdb")]
 mod survivor {
-    //! Forced recovery: a cluster of one from the data directory of the only member that is left.
+    //! Forced recovery: builds a single-node cluster from the data directory of the only surviving member.
 
     use super::{
         Genesis, IdentityRecord, LogStore, PlannedMember, RecoverPlan, Recovered, StateStore, StorageError,
@@ -218,7 +221,7 @@ mod survivor {
         sync::Arc,
     };
 
-    /// A stopped node's directory, locked as a running one locks it.
+    /// A stopped node's data directory, locked in the same way as by a running node.
     pub struct Survivor {
         path: PathBuf,
         identity: Identity,
@@ -226,7 +229,7 @@ mod survivor {
         _lock: File,
     }
 
-    /// What [`Survivor::look`] found, and what a recovery would begin with.
+    /// The result of [`Survivor::look`]: the state from which a recovery would start.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct SurvivorReport {
         pub cluster: Uuid,
@@ -236,7 +239,7 @@ mod survivor {
         /// The last index that would be recovered, and its term.
         pub log_last: u64,
         pub log_last_term: u64,
-        /// Node ids of the other members, whose data are given up.
+        /// The node ids of the other members, whose data is abandoned.
         pub given_up: Vec<u64>,
     }
 
@@ -269,7 +272,7 @@ mod survivor {
             self.path.join(&self.record().live_directory)
         }
 
-        /// Reports what a recovery would begin with. Changes nothing.
+        /// Reports the state from which a recovery would start, without changing anything.
         pub fn look(&self) -> Result<SurvivorReport, StorageError> {
             let record = self.record();
             let engine: Arc<dyn Engine> = Arc::new(RocksEngine::open_read_only(self.live(), &self.options)?);
@@ -297,9 +300,9 @@ mod survivor {
             StateStore::open(engine, genesis)
         }
 
-        /// Makes a cluster of this node alone. Works on a copy; the one write of `identity` decides, and up to it
-        /// nothing has changed. The old database stays beside, in `before-recovery-<index>`, until an operator removes
-        /// it.
+        /// Turns this node into a single-node cluster. It works on a copy of the database and commits with
+        /// one write of `identity`; nothing changes before that. The old database remains in
+        /// `before-recovery-<index>` until an operator removes it.
         pub fn recover(
             &mut self,
             cluster: Uuid,
@@ -312,7 +315,7 @@ mod survivor {
             let generation = super::recovered_generation(old.later.generation, old.node_id);
             let name = format!("db-recovered-{generation}");
             let into = self.path.join(&name);
-            // The remains of an interrupted attempt.
+            // Remove the leftovers of an interrupted attempt.
             files::remove_directory(&into)?;
             files::remove_directory(&self.path.join(format!("{name}.tmp")))?;
             live.checkpoint(&into)?;
@@ -329,7 +332,7 @@ mod survivor {
             let address = peer_address.or(known).or(listed).unwrap_or_default();
             let own = PlannedMember { node_id: old.node_id, peer_address: address, incarnation };
             let plan = RecoverPlan { cluster, generation, members: vec![own], node_id: old.node_id };
-            // Term and vote stand in both places, and the larger counts.
+            // The term is stored in both the database and `identity`, and the larger wins.
             let term = log.hard_state()?.term.max(old.term);
             let mut recovered = convert(&engine, &plan, &IdentityRecord { term, ..old.clone() })?;
             engine.flush()?;
@@ -345,7 +348,8 @@ mod survivor {
             Ok(recovered)
         }
 
-        /// The log must reach as far as it was once synced: no cluster is made from a survivor that lost the end of its log.
+        /// Checks that the log reaches the last synced entry. A survivor that has lost its log's tail must
+        /// not be recovered.
         fn not_behind(&self, live: &RocksEngine, old: &IdentityRecord) -> Result<(), StorageError> {
             let found = log::load(live)?;
             let last_term = LogStore::open(Arc::new(live.clone()))?.term(found.last)?.unwrap_or_default();

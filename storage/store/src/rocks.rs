@@ -1,15 +1,16 @@
-//! The engine over RocksDB.
+//! The RocksDB storage engine: one database with one write-ahead log (WAL) and eight column families.
 //!
-//! One database, one write-ahead log, eight column families. What the contract of [`crate::engine`] rests on:
+//! It meets the contract of [`crate::engine`] as follows:
 //!
-//! - *Prefix of the write order.* Recovery is point-in-time: replay stops at the first record that is torn or
-//!   rotten. Families are flushed apart (no atomic flush): with several families RocksDB syncs every closed log
-//!   file before it installs a flushed table, so no table is ahead of the log that recovery replays; and it refuses
-//!   to open if one is. Nothing is written without the log, no files are ingested, none deleted in ranges.
-//! - *A synced write.* The batch is written unsynced and the log is synced then, instead of one synced write: the
-//!   sync runs outside RocksDB's write queue, so that the apply thread writes on while the raft thread waits for
-//!   the disk. The log synced holds the batch, for it was appended before.
-//! - *Any error is final.* Errors are passed up; nothing here retries.
+//! - *Recovery gives a prefix of the write order.* Recovery is point-in-time, so replay stops at the first
+//!   torn or corrupt record. Families are flushed separately, without atomic flush. That is safe because with
+//!   several families RocksDB syncs every closed WAL file before it installs a flushed table, and refuses to
+//!   open if a table is ahead of the WAL. No write bypasses the WAL, and no files are ingested or
+//!   range-deleted.
+//! - *Synced writes.* The batch is written unsynced, and then the WAL, which already contains it, is synced.
+//!   This keeps the sync out of RocksDB's write queue, so the apply thread can write while the raft thread
+//!   waits for the disk.
+//! - *Errors are fatal.* They are returned to the caller and never retried.
 
 use crate::{
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync, Visit},
@@ -35,38 +36,43 @@ mod figures;
 mod threads;
 
 const MIB: usize = 1024 * 1024;
-/// Bloom filter bits per key: about 1 % false positives, so that looking for a new entity or request rarely reads a table.
+/// Bloom filter bits per key. At about 1 % false positives, looking up a new entity or request rarely reads a
+/// table.
 const BLOOM_BITS: f64 = 10.0;
-/// Tables in level 0 before they are merged into the next; far below RocksDB's slow-down trigger of 20.
+/// The number of level 0 tables that triggers a compaction. It is far below RocksDB's slowdown trigger of 20.
 const L0_TABLES: i32 = 8;
-/// Written back to the device in steps of this size, so that a finished table does not hold up a log's sync.
+/// Tables are written back to the device in steps of this size, so that finishing one does not delay a WAL
+/// sync.
 const BYTES_PER_SYNC: u64 = MIB as u64;
-/// By default RocksDB rewrites every table at the bottom once more, to drop versions that a snapshot had kept. Log and
-/// journal have none: their rows are written once. An option without a setter of its own; in seconds.
+/// An option that disables RocksDB's extra rewrite of bottommost tables, which drops versions retained for
+/// snapshots. Log and journal rows are written once and have none. The option has no setter, and its value is
+/// in seconds.
 const NEVER_REWRITTEN: (&str, &str) = ("bottommost_file_compaction_delay", "4294967295");
-/// For preparing a copy, of which little is read.
+/// The block cache size for preparing a snapshot, which reads little data.
 const COPY_CACHE_BYTES: usize = 4 * MIB;
-/// RocksDB's own log files kept, and their size.
+/// The number and size of RocksDB's own info log files.
 const INFO_LOGS: usize = 4;
 const INFO_LOG_BYTES: usize = 8 * MIB;
 
 section! {
-    /// RocksDB's memory and threads. The defaults suit three nodes on one small machine.
+    /// Memory and threads for the RocksDB database. The defaults are small enough to run three nodes on one
+    /// small host.
     pub struct StorageSection {
-        /// Memory for blocks, indexes and filters of all column families together.
+        /// The size of the read cache for data blocks, indexes and filters, shared by all column families.
         block_cache: ByteSize = ByteSize::mib(128);
-        /// Memory tables of all column families together.
+        /// The total size of the in-memory write buffers (memtables) of all column families.
         write_buffers: ByteSize = ByteSize::mib(128);
-        /// Flushes and compactions at a time; 0 counts as 1.
+        /// The maximum number of concurrent flushes and compactions. 0 is treated as 1.
         background_jobs: u16 = 2;
     }
 }
 
-/// Bounds of a database's use of memory and disk.
+/// The limits on a database's memory and disk use.
 #[derive(Debug, Clone)]
 pub struct RocksOptions {
     pub section: StorageSection,
-    /// The write-ahead log; beyond it the family that holds it up is flushed. Bounds the time of a start too.
+    /// The maximum size of the write-ahead log. Beyond it, the family with the oldest unflushed data is
+    /// flushed. It also bounds startup time.
     pub max_total_wal_bytes: u64,
     pub max_open_files: i32,
 }
@@ -81,8 +87,8 @@ impl Default for RocksOptions {
     }
 }
 
-/// A memory table's size by family: families that take a kilobyte a commit get more. The sum over all tables is bounded
-/// by [`StorageSection::write_buffers`].
+/// Returns a family's memtable size. Families that take about a kilobyte per commit get more.
+/// [`StorageSection::write_buffers`] limits the total.
 fn write_buffer(cf: Cf) -> usize {
     match cf {
         Cf::Log | Cf::Journal | Cf::Entity => 32 * MIB,
@@ -97,7 +103,8 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
     table.set_block_cache(cache);
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // The filter of a large table takes megabytes: once the filters outgrow the cache, each read would load a whole one.
+    // Partition the filters. A large table's filter takes megabytes, and once filters outgrow the cache each
+    // read would load a whole one.
     table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     table.set_partition_filters(true);
     table.set_pin_top_level_index_and_filter(true);
@@ -113,20 +120,22 @@ fn family_options(cf: Cf, cache: &Cache) -> Options {
     options.set_max_write_buffer_number(3);
     options.set_level_compaction_dynamic_level_bytes(true);
     match cf {
-        // Written in ascending order: tables do not overlap and are moved down as they are, as long as all levels
-        // compress alike. The log is cut before compression could pay; the journal is kept.
+        // These are written in ascending order, so their tables do not overlap and move down unchanged if all
+        // levels use the same compression. The log is truncated before compression would pay off; the journal
+        // is retained.
         Cf::Log => options.set_compression_type(DBCompressionType::None),
         Cf::Journal => options.set_compression_type(DBCompressionType::Lz4),
         _ => {
             options.set_compression_type(DBCompressionType::None);
             options.set_bottommost_compression_type(DBCompressionType::Lz4);
-            // Point reads go through bloom filters, so that more tables at the top cost little and each rewriting
-            // of the next level takes in twice as much.
+            // Bloom filters make extra level 0 tables cheap for point reads, and each compaction then merges
+            // twice as much.
             options.set_level_zero_file_num_compaction_trigger(L0_TABLES);
         }
     }
     if matches!(cf, Cf::Outbox | Cf::Timer) {
-        // Queue-like: rows come and go. Tables with many deletions are compacted early, or scans wade through them.
+        // These families are used like queues. Compact tables with many deletions early, or scans slow down
+        // on tombstones.
         options.add_compact_on_deletion_collector_factory(4096, 2048, 0.3);
     }
     options
@@ -140,7 +149,7 @@ fn database_options(options: &RocksOptions) -> Options {
     let mut db = Options::default();
     db.set_paranoid_checks(true);
     db.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
-    // A log file that was synced and is gone or shorter now is noticed at start.
+    // Detect at startup a synced WAL file that is missing or truncated.
     db.set_track_and_verify_wals_in_manifest(true);
     db.set_max_total_wal_size(options.max_total_wal_bytes);
     db.set_db_write_buffer_size(bytes(options.section.write_buffers));
@@ -150,22 +159,22 @@ fn database_options(options: &RocksOptions) -> Options {
     db.set_bytes_per_sync(BYTES_PER_SYNC);
     db.set_keep_log_file_num(INFO_LOGS);
     db.set_max_log_file_size(INFO_LOG_BYTES);
-    // Two threads write, seldom at once. Without concurrent inserts a memory table remembers where the last key went, and the
-    // keys of log, journal and requests ascend.
+    // The two writing threads rarely overlap. Without concurrent inserts a memtable remembers its last insert
+    // position, which suits the ascending keys of log, journal and requests.
     db.set_allow_concurrent_memtable_write(false);
-    // One that waits for the other sleeps: spinning takes the core that the other needs.
+    // A waiting writer should sleep, because spinning takes the core that the other needs.
     db.set_enable_write_thread_adaptive_yield(false);
     db.set_skip_stats_update_on_db_open(true);
     db
 }
 
-/// The message of a failed disk. RocksDB calls it corruption when it could not examine a file.
+/// The operating system's message for a disk failure. RocksDB reports corruption when it cannot read a file.
 const DISK_FAILED: &str = "Input/output error";
 /// The operating system's message for a missing file.
 const FILE_GONE: &str = "No such file or directory";
 
-/// Bytes that fail their checksum are damaged data, which a restart does not mend: the node is quarantined. Everything
-/// else ends the process.
+/// Converts a RocksDB error. A failed checksum is corruption, which a restart cannot fix, so it quarantines
+/// the node. Any other error ends the process.
 fn engine_error(error: rocksdb::Error) -> StorageError {
     let corruption = error.kind() == ErrorKind::Corruption;
     let detail = error.into_string();
@@ -175,7 +184,7 @@ fn engine_error(error: rocksdb::Error) -> StorageError {
     StorageError::Engine(detail)
 }
 
-/// An error of opening. A file or column family that is missing counts as damaged data.
+/// Converts an error from opening the database. A missing file or column family counts as corruption.
 fn open_error(error: rocksdb::Error) -> StorageError {
     let gone = match error.kind() {
         ErrorKind::IOError => error.as_ref().contains(FILE_GONE),
@@ -189,19 +198,19 @@ fn open_error(error: rocksdb::Error) -> StorageError {
     }
 }
 
-/// The families and RocksDB's own "default", which it insists on and which stays empty.
+/// Returns the descriptors of all column families, plus the mandatory "default" family, which stays empty.
 fn descriptors(cache: &Cache) -> impl Iterator<Item = ColumnFamilyDescriptor> {
     let families =
         Cf::ALL.into_iter().map(|cf| ColumnFamilyDescriptor::new(cf.name(), family_options(cf, cache)));
     families.chain([ColumnFamilyDescriptor::new("default", Options::default())])
 }
 
-/// How the write-ahead log of a database that is not open ends.
+/// The condition of the end of a closed database's write-ahead log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LogTail {
     Whole,
-    /// The record after its last good one is incomplete or damaged, by a power cut during the write or by rot. Holds
-    /// RocksDB's message.
+    /// The last good record is followed by an incomplete or corrupt one, from a power cut or later
+    /// corruption. Holds RocksDB's message.
     Damaged(String),
 }
 
@@ -213,11 +222,11 @@ struct Shared {
     writes: AtomicU64,
     syncs: AtomicU64,
     bytes: AtomicU64,
-    /// The last field, so that the database is closed before its directory is removed.
+    /// This must be the last field, so that the database is closed before its directory is removed.
     doomed: Doomed,
 }
 
-/// The directory to remove when its database is closed, if any.
+/// A guard that removes the database directory on drop, if a path has been set.
 #[derive(Default)]
 struct Doomed(OnceLock<PathBuf>);
 
@@ -227,25 +236,27 @@ impl Drop for Doomed {
             && let Err(error) = std::fs::remove_dir_all(path)
             && error.kind() != std::io::ErrorKind::NotFound
         {
-            // Harmless: the next start removes it.
+            // This is harmless, because the next start removes the directory.
             tracing::warn!(path = %path.display(), %error, "an old database is not removed");
         }
     }
 }
 
 impl Shared {
-    /// Cannot fail: `open` fails unless all families open, and none is ever dropped.
+    /// Returns a column family's handle. It cannot fail, because `open` opens all families and none is ever
+    /// dropped.
     fn family(&self, cf: Cf) -> &ColumnFamily {
         self.db.cf_handle(cf.name()).expect("every family is opened with the database")
     }
 }
 
-/// A RocksDB database; clones share it. It is closed when the last clone and view are gone.
+/// A RocksDB storage engine. Clones share the database, which is closed when the last clone and view are
+/// dropped.
 #[derive(Clone)]
 pub struct RocksEngine(Arc<Shared>);
 
 impl RocksEngine {
-    /// Opens the database in `path`, making it if there is none.
+    /// Opens the database in `path`, creating it if there is none.
     pub fn open(path: impl AsRef<Path>, options: &RocksOptions) -> Result<Self, StorageError> {
         let path = path.as_ref();
         let io = |at: &Path| {
@@ -257,8 +268,8 @@ impl RocksEngine {
         File::open(parent).and_then(|dir| dir.sync_all()).map_err(io(parent))?;
         let cache = Cache::new_lru_cache(bytes(options.section.block_cache));
         let mut database = database_options(options);
-        // Only where there is nothing yet: a database that lost column families with a part of its MANIFEST must not be
-        // completed with empty ones.
+        // Create only in an empty directory. A database that lost column families with part of its MANIFEST
+        // must not get empty replacements.
         let new = std::fs::read_dir(path).map_err(io(path))?.next().is_none();
         database.create_if_missing(new);
         database.create_missing_column_families(new);
@@ -271,8 +282,8 @@ impl RocksEngine {
         Ok(Self::of(db, cache, path))
     }
 
-    /// Opens an existing database for looking at it: nothing of the data is changed, not even by recovery, and every
-    /// write fails. The write-ahead log is read into memory.
+    /// Opens an existing database read-only. The write-ahead log is replayed into memory, so not even
+    /// recovery changes the files. Every write fails.
     pub fn open_read_only(path: impl AsRef<Path>, options: &RocksOptions) -> Result<Self, StorageError> {
         let path = path.as_ref();
         let cache = Cache::new_lru_cache(bytes(options.section.block_cache));
@@ -280,8 +291,8 @@ impl RocksEngine {
         Ok(Self::of(db, cache, path))
     }
 
-    /// How the write-ahead log ends; changes nothing. Point-in-time recovery cannot tell: it takes the first damaged
-    /// record for the end.
+    /// Checks whether the write-ahead log ends cleanly, without changing anything. A normal open cannot tell,
+    /// because point-in-time recovery treats the first corrupt record as the end.
     pub fn log_tail(path: impl AsRef<Path>, options: &RocksOptions) -> Result<LogTail, StorageError> {
         let mut strict = database_options(options);
         strict.set_wal_recovery_mode(DBRecoveryMode::AbsoluteConsistency);
@@ -312,11 +323,13 @@ impl RocksEngine {
         &self.0.path
     }
 
-    /// Copies the database as of now to `into`. `into` must not exist; its parent must, on the same file system, because
-    /// tables are hard-linked (at first the copy takes no room). The copy is consistent at one applied index, which is
-    /// read from it ([`crate::state::StateView::mark`]): memory tables are written out and the write-ahead log goes along.
-    /// On return its directory is on stable storage. It is a database like any other: [`RocksEngine::open`] changes its
-    /// files, [`RocksEngine::open_read_only`] does not. An interrupted copy is left in `<into>.tmp`.
+    /// Creates a durable checkpoint of the database in `into`, which must not exist. Its parent must exist on
+    /// the same file system, because tables are hard-linked and initially take no space.
+    ///
+    /// Memtables are flushed and the write-ahead log is included, so the checkpoint is consistent at one
+    /// applied index, which [`crate::state::StateView::mark`] reads. It is an ordinary database:
+    /// [`RocksEngine::open`] modifies its files, and [`RocksEngine::open_read_only`] does not. An interrupted
+    /// checkpoint is left in `<into>.tmp`.
     pub fn checkpoint(&self, into: impl AsRef<Path>) -> Result<(), StorageError> {
         let into = into.as_ref();
         let io = |at: &Path| {
@@ -324,27 +337,27 @@ impl RocksEngine {
             move |source| StorageError::Io { path, source }
         };
         Checkpoint::new(&self.0.db).and_then(|copy| copy.create_checkpoint(into)).map_err(engine_error)?;
-        // RocksDB syncs what it copied and the new directory; its name is in the parent.
+        // RocksDB syncs the files and the new directory, but not the directory's entry in its parent.
         let parent = into.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
         File::open(parent).and_then(|dir| dir.sync_all()).map_err(io(parent))
     }
 
-    /// Its directory is removed once the last user is gone and it is closed.
+    /// Schedules the database directory for removal when the last user drops the database.
     pub(crate) fn remove_when_closed(&self) {
         // A second call would set the same path.
         let _ = self.0.doomed.0.set(self.0.path.clone());
     }
 
-    /// Prepares a copy just taken by [`RocksEngine::checkpoint`] for another member: writes the batch that `strip`
-    /// returns, drops the raft log with its tables, and flushes all memory tables. Returns the other result of `strip`
-    /// and the names of the files that make up the copy, ascending; all others are removed.
+    /// Turns a fresh [`RocksEngine::checkpoint`] into a snapshot for another member. It writes the batch that
+    /// `strip` returns, drops the raft log and its tables, and flushes all memtables. Returns the other
+    /// result of `strip` and the sorted names of the snapshot's files. All other files are removed.
     pub(crate) fn strip_copy<T, E: From<StorageError>>(
         path: &Path,
         options: &RocksOptions,
         strip: impl FnOnce(&dyn Read) -> Result<(T, Batch), E>,
     ) -> Result<(T, Vec<String>), E> {
         let cache = Cache::new_lru_cache(COPY_CACHE_BYTES);
-        // A copy is read once and sent: compacting it would only turn hard links into new files.
+        // A snapshot is read once and sent, so compacting it would only turn hard links into new files.
         let families = Cf::ALL.into_iter().map(|cf| {
             let mut family = family_options(cf, &cache);
             family.set_disable_auto_compactions(true);
@@ -372,7 +385,7 @@ impl RocksEngine {
         for entry in std::fs::read_dir(path).map_err(io)? {
             let entry = entry.map_err(io)?;
             match entry.file_name().into_string() {
-                // The write-ahead log: empty, and named in the manifest.
+                // The write-ahead log is empty, but the manifest refers to it.
                 Ok(name) if name.ends_with(".log") => names.push(name),
                 Ok(name) if names.contains(&name) => {}
                 _ => std::fs::remove_file(entry.path()).map_err(io)?,
@@ -383,14 +396,14 @@ impl RocksEngine {
         Ok((said, names))
     }
 
-    /// Writes every memory table out; for tests and before a planned stop (a start then replays no log).
+    /// Flushes all memtables, so that the next start replays no log. Used in tests and before a planned stop.
     pub fn flush(&self) -> Result<(), StorageError> {
         Cf::ALL.into_iter().try_for_each(|cf| self.0.db.flush_cf(self.0.family(cf)).map_err(engine_error))
     }
 }
 
 fn open_existing(path: &Path, options: &Options, cache: &Cache) -> Result<DB, rocksdb::Error> {
-    // `false`: an existing write-ahead log is read, not refused.
+    // `false` makes RocksDB read an existing write-ahead log rather than fail.
     DB::open_cf_descriptors_read_only(options, path, descriptors(cache), false)
 }
 
@@ -401,7 +414,7 @@ fn bounded(from: &[u8], to: &[u8]) -> ReadOptions {
     options
 }
 
-/// Walks an iterator that is already placed, one way or the other.
+/// Visits all keys within an iterator's bounds, backwards if `back` is set.
 fn walk<'a>(
     mut iterator: rocksdb::DBRawIterator<'a>,
     back: bool,
@@ -517,10 +530,10 @@ fn l0_name(cf: Cf) -> &'static str {
     }
 }
 
-/// A snapshot that keeps its database open.
+/// A RocksDB snapshot that keeps its database open.
 ///
-/// Invariant: `snapshot` borrows from `shared.db`, which stands at a fixed address behind the `Arc`; fields are
-/// dropped in order of declaration, the snapshot first.
+/// Invariant: `snapshot` borrows from `shared.db`, which has a fixed address behind the `Arc`. Fields are
+/// dropped in declaration order, so the snapshot is dropped first.
 struct RocksView {
     snapshot: Snapshot<'static>,
     shared: Arc<Shared>,
@@ -533,8 +546,8 @@ impl RocksView {
     )]
     fn new(shared: Arc<Shared>) -> Self {
         let snapshot: Snapshot<'_> = shared.db.snapshot();
-        // SAFETY: see the invariant above: the database outlives the snapshot, and the cast lifetime never leaves
-        // this struct, whose field is private and never moved out.
+        // SAFETY: by the invariant above, the database outlives the snapshot. The extended lifetime never
+        // leaves this struct, because the field is private and never moved out.
         let snapshot = unsafe { std::mem::transmute::<Snapshot<'_>, Snapshot<'static>>(snapshot) };
         Self { snapshot, shared }
     }
