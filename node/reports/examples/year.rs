@@ -1,5 +1,8 @@
-//! How long reports over a year take: `year [CASES]` (1,000,000) fills a store in a temporary folder with the facts of so many cases, in
-//! 100 offices with 1,500 officers and 300 services, and prints one JSON object. Its files are in the page cache, as on a node in use.
+//! Measures how long reports over a whole year take.
+//!
+//! `year [CASES]` fills a temporary store with the facts of that many cases (1,000,000 by default), spread
+//! over 100 offices, 1,500 officers and 300 services. It prints the timings as one JSON object. The store's
+//! files are in the page cache, as they would be on a node in use.
 
 use jiff::civil::date;
 use okno_domain::{
@@ -11,7 +14,7 @@ use okno_reports::{Fact, FactKind, Period, Question, Sight, Store, definition, s
 use serde_json::json;
 use std::{error::Error, time::Instant};
 
-/// The kinds of facts, and how many of each a hundred cases bring.
+/// The number of facts of each kind that a hundred cases produce.
 const MIX: [(FactKind, u64); 13] = [
     (FactKind::Accepted, 100),
     (FactKind::Done, 97),

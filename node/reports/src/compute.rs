@@ -1,5 +1,5 @@
-//! Answers a question in one pass over the facts of its period. A report and the list behind one of its figures choose facts by the
-//! same code, so they cannot disagree.
+//! Computes a report in one pass over the facts of its period. A report and the drill-down into one of its
+//! cells select facts with the same code, so they cannot disagree.
 
 use crate::{
     Definition, Error, Fact, FactKind, Period, Sight, View,
@@ -24,9 +24,11 @@ use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
 };
 
-/// Rows of one report: more is no report, and its file would not pass a client's bound on messages.
+/// The maximum number of rows in a report. A larger one would be unreadable, and its file would exceed a
+/// client's message size limit.
 pub const ROWS_MAX: usize = 10_000;
-/// The average mark of fewer visitors would tell what each of them said.
+/// The minimum number of visitors whose ratings may be aggregated. With fewer, the result would reveal
+/// individual ratings.
 const RATERS_MIN: usize = 3;
 
 pub struct Question<'a> {
@@ -35,39 +37,41 @@ pub struct Question<'a> {
     pub group: Vec<Dimension>,
     pub filters: Vec<Filter>,
     pub sight: &'a Sight,
-    /// Knows the authority of a service.
+    /// The catalogue, which maps each service to its authority.
     pub catalogue: &'a Catalogue,
     pub plans: &'a [Plan],
 }
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Table {
-    /// In the order of their keys.
+    /// The rows, ordered by key.
     pub rows: Vec<Row>,
     pub total: Row,
-    /// Day → facts that changed it after it was over, and when the last one did.
+    /// The days that were corrected after they ended, each with the number of late facts and the time of the
+    /// last one.
     pub corrections: BTreeMap<Date, (u32, i64)>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Row {
     pub keys: Vec<String>,
-    /// By column, in its unit.
+    /// One value per column, in the column's unit; `None` if there is no data.
     pub cells: Vec<Option<f64>>,
     pub corrections: u32,
 }
 
-/// A page of what a figure counts.
+/// One page of the facts behind a report cell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Opened {
-    /// Each with what it adds to a figure that is no count or share.
+    /// The facts. For a measure that is not a count or a share, each comes with the value it contributes.
     pub facts: Vec<(Fact, Option<f64>)>,
-    /// Of all pages.
+    /// The total number of facts across all pages.
     pub total: u64,
 }
 
 impl Period {
-    /// As people type it. Without `to`: until today. Without `from`: from the first of that month.
+    /// Parses and validates a period as people type it. An empty `to` means today, and an empty `from` means
+    /// the first day of the month of `to`.
     pub fn typed(from: &str, to: &str, today: Date) -> Result<Self, Refusal> {
         let day = |place: &str, text: &str, otherwise: Date| match text.trim() {
             "" => Ok(otherwise),
@@ -103,7 +107,7 @@ impl Period {
     }
 }
 
-/// Some figures of a period, of one office or of all.
+/// Computes the measures with the given codes over a period, for one office or for all.
 pub fn figures(
     view: &View,
     catalogue: &Catalogue,
@@ -120,7 +124,7 @@ pub fn figures(
     Ok(question.answer(view)?.total.cells)
 }
 
-/// The same of every office that has anything to count, and their total, in one pass.
+/// Computes the measures with the given codes for every office that has facts, and their total, in one pass.
 pub fn figures_by_office(
     view: &View,
     catalogue: &Catalogue,
@@ -133,12 +137,13 @@ pub fn figures_by_office(
         .answer(view)
 }
 
-/// What is summed up of one measure in one row.
+/// The running aggregate of one measure in one row.
 #[derive(Debug, Clone, Default)]
 struct Sum {
     count: u64,
     sum: i64,
-    /// Only for percentiles. Of marks: the journal's entries of the first few visitors.
+    /// For a percentile: all values. For ratings: the journal indexes of the first few raters, to enforce
+    /// [`RATERS_MIN`]. Otherwise empty.
     values: Vec<i64>,
 }
 
@@ -164,7 +169,7 @@ impl Sum {
             }
             How::Share(_) => Some(100.0 * self.sum as f64 / count),
             How::Average(_) if unit == Unit::Number => Some(self.sum as f64 / count),
-            // In whole milliseconds, as the queue's statistics.
+            // Divide in whole milliseconds, to match the queue's statistics.
             How::Average(_) => Some(unit.of(self.sum / i64::try_from(self.count).ok()?)),
             How::Within(_, percent) => self.within(percent).map(|value| unit.of(value)),
             How::Bucket(_, percent) => self.within(percent).map(|value| unit.of(upper_ms(bucket(value)))),
@@ -173,11 +178,11 @@ impl Sum {
     }
 }
 
-/// A measure at work.
+/// Evaluates one measure against stored records during a pass.
 struct Counter<'a> {
     figure: &'static Figure,
     sieves: Vec<Sieve<'a>>,
-    /// The number of the outcome that it asks for.
+    /// The interned number of the outcome that the measure selects, if it selects one.
     outcome: Option<u32>,
 }
 
@@ -194,7 +199,7 @@ impl Counter<'_> {
         }
     }
 
-    /// What the record adds; `None`: it does not count.
+    /// Returns the value that a record contributes to the measure, or `None` if it does not count.
     #[inline]
     fn of(&mut self, record: Record<'_>) -> Option<i64> {
         if !self.is(self.figure.among, record) || !self.sieves.iter_mut().all(|sieve| sieve.passes(record)) {
@@ -211,10 +216,11 @@ impl Counter<'_> {
     }
 }
 
-/// What chooses the facts of a question.
+/// The filters, groupings and measures of one request, prepared for scanning records.
 struct Pass<'a> {
     sieves: Vec<Sieve<'a>>,
-    /// One of them must let it pass; none: all is seen.
+    /// The caller's visibility filters. A record must pass at least one; if there are none, everything is
+    /// visible.
     sight: Vec<Sieve<'a>>,
     axes: Vec<Axis<'a>>,
     counters: Vec<Counter<'a>>,
@@ -262,11 +268,12 @@ impl<'a> Pass<'a> {
     }
 }
 
-/// Rows in the making.
+/// The rows of a report while they are being accumulated.
 #[derive(Default)]
 struct Sums {
     places: HashMap<u128, usize, ahash::RandomState>,
-    /// The numbers of its keys, 32 bits each; its sums by measure; its corrections.
+    /// For each row: its key numbers packed 32 bits each, its aggregates by measure, and its number of
+    /// corrections.
     rows: Vec<(u128, Vec<Sum>, u32)>,
     corrections: BTreeMap<Date, (u32, i64)>,
 }
@@ -379,7 +386,7 @@ impl Question<'_> {
         }
         let corrections = rows.iter().map(|row| row.corrections).sum();
         rows.retain(|row| !row.keys.is_empty());
-        // Window 2 before window 10, and what has no key last.
+        // Sort numeric keys by value (window 2 before window 10), and empty keys last.
         rows.sort_by_cached_key(|row| {
             let order = |key: &String| (key.is_empty(), key.parse::<u32>().unwrap_or(u32::MAX), key.clone());
             row.keys.iter().map(order).collect::<Vec<_>>()
@@ -402,7 +409,9 @@ impl Question<'_> {
         cells
     }
 
-    /// The facts behind a column ([`Definition::opening`]) in the row with these keys, or in the total; of a share, those that make it.
+    /// Drills down into a column (see [`Definition::opening`]): returns up to `most` of the facts in the row
+    /// with these `keys`, after skipping `skip`. Empty `keys` select the total. For a share, only the facts
+    /// in its numerator are returned.
     pub fn open(
         mut self,
         view: &View,

@@ -1,10 +1,18 @@
-//! Figures from the journal: facts, reports, their files, and signs of trouble (`docs/administrator/reports.md`, ADR 0018).
+//! Reports and early warnings, derived from the journal (`docs/administrator/reports.md`, ADR 0018).
 //!
-//! The way of a figure: [`extract`] turns the journal's events into [`fact`]s, [`store`] keeps them by day, [`compute`] sums them up as
-//! a [`definition`] says, in [`figure`]s and by [`dimension`]s, and [`files`] writes that for spreadsheets. [`plan`], [`schedule`] and
-//! [`sight`] read the region's other files; [`export`] is the journal for those who count by themselves.
+//! A report is produced in these steps:
 //!
-//! Nothing here knows the cluster or the clock, and only [`store`] touches a disk.
+//! 1. [`extract`] turns journal events into [`fact`]s, which are countable occurrences such as an accepted
+//!    case.
+//! 2. [`store`] stores the facts by day.
+//! 3. [`compute`] aggregates them as a report's [`definition`] specifies, into measures ([`figure`]) grouped
+//!    by [`dimension`]s.
+//! 4. [`files`] writes the result as a spreadsheet.
+//!
+//! [`plan`], [`schedule`] and [`sight`] parse a region's other configuration files. [`export`] exports
+//! journal events for independent analysis, and [`signs`] detects early warnings.
+//!
+//! This crate has no access to the cluster or the clock, and only [`store`] does disk I/O.
 
 pub mod compute;
 pub mod definition;

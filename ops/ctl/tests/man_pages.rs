@@ -1,4 +1,4 @@
-//! The manual pages and completion scripts of `oknoctl`.
+//! Tests the generated man pages and completion scripts of `oknoctl`.
 
 use clap::CommandFactory;
 use okno_program::man_pages::write;

@@ -1,4 +1,5 @@
-//! The binary against scripted nodes behind mutual TLS: exit codes, both forms of output, and the benchmark's JSON.
+//! Runs the `oknoctl` binary against scripted nodes over mutual TLS, and checks its exit codes, both output
+//! formats, and the benchmark's JSON.
 
 #[path = "../../../proto/client/tests/support/mod.rs"]
 mod support;
@@ -10,7 +11,7 @@ use support::{CLUSTER, Node, Pki, Step, again, dead_address, later, status};
 use tokio::process::Command;
 use tonic::Code;
 
-/// Runs `oknoctl` with a context file of these endpoints.
+/// Runs `oknoctl` with the arguments in `line` and a context file that lists these endpoints.
 async fn oknoctl(pki: &Pki, endpoints: &[&str], line: &str) -> Output {
     let context = pki.dir.path().join("oknoctl.toml");
     let text = format!(
@@ -36,7 +37,8 @@ fn stderr(output: &Output) -> &str {
 }
 
 const ADD: &str = "case add-document c --kind passport --deadline 10s";
-/// Of two attempts a second apart none stands at the end of it, where it could be cut off.
+/// A command whose deadline fits two attempts one second apart. Neither is close to the deadline, where it
+/// could be cut off.
 const BRIEFLY: &str = "case add-document c --kind passport --deadline 1900ms";
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -82,7 +84,7 @@ async fn an_unknown_outcome_tells_how_to_find_out() {
     let last = seen.last().expect("called");
     let hint = format!("--request-id {} --attempt {}", last.request_id, last.attempt + 1);
     assert!(stderr(&output).contains(&hint), "{}", stderr(&output));
-    // And that is how it goes on: the same id, the next attempt.
+    // Following the hint retries with the same request id and the next attempt number.
     let fresh = Node::start(&pki, 1, 1, Vec::new()).await;
     let output = oknoctl(&pki, &[&fresh.address], &format!("{ADD} {hint}")).await;
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
@@ -113,7 +115,7 @@ async fn leadership_that_is_there_already_is_done() {
     let nodes = [follower.address.as_str(), &leader.address];
     let output = oknoctl(&pki, &nodes, "transfer-leader --to 2").await;
     assert_eq!((output.status.code(), stdout(&output)), (Some(0), "node 2 leads in term 1\n"));
-    // The scripted node hands nothing over: its refusal is the command's.
+    // The scripted node refuses the transfer, and the command reports that refusal.
     let output = oknoctl(&pki, &nodes, "transfer-leader --to 1").await;
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
 }
@@ -158,7 +160,7 @@ async fn the_benchmark_at_the_leader_only() {
         "bench --office c1 --service s --clients 2 --seconds 1 --warm-up 0 --op write --leader-only -o json";
     let output = oknoctl(&pki, &[&follower.address, &leader.address], line).await;
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    // Opening the cases goes through the retrying client, which takes any node.
+    // Cases are opened through the retrying client, which may use any node.
     assert!(follower.seen().len() <= 8, "{}", follower.seen().len());
     assert!(leader.seen().len() > 8);
 }

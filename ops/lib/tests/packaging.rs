@@ -1,4 +1,4 @@
-//! What the package brings for systemd, against what the programs do.
+//! Checks that the packaged systemd files are consistent with what the programs do.
 
 use std::{
     os::unix::fs::PermissionsExt,
@@ -8,14 +8,14 @@ use std::{
 
 const UNIT: &str = include_str!("../../packaging/okno.service");
 
-/// Values of a key of the unit, in order.
+/// Returns all values of a key in the unit file, in order.
 fn values(key: &str) -> Vec<&'static str> {
     let lines = UNIT.lines().filter_map(|line| line.split_once('='));
     lines.filter(|(name, _)| *name == key).map(|(_, value)| value).collect()
 }
 
-/// systemd has `setpriority` and `ioprio_set` in its set `@resources`, which is a part of `@system-service`
-/// (`systemd-analyze syscall-filter`).
+/// Lowering priority needs `setpriority` and `ioprio_set`. systemd puts them in the set `@resources`, which
+/// is part of `@system-service` (see `systemd-analyze syscall-filter`).
 #[test]
 fn the_unit_lets_compactions_and_backups_lower_their_priority() {
     let filters = values("SystemCallFilter");
@@ -42,7 +42,7 @@ fn the_unit_lets_backups_go_where_the_manual_puts_them() {
     );
 }
 
-/// Runs `okno-poweroff` on a machine with these settings of NUT, whose `upsmon` only says what it is told.
+/// Runs `okno-poweroff` with the given NUT settings and a fake `upsmon` that only echoes its arguments.
 fn power_off(settings: Option<&str>) -> (Output, bool) {
     let machine = tempfile::tempdir().expect("a folder");
     let path = |name: &str| machine.path().join(name);

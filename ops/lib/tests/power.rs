@@ -1,11 +1,11 @@
-//! Plays scripts on the power policy. The transcripts under `scripts/power/` are reviewed by people; set
-//! `UPDATE_GOLDENFILES=1` to write them anew.
+//! Golden-script tests of the power policy. The transcripts under `scripts/power/` are reviewed by hand; set
+//! `UPDATE_GOLDENFILES=1` to regenerate them.
 
 use goldenscript::{Command, Runner};
 use okno_ops::power::{Action, Heard, PowerSection, PowerWatch, Reading, Silence, UpsSection};
 use std::{collections::BTreeMap, error::Error, fmt::Write as _};
 
-/// The time the scripts play in, far from zero as in life.
+/// The start time of each script. It is far from zero, as in production.
 const BEGAN_MS: u64 = 1_000_000;
 
 struct Script {
@@ -13,7 +13,7 @@ struct Script {
     now_ms: u64,
 }
 
-/// A watch over supplies named a, b, …, each feeding so many power units.
+/// Creates a policy for UPSs named a, b, …, where `supplies` gives the power units that each one feeds.
 fn watch(supplies: &[u32], needs: u32) -> PowerWatch {
     let ups = supplies.iter().zip('a'..);
     let ups =
@@ -47,15 +47,17 @@ impl Runner for Script {
         let mut args = command.consume_args();
         let mut out = String::new();
         match command.name.as_str() {
-            // supplies N… [needs=M]: the machine begins anew with these supplies
+            // `supplies N… [needs=M]`: restarts the policy with UPSs that feed N power units each.
             "supplies" => {
                 let needs = args.lookup_parse("needs")?.unwrap_or(1);
                 let worth: Vec<u32> =
                     args.rest_pos().iter().map(|arg| arg.parse()).collect::<Result<_, _>>()?;
                 *self = Self { watch: watch(&worth, needs), now_ms: BEGAN_MS };
             }
-            // says WORD… [ups=a] [charge=N] [runtime=N] [for=SECONDS]: each second, once unless told otherwise
-            // silent stale|gone|unreachable [ups=a] [for=SECONDS]
+            // These commands report one poll result per second, for one second unless `for` is given:
+            //
+            // - `says WORD… [ups=a] [charge=N] [runtime=N] [for=SECONDS]`
+            // - `silent stale|gone|unreachable [ups=a] [for=SECONDS]`
             "says" | "silent" => {
                 let ups: char = args.lookup_parse("ups")?.unwrap_or('a');
                 let place = usize::try_from(u32::from(ups) - u32::from('a'))?;
@@ -83,7 +85,7 @@ impl Runner for Script {
                     self.now_ms += 1_000;
                 }
             }
-            // start [left]: may the node start now?
+            // `start [left]`: prints whether the node may start now.
             "start" => {
                 let left = args.next_pos().is_some();
                 let blocked = self.watch.start_blocked(left, self.now_ms);

@@ -1,4 +1,4 @@
-//! Asks one `upsd` over and over and hands on what it says.
+//! Polls one `upsd` periodically and forwards each result.
 
 use super::{
     nut::{Login, Session, UpsAddress},
@@ -7,12 +7,14 @@ use super::{
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
-/// Who was asked (its place in the settings), and what came of it.
+/// The result of one poll, with the index of the UPS in the settings.
 pub type Polled = (usize, Heard);
 
-/// Asks until nobody listens. A connection that fails is opened anew at the next turn: there is one a turn, so that a
-/// server that refuses is not stormed. It logs in when there is something to wait for: the primary would wait in vain for
-/// a node that has left and was started again.
+/// Polls a UPS at the interval `every` and sends each result to `tell`, until the receiver is dropped.
+///
+/// A failed connection is reopened at the next poll, so a server that refuses connections gets at most one
+/// attempt per interval. The client logs in only while `worth_waiting` is true. Otherwise the UPS primary
+/// would wait in vain for a node that has already shut down and been restarted.
 pub async fn poll(
     place: usize,
     address: UpsAddress,
@@ -30,7 +32,8 @@ pub async fn poll(
         let heard = match ask(&mut session, &address, login).await {
             Ok(reading) => Heard::Reading(reading),
             Err(silence) => {
-                // `upsd` itself answers: the connection, and the login on it, are kept.
+                // Keep the connection and its login if `upsd` itself responded and only its driver has a
+                // problem.
                 if !matches!(silence, Silence::Stale | Silence::DriverGone) {
                     session = None;
                 }

@@ -1,14 +1,16 @@
-//! What one supply says at one moment. Supplies lie: what contradicts itself or cannot be is named as a doubt, and the
-//! reading keeps what is safe to believe.
+//! The status of one UPS at one time, parsed from the variables of `upsd`.
+//!
+//! A UPS can report false data. Contradictory or impossible values are recorded as warnings ([`Doubt`]), and
+//! the reading retains only what is safe to rely on.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
 };
 
-/// A battery that lasts longer than a day is a figure nobody measured.
+/// The maximum plausible battery runtime. A value above one day is not a real measurement.
 const RUNTIME_MAX_S: f64 = 86_400.0;
-/// "Low" at or above this charge contradicts itself.
+/// The charge at or above which a "low battery" status is contradictory.
 const FULL_PERCENT: u8 = 95;
 
 /// Where the load's power comes from.
@@ -18,14 +20,15 @@ pub enum Supply {
     Battery,
 }
 
-/// Why a supply could not stand in for mains now. No reason to leave while mains is there.
+/// A reason why a UPS could not take over from mains now. It does not cause a shutdown while mains is
+/// present.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weakness {
-    /// Switched off: it feeds nothing.
+    /// The UPS is switched off and powers nothing.
     Off,
-    /// It empties its battery on purpose, to learn how long it lasts.
+    /// The UPS is deliberately discharging its battery to measure its runtime.
     Calibration,
-    /// The load hangs on mains itself.
+    /// The load is connected directly to mains, bypassing the battery.
     Bypass,
     Overload,
     /// The battery is low on mains, or must be replaced.
@@ -33,7 +36,7 @@ pub enum Weakness {
 }
 
 impl Weakness {
-    /// Of the supply of this name.
+    /// Describes the problem in English, for the UPS called `name`.
     pub fn english(self, name: &str) -> String {
         match self {
             Self::Off => format!("{name} is off and feeds nothing"),
@@ -44,7 +47,7 @@ impl Weakness {
         }
     }
 
-    /// Of the supply of this name.
+    /// Describes the problem in Russian, for the UPS called `name`.
     pub fn russian(self, name: &str) -> String {
         match self {
             Self::Off => format!("источник {name} выключен и ничего не питает"),
@@ -56,7 +59,8 @@ impl Weakness {
     }
 }
 
-/// What cannot be believed of a reading, and what is believed instead.
+/// A warning about implausible data in a reading. [`Doubt::english`] describes each one and what is assumed
+/// instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Doubt {
     BothLines,
@@ -64,7 +68,7 @@ pub enum Doubt {
     Charge,
     Runtime,
     LowWhenFull,
-    /// Found by the watch: mains came and went several times.
+    /// Mains failed and returned several times. The policy detects this across readings.
     Flapping,
 }
 
@@ -94,15 +98,16 @@ impl Doubt {
     }
 }
 
-/// A supply's word. `charge` and `runtime_s` only where they can be.
+/// One status report from a UPS. `charge` and `runtime_s` are set only if they are plausible.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reading {
-    /// `None`: it did not say; what was known stands.
+    /// The current power source. `None` if the UPS did not report one, in which case the last known source
+    /// applies.
     pub supply: Option<Supply>,
-    /// Not so before `upsd` has heard the driver: nothing follows from such a reading.
+    /// False until `upsd` has received a status from the driver. Such a reading carries no information.
     pub speaks: bool,
     pub low: bool,
-    /// Forced shutdown: the one who commands the supply is about to cut the load.
+    /// True if a forced shutdown is announced: the UPS primary is about to cut power to the load.
     pub forced: bool,
     pub weak: Option<Weakness>,
     pub charge: Option<u8>,
@@ -111,14 +116,14 @@ pub struct Reading {
 }
 
 impl Reading {
-    /// From the variables of `upsd`. Words of the status mean what NUT's own `upsmon` makes of them; those that it only
-    /// tells of (`ALARM`, `TRIM`, `BOOST`, `ECO`) or does not know (`CHRG`, `TEST`) change nothing.
+    /// Parses the variables of `upsd`. Status flags have the same meaning as in NUT's `upsmon`. Flags that it
+    /// only reports (`ALARM`, `TRIM`, `BOOST`, `ECO`) or does not know (`CHRG`, `TEST`) are ignored.
     pub fn of(variables: &BTreeMap<String, String>) -> Self {
         let status = variables.get("ups.status").map_or("", String::as_str);
         let says = |word: &str| status.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(word));
         let mut doubts = BTreeSet::new();
         let supply = match (says("OL"), says("OB")) {
-            // On battery by its own will: mains is there.
+            // During calibration the UPS runs on battery by choice, so mains is present.
             _ if says("CAL") => Some(Supply::Mains),
             (true, true) => {
                 doubts.insert(Doubt::BothLines);
@@ -144,7 +149,7 @@ impl Reading {
                 }
             }
         };
-        // In range, so the casts lose fractions only.
+        // The values are in range, so the casts only drop the fractions.
         let charge = figure("battery.charge", 100.0, Doubt::Charge).map(|percent| percent as u8);
         let runtime_s = figure("battery.runtime", RUNTIME_MAX_S, Doubt::Runtime).map(|s| s as u32);
         let low = says("LB");
@@ -159,26 +164,26 @@ impl Reading {
             (says("RB") || (low && supply == Some(Supply::Mains)), Weakness::Battery),
         ];
         let weak = weak.into_iter().find_map(|(is, weakness)| is.then_some(weakness));
-        // `upsd` says WAIT until the driver has told it something.
+        // `upsd` reports WAIT until it has heard from the driver.
         let speaks = status.split_ascii_whitespace().any(|word| word != "WAIT");
         Self { supply, speaks, low, forced: says("FSD"), weak, charge, runtime_s, doubts }
     }
 }
 
-/// Why nothing was heard.
+/// The reason why a poll produced no reading.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Silence {
-    /// No connection, or it broke.
+    /// The connection to `upsd` failed or broke.
     Unreachable(String),
-    /// `upsd` answers and has heard nothing of its driver for too long.
+    /// `upsd` responds, but its driver has sent no data for too long.
     Stale,
-    /// `upsd` answers and its driver is gone.
+    /// `upsd` responds, but its driver is disconnected.
     DriverGone,
-    /// `upsd` has no supply of this name.
+    /// `upsd` has no UPS with this name.
     Unknown,
-    /// The user or password is refused.
+    /// `upsd` rejected the user name or password.
     Denied,
-    /// `upsd` answers what is not its protocol.
+    /// The response does not follow the protocol.
     Malformed(String),
 }
 
@@ -195,7 +200,7 @@ impl fmt::Display for Silence {
     }
 }
 
-/// What came of asking once.
+/// The outcome of one poll: a reading, or the reason why there is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Heard {
     Reading(Reading),
@@ -222,7 +227,7 @@ mod tests {
         assert!(last.low && last.forced && last.doubts.is_empty());
     }
 
-    /// As `parse_status` and `is_ups_critical` in NUT's `clients/upsmon.c` take them.
+    /// The expected values follow `parse_status` and `is_ups_critical` in NUT's `clients/upsmon.c`.
     #[test]
     fn words_mean_what_upsmon_makes_of_them() {
         use Supply::{Battery, Mains};
@@ -254,7 +259,7 @@ mod tests {
         assert_eq!(both.doubts, BTreeSet::from([Doubt::BothLines, Doubt::Charge, Doubt::Runtime]));
         assert!(reading(&[]).supply.is_none() && !reading(&[]).speaks);
         assert_eq!(reading(&[("ups.status", "WAIT")]).doubts, BTreeSet::from([Doubt::NoLine]));
-        // A word inside another is not that word.
+        // A flag must match as a whole word.
         assert_eq!(reading(&[("ups.status", "OLD BOB")]).supply, None);
         let full = reading(&[("ups.status", "OB LB"), ("battery.charge", "100")]);
         assert!(full.low && full.doubts.contains(&Doubt::LowWhenFull));

@@ -4,50 +4,58 @@ use super::nut::UpsAddress;
 use okno_settings::{Wrong, at_most, between, section};
 use std::{path::PathBuf, time::Duration};
 
-/// Supplies of one machine.
+/// The maximum number of UPSs per host.
 pub const SUPPLIES_MAX: usize = 16;
 
 section! {
-    /// Uninterruptible supplies, and what is done when mains is lost: see `power.md`.
+    /// The host's uninterruptible power supplies (UPS), and how the node reacts to a mains failure. See
+    /// `power.md`.
     pub struct PowerSection {
-        /// Power units this machine cannot do without, of those that its supplies give together.
+        /// Number of this host's power units that must have power for it to run, out of the total that its
+        /// UPSs feed.
         needs: u32 ["power units"] = 1;
-        /// How often each `upsd` is asked.
+        /// How often each `upsd` is polled.
         poll_every: Duration = Duration::from_secs(1), between(Duration::from_millis(100), Duration::from_secs(60));
-        /// Longest time on battery, more than 0s; the node leaves after it.
+        /// Maximum time on battery, after which the node shuts down. Must be more than 0s.
         battery_max: Duration = Duration::from_secs(15 * 60);
-        /// The node leaves when a battery says that it lasts for less.
+        /// The node shuts down when a battery's reported runtime falls to this value.
         runtime_min: Duration = Duration::from_secs(120);
-        /// The node leaves at this charge of a battery.
+        /// The node shuts down when a battery's charge falls to this value.
         charge_min: u8 ["percent"] = 10, at_most(90);
-        /// A battery must be low for this long before it is believed: figures jump when a supply changes over.
+        /// How long a battery must stay low before the node acts, because readings fluctuate when a UPS
+        /// switches over.
         confirm: Duration = Duration::from_secs(3);
-        /// A supply that was not heard for this long is lost; on battery the node then leaves. At least two `poll_every`.
+        /// Time without a reading after which a UPS counts as unreachable. If it was on battery, the node
+        /// then shuts down. At least twice `poll_every`.
         lost_after: Duration = Duration::from_secs(10);
-        /// Mains must stand for this long before it counts as back.
+        /// How long mains must be stable before it counts as restored.
         steady: Duration = Duration::from_secs(30);
-        /// Between the end of intake and the way down: time to end what was begun. See `HOSTSYNC` in `power.md`.
+        /// Time allowed for finishing work in progress, between refusing new work and shutting down. See
+        /// `HOSTSYNC` in `power.md`.
         finish_within: Duration = Duration::from_secs(5),
             at_most(Duration::from_secs(60)).because("the battery is nearly empty");
-        /// Run when everything is on the disk and the node leaves for want of power; empty: nothing. The program by its full
-        /// path and its arguments, run as the node's user. It has 10 s.
+        /// Command to run when the node shuts down for lack of power, once all data is on disk: the program's
+        /// absolute path and its arguments. It runs as the node's user and has 10 s. If empty, nothing is
+        /// run.
         shutdown_command: Vec<String> = Vec::new();
-        /// The supplies of this machine, 16 at most, each a table `[[power.ups]]`; none: power is not watched.
+        /// The host's UPSs, at most 16, each as a `[[power.ups]]` table. If there are none, power is not
+        /// monitored.
         ups: Vec<UpsSection> = Vec::new();
     }
     check = together;
 }
 
 section! {
-    /// One supply, asked through Network UPS Tools.
+    /// One UPS, monitored through Network UPS Tools (NUT).
     pub struct UpsSection {
-        /// As NUT names it: `name@host` or `name@host:port`.
+        /// The UPS's name in NUT: `name@host` or `name@host:port`.
         name: String = String::new();
-        /// Power units of this machine that hang on it.
+        /// Number of this host's power units that this UPS feeds.
         supplies: u32 ["power units"] = 1, between(1, 64);
-        /// A user of `upsd` (`upsmon secondary`), so that the primary waits for this node before it cuts the power.
+        /// The `upsd` user to log in as (`upsmon secondary`), so that the primary waits for this node before
+        /// cutting the power.
         user: String = String::new();
-        /// File that holds the user's password, alone on its line. It stands together with `user`.
+        /// File that contains only the user's password, on one line. Must be set together with `user`.
         password_file: Option<PathBuf> = None;
     }
     check = one_supply;

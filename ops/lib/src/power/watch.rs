@@ -1,11 +1,17 @@
-//! The policy: readings of supplies and the time go in, alarms and the decision to leave come out. No clock, no I/O.
+//! The power policy: a pure state machine that takes UPS readings and the time, and produces alarms and the
+//! decision to shut down. It reads no clock and does no I/O.
 //!
-//! Each supply feeds some of the machine's power units, and the machine needs a certain number of them. It *runs on battery*
-//! when supplies on mains feed fewer than that, and it *must leave* when reliable supplies feed fewer than that.
+//! Each UPS feeds some of the host's power units, and the host needs a minimum number of them. The host *runs
+//! on battery* when the UPSs on mains feed fewer than that. It *must shut down* when the UPSs that are not
+//! critical feed fewer than that.
 //!
-//! Invariants: alarms are a function of the state, and only their beginning and end are reported, so that a supply that
-//! flaps makes one notice; the time on battery counts from the first loss of mains until mains has been back for
-//! [`PowerSection::steady`] without a break; the decision to leave is made once and not taken back.
+//! Invariants:
+//!
+//! - Alarms are a function of the state, and only their start and end are reported, so a flapping UPS causes
+//!   one notice.
+//! - The time on battery counts from the first mains failure until mains has been back continuously for
+//!   [`PowerSection::steady`].
+//! - The decision to shut down is made once and never reversed.
 
 use super::{
     reading::{Doubt, Heard, Reading, Silence, Supply, Weakness},
@@ -17,19 +23,21 @@ use std::{
     time::Duration,
 };
 
-/// A doubt lasts this long after it was last seen, so that one that comes and goes is one alarm.
+/// How long a warning or weakness stays active after it was last seen, so that an intermittent one causes a
+/// single alarm.
 const DOUBT_STANDS_MS: u64 = 60_000;
-/// Mains back and gone again so often within one time on battery is flapping.
+/// The number of times that mains must return and fail again, within one period on battery, to count as
+/// flapping.
 const FLAPS: u32 = 3;
-/// A supply that was off for this long feeds nothing. Some say so for seconds before they calibrate (`OFFDURATION` of
-/// `upsmon`).
+/// How long a UPS must report that it is off before it counts as feeding nothing. Some report this for a few
+/// seconds before calibrating (compare `OFFDURATION` in `upsmon`).
 const OFF_COUNTS_MS: u64 = 30_000;
 
 fn ms(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// A text for people at the windows and one for engineers.
+/// A message in Russian for office staff, and in English for engineers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Words {
     pub russian: String,
@@ -42,18 +50,18 @@ impl Words {
     }
 }
 
-/// Kinds of alarms.
+/// The kinds of power alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// This machine runs on battery.
+    /// This host is running on battery.
     OnBattery,
-    /// The decision to leave is made.
+    /// The node has decided to shut down.
     PowerFailing,
-    /// One supply of several runs on battery.
+    /// One of several UPSs is running on battery.
     UpsOnBattery,
     UpsLost,
     UpsUnreliable,
-    /// The supply could not stand in for mains now, or not for long.
+    /// The UPS could not take over from mains now, or not for long.
     UpsBatteryWeak,
 }
 
@@ -70,11 +78,11 @@ impl Kind {
     }
 }
 
-/// Something that stands until it is gone.
+/// A power alarm, which stays active until it is cleared.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Condition {
     pub kind: Kind,
-    /// Name of the supply, where it is one's.
+    /// The name of the UPS, if the alarm concerns a specific one.
     pub ups: Option<String>,
     pub words: Words,
 }
@@ -82,13 +90,13 @@ pub struct Condition {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     Raise(Condition),
-    /// The condition is over; its words say so.
+    /// Clears an alarm. The condition's text announces that it has ended.
     Clear(Condition),
-    /// The point of no return: intake stops, work ends, the process leaves.
+    /// Shuts the node down, irreversibly: it refuses new work, finishes work in progress, and exits.
     Leave(Words),
 }
 
-/// What the metrics show.
+/// The current values of the power metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Figures {
     pub sources: usize,
@@ -97,12 +105,12 @@ pub struct Figures {
     pub failing: bool,
     pub sources_on_battery: usize,
     pub sources_lost: usize,
-    /// The lowest of all supplies that report it.
+    /// The lowest battery charge among the UPSs that report one.
     pub charge_min: Option<u8>,
     pub runtime_min_s: Option<u32>,
 }
 
-/// Why a supply cannot be relied on any more.
+/// The reason why a UPS can no longer be relied on to power the host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Critical {
     Forced,
@@ -113,37 +121,38 @@ enum Critical {
     LostOnBattery,
 }
 
-/// What is known of one supply.
+/// The policy's state for one UPS.
 #[derive(Debug, Default)]
 struct State {
     /// Time of the last reading.
     heard_ms: Option<u64>,
-    /// Why asking has failed since.
+    /// The reason why polling has failed since the last reading, if it has.
     silence: Option<Silence>,
-    /// Since when it answers again; for the end of the alarm.
+    /// The time since which polls have succeeded without interruption. It determines when the "unreachable"
+    /// alarm clears.
     heard_again_ms: Option<u64>,
     lost: bool,
     last: Option<Reading>,
-    /// Where its power came from when it last said so.
+    /// The power source that the UPS last reported.
     supply: Option<Supply>,
     battery: Option<Battery>,
     low: Option<(u64, Critical)>,
     off_since_ms: Option<u64>,
     doubts: BTreeMap<Doubt, u64>,
-    /// Why it could not stand in for mains, and when that was seen last.
+    /// The reason why the UPS could not take over from mains, and when it was last seen.
     weak: Option<(Weakness, u64)>,
 }
 
 #[derive(Debug)]
 struct Battery {
     since_ms: u64,
-    /// Since when mains is back, but not yet believed.
+    /// The time at which mains returned, while it has not yet been stable for long enough.
     back_ms: Option<u64>,
     flaps: u32,
 }
 
 pub struct PowerWatch {
-    /// This node's id, for what is told.
+    /// This node's id, for alarm texts.
     node: u64,
     rules: PowerSection,
     began_ms: u64,
@@ -167,7 +176,7 @@ impl PowerWatch {
         }
     }
 
-    /// Takes the result of asking a supply.
+    /// Processes the outcome of polling the UPS at index `place`, and returns the resulting actions.
     pub fn heard(&mut self, place: usize, heard: Heard, now_ms: u64) -> Vec<Action> {
         let rules = &self.rules;
         if let Some(state) = self.states.get_mut(place) {
@@ -182,7 +191,7 @@ impl PowerWatch {
         self.tick(now_ms)
     }
 
-    /// Time goes on.
+    /// Advances the time to `now_ms`, and returns the resulting actions.
     pub fn tick(&mut self, now_ms: u64) -> Vec<Action> {
         for state in &mut self.states {
             state.age(&self.rules, self.began_ms, now_ms);
@@ -203,14 +212,15 @@ impl PowerWatch {
             self.leaving = Some(words.clone());
             actions.push(Action::Leave(words));
         }
-        // Alarms first, so that the reason is known before the node leaves.
+        // Put the alarms first, so that the reason is reported before the node shuts down.
         let mut told = self.tell_changes();
         told.append(&mut actions);
         told
     }
 
-    /// Why the node must not open its data now; `None`: it may start. `left_before`: this machine left for want of power and
-    /// was not started anew since, so that mains must be seen first.
+    /// Returns the reason why the node must not open its data yet, or `None` if it may start. `left_before`
+    /// is true if the node shut down for lack of power and the host has not rebooted since; mains must then
+    /// be confirmed first.
     pub fn start_blocked(&self, left_before: bool, now_ms: u64) -> Option<Words> {
         let rules = &self.rules;
         let good = |state: &State| {
@@ -237,7 +247,7 @@ impl PowerWatch {
         Some(Words { russian, english })
     }
 
-    /// Every supply was asked at least once.
+    /// Returns true once every UPS has been polled at least once.
     pub fn all_asked(&self) -> bool {
         self.states.iter().all(|state| state.last.is_some() || state.silence.is_some())
     }
@@ -260,14 +270,14 @@ impl PowerWatch {
         }
     }
 
-    /// Power units of the supplies of which this holds.
+    /// Returns the total power units fed by the UPSs for which `holds` is true.
     fn worth(&self, holds: impl Fn(&State) -> bool) -> u32 {
         let held = self.rules.ups.iter().zip(&self.states).filter(|(_, state)| holds(state));
         held.map(|(source, _)| source.supplies).fold(0, u32::saturating_add)
     }
 
-    /// Supplies fail, and the others do not give what the machine needs. That some are off is no reason by itself: the
-    /// machine runs, so it has its power from elsewhere.
+    /// Returns true if some UPS `fails` and the others feed fewer power units than the host needs. A UPS that
+    /// is merely off is not enough: the host is running, so it has power from elsewhere.
     fn lacks(&self, fails: impl Fn(&State) -> bool, now_ms: u64) -> bool {
         let gives = |state: &State| !fails(state) && !state.feeds_nothing(now_ms);
         self.states.iter().any(&fails) && self.worth(gives) < self.rules.needs
@@ -311,7 +321,8 @@ impl PowerWatch {
         }
     }
 
-    /// Compares the alarms that should stand with those that do.
+    /// Compares the alarms that should be active with those that are, and returns the actions that raise or
+    /// clear them.
     fn tell_changes(&mut self) -> Vec<Action> {
         let now = self.conditions();
         let mut actions = Vec::new();
@@ -414,7 +425,7 @@ impl PowerWatch {
                 format!("Сервер {node} снова питается от сети"),
                 format!("node {node} is on mains again"),
             ),
-            // Never taken back; the node leaves.
+            // This alarm never clears, because the node shuts down.
             Kind::PowerFailing => Words::new("", ""),
             Kind::UpsOnBattery => Words::new(
                 format!("Сервер {node}: источник {name} снова питается от сети"),
@@ -496,7 +507,7 @@ impl State {
         }
         let heard_ms = self.heard_ms.unwrap_or(0);
         let back_for_good = |battery: &Battery| {
-            // Time without a reading does not count as mains.
+            // Only time covered by readings counts towards stable mains.
             battery.back_ms.is_some_and(|back| heard_ms.saturating_sub(back) >= ms(rules.steady))
         };
         if self.battery.as_ref().is_some_and(back_for_good) {
@@ -539,7 +550,7 @@ impl State {
         (now_ms.saturating_sub(battery.since_ms) >= ms(rules.battery_max)).then_some(Critical::TooLong)
     }
 
-    /// Its last word, for a line of text.
+    /// Describes the UPS's last reading or poll error, for use in messages.
     fn said(&self) -> String {
         if let Some(silence) = &self.silence {
             return silence.to_string();

@@ -1,4 +1,5 @@
-//! Every call of the contract has a command: each line here is given to `oknoctl`, and a node that only listens must hear the call.
+//! Checks that every API method has an `oknoctl` command. Each command line runs against a mock node, which
+//! must receive the corresponding call.
 
 use super::{Cli, parse};
 use crate::cli::{Session, ask};
@@ -14,7 +15,8 @@ use tonic::transport::{Channel, Endpoint, Uri};
 
 const CASE: &str = "0198c0de-0000-7000-8000-000000000001";
 
-/// Method and a command that makes the call. `CASE` stands for a case's id, `FILE` for a file that is there.
+/// Pairs of a method and a command line that calls it. `CASE` is replaced by a case id, and `FILE` by an
+/// existing file.
 const LINES: &[(&str, &str)] = &[
     ("AccountService/SignIn", "call AccountService/SignIn"),
     ("AccountService/SignOut", "call AccountService/SignOut"),
@@ -287,7 +289,8 @@ async fn the_commands_make_the_calls() {
         let wanted = format!("/okno.v1.{method}");
         let mut made = Vec::new();
         let mut done = Box::pin(ask(&session, cli.command));
-        // What the command makes of empty answers does not matter; some would go on for ever.
+        // Stop at the expected call. The command's handling of empty responses is irrelevant, and some
+        // commands would never end.
         while !made.contains(&wanted) {
             tokio::select! {
                 biased;
@@ -309,7 +312,8 @@ fn session(cli: &Cli, channel: Channel) -> Session {
     Session { client, format: cli.output, yes: false, connection: cli.connection.clone(), endpoint: None }
 }
 
-/// A node that answers every call with an empty message, and the paths of the calls.
+/// Starts an in-memory mock node that answers every call with an empty message. Returns its channel and a
+/// receiver of the called paths.
 fn node() -> (Channel, mpsc::UnboundedReceiver<String>) {
     let (told, heard) = mpsc::unbounded_channel();
     let connect = tower::service_fn(move |_: Uri| {
@@ -322,18 +326,18 @@ fn node() -> (Channel, mpsc::UnboundedReceiver<String>) {
 
 async fn serve(wire: DuplexStream, told: mpsc::UnboundedSender<String>) {
     let service = hyper::service::service_fn(move |request: http::Request<hyper::body::Incoming>| {
-        // A test that has heard enough listens no more.
+        // The test drops the receiver once it has seen the expected call.
         let _ = told.send(request.uri().path().to_owned());
         let trailers = http::HeaderMap::from_iter([(
             http::HeaderName::from_static("grpc-status"),
             http::HeaderValue::from_static("0"),
         )]);
-        // Not compressed, no bytes.
+        // An uncompressed gRPC message of length zero.
         let message = Full::new(Bytes::from_static(&[0; 5])).with_trailers(ready(Some(Ok(trailers))));
         let response = http::Response::builder().header("content-type", "application/grpc").body(message);
         ready(Ok::<_, Infallible>(response.expect("a response")))
     });
     let server = hyper::server::conn::http2::Builder::new(TokioExecutor::new());
-    // It ends with the command.
+    // The connection ends when the command does, so its result is ignored.
     let _ = server.serve_connection(TokioIo::new(wire), service).await;
 }

@@ -1,4 +1,5 @@
-//! The log archive: where it begins and goes on, what interrupts it, and what a restore makes of its gaps.
+//! Tests of the log archive: where it starts and resumes, how it survives interruptions, and how a restore
+//! handles its gaps.
 
 use super::{BEGUN_MS, CLUSTER, Node, Room, StopAt, commit};
 use crate::backup::{
@@ -26,7 +27,7 @@ fn the_archive_tells_gaps_and_strange_histories() {
     room.node.grow(10);
     archiver.turn(&room.node, &Silent).expect("archived");
     drop(archiver);
-    // A node of the same cluster's name whose history is another one.
+    // A node with the same cluster id but a different history.
     let mut strange = Node::new(&room.root.join("strange"), CLUSTER);
     let mut other = commit("case/other", 1, CommitId::NONE, BEGUN_MS + 1);
     other.events =
@@ -40,7 +41,7 @@ fn the_archive_tells_gaps_and_strange_histories() {
     let refused = archiver.turn(&strange, &Silent).expect_err("another history").to_string();
     assert!(refused.contains("this node's history"), "{refused}");
     drop(archiver);
-    // A segment lost in the middle ends the way; what is behind it is not applied over a hole.
+    // A missing segment ends the restorable range. Later entries are not applied across the gap.
     let mut archiver = room.archiver();
     room.node.grow(5);
     archiver.turn(&room.node, &Silent).expect("archived");
@@ -91,7 +92,7 @@ fn what_lies_between_two_backups_can_be_reached_also_when_the_archive_began_late
     assert_eq!((restored.index, restored.digest), (between, digest));
 }
 
-/// A log whose head is cut.
+/// A log whose entries before `first` have been truncated.
 struct Cut<'a> {
     node: &'a Node,
     first: u64,
@@ -120,7 +121,7 @@ fn entries_cut_before_they_were_archived_are_a_gap_until_the_next_backup() {
     let archived = room.node.index();
     drop(archiver);
     room.node.grow(30);
-    // While nobody archived, the log was cut beyond the archive's end.
+    // While no archiver was running, the log was truncated beyond the archive's end.
     let mut archiver = room.archiver();
     let turn = archiver.turn(&Cut { node: &room.node, first: archived + 11 }, &Silent).expect("looked at");
     assert!(matches!(turn, Turn::Gap { archived: at, .. } if at == archived), "{turn:?}");

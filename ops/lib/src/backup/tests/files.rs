@@ -1,5 +1,5 @@
-//! The files beside the log on a target: once each, kept as long as any moment needs them, and made up for when they are lacking or
-//! damaged.
+//! Tests of backed-up files (scans and forms): each is stored once, retained while any restorable point needs
+//! it, and copied again if it is missing or damaged.
 
 use super::*;
 use crate::backup::{
@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use std::io::Read as _;
 
 impl Node {
-    /// The commit that names a file or removes it, as the domain writes it.
+    /// Commits the row that references a file, or its removal, in the same form as the domain.
     fn name(&mut self, id: &Id, named: bool) {
         let key = format!("file/{}", hex::encode(id));
         let before =
@@ -40,7 +40,7 @@ impl Node {
 }
 
 impl Room {
-    /// So many turns of the archive of files; returns the entry reached.
+    /// Runs the file archive for `turns` cycles and returns the log index reached.
     fn follow(&self, follower: &mut Follower, turns: usize) -> u64 {
         let folder = self.folder();
         let mut held = folder.take_on(Work::Files, "test").expect("free");
@@ -85,7 +85,7 @@ fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
         let first = written(&room).expect("it lies there");
         room.node.remove(&early);
         room.take();
-        // No backup ever names this one.
+        // This file exists only between two backups, so no backup references it.
         let between = room.node.upload("between");
         assert_eq!(room.follow(&mut Follower::default(), 1), room.node.index());
         room.node.remove(&between);
@@ -185,7 +185,7 @@ fn a_shelf_has_all_its_files_and_no_others() {
         id[29..31].copy_from_slice(&n.to_be_bytes());
         id
     };
-    // More than is read at a time, between two neighbours.
+    // The middle partition has more than one page of rows, and both its neighbours have files.
     for (first, count) in [(0x09, 2), (0x0a, 1_030), (0x0b, 2)] {
         (0..count).for_each(|n| room.node.name(&id(first, n), true));
     }

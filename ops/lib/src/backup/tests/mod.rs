@@ -1,5 +1,5 @@
-//! Backups end to end over a real database on one machine: whatever is hurt is found, whatever is interrupted leaves
-//! what was complete, and what comes back is what went in.
+//! End-to-end backup tests on a real database. They check that all corruption is detected, that interruptions
+//! leave complete backups intact, and that a restore returns the original data.
 
 mod archives;
 mod files;
@@ -43,7 +43,7 @@ use uuid::Uuid;
 
 const CLUSTER: Uuid = Uuid::from_u128(0x0190_b5f0);
 const TERM: u64 = 3;
-/// Replicated time of the first commit, and from each to the next.
+/// The replicated time of the first commit, and the interval between commits.
 const BEGUN_MS: i64 = 1_790_000_000_000;
 const STEP_MS: i64 = 1_000;
 
@@ -56,7 +56,7 @@ fn commit(key: &str, counter: u64, base: CommitId, time_ms: i64) -> Commit {
     Commit::bare(entity, CommitId { term: TERM, counter }, base, time_ms)
 }
 
-/// A node's stores, written as the raft and the apply thread write them.
+/// A node's stores, written the way the Raft and apply threads write them.
 struct Node {
     engine: RocksEngine,
     log: LogStore,
@@ -105,7 +105,7 @@ impl Node {
         assert_eq!(slice.last, last);
     }
 
-    /// So many new cases of some 600 bytes.
+    /// Commits `count` new cases of about 600 bytes each.
     fn grow(&mut self, count: u64) {
         let from = self.log.last_index();
         let tag = RecordTag { kind: 1, version: 1 };
@@ -149,12 +149,12 @@ impl LogSource for Node {
     }
 }
 
-/// What a list says of a backup before anybody has scrubbed.
+/// Returns true if a backup is listed as complete, ignoring any scrub results.
 fn is_usable(room: &Room, manifest: &Manifest, stored: &Stored) -> bool {
     retention::state(&room.folder(), manifest, stored, &Damage::default()) == retention::State::Complete
 }
 
-/// A node, a target, and the operator's key.
+/// A test fixture: a node, a backup target, and the operator's key.
 struct Room {
     _dir: TempDir,
     root: PathBuf,
@@ -214,7 +214,7 @@ impl Room {
     }
 
     fn take(&self) -> Manifest {
-        // Ids have seconds in them, and an index that may not have moved.
+        // A backup's id consists of the time in seconds and the index, which may be unchanged.
         self.try_take(&Silent).expect("a backup is taken")
     }
 
@@ -242,7 +242,7 @@ impl Room {
         restore(&plan, &Silent)
     }
 
-    /// Every file of the target that holds something of a backup.
+    /// Returns all files on the target except the lock files.
     fn files(&self) -> Vec<PathBuf> {
         walkdir::WalkDir::new(self.folder().path())
             .into_iter()
@@ -260,7 +260,7 @@ fn flip(path: &Path, at: usize) {
     fs::write(path, bytes).expect("written");
 }
 
-/// Ends the work at the Nth step.
+/// An observer that cancels the operation after a given number of steps.
 struct StopAt {
     left: AtomicUsize,
 }
@@ -282,7 +282,7 @@ impl Watch for StopAt {
     }
 }
 
-/// Ends the work at the first step of this name.
+/// An observer that cancels the operation at the first step with this name.
 struct StopIn(&'static str);
 
 impl Watch for StopIn {
@@ -302,14 +302,14 @@ fn a_backup_comes_back_as_it_was_with_the_archive_behind_it() {
         let mut archiver = room.archiver();
         room.node.grow(300);
         assert_eq!(archiver.turn(&room.node, &Silent).expect("archived"), Turn::Caught(room.node.index()));
-        // Grown, not another file.
+        // The existing segment grows; no second one is created.
         room.node.grow(50);
         let (middle, middle_digest) = (room.node.index(), room.node.digest());
         archiver.turn(&room.node, &Silent).expect("archived");
         assert_eq!(archive::segments(&room.folder(), 1).expect("listed").len(), 1);
         room.node.grow(20);
         drop(archiver);
-        // Another writer, who knows nothing of the first but what lies there.
+        // A new archiver knows only what is on the target.
         let mut archiver = room.archiver();
         archiver.turn(&room.node, &Silent).expect("archived");
         assert_eq!(archive::segments(&room.folder(), 1).expect("listed").len(), 2);
@@ -343,7 +343,7 @@ fn a_backup_comes_back_as_it_was_with_the_archive_behind_it() {
     }
 }
 
-/// A directory a node of the new cluster starts from.
+/// Checks that `directory` is a valid data directory for node `id` of the new cluster.
 fn check_member(directory: &Path, id: u64, restored: &Restored) {
     let medium = FileIdentityMedium::new(directory.join("identity")).expect("opens");
     let identity = Identity::open(Box::new(medium)).expect("an identity");
@@ -382,7 +382,7 @@ fn the_second_backup_adds_only_what_is_new_also_after_a_compaction() {
         second.new_bytes,
         first.new_bytes
     );
-    // Merged tables have other bytes: they are new, and the old ones are still there for the old backup.
+    // Compacted tables are new objects, and the old ones remain for the old backups.
     room.node.grow(3_000);
     room.node.engine.flush().expect("flushed");
     let third = room.take();
@@ -403,7 +403,7 @@ fn one_flipped_byte_in_any_file_is_found_and_nothing_is_restored() {
         room.verify(&manifest.id).expect("whole");
         for path in room.files() {
             let size = fs::metadata(&path).expect("there").len() as usize;
-            // Every kind of file in several places; small ones that people read, everywhere.
+            // Corrupt each file at several offsets, and the small checksum file at every offset.
             let places: Vec<usize> = if path.ends_with(manifest::SUM) {
                 (0..size).collect()
             } else {
@@ -413,7 +413,7 @@ fn one_flipped_byte_in_any_file_is_found_and_nothing_is_restored() {
                 flip(&path, at);
                 assert!(room.verify(&manifest.id).is_err(), "{} byte {at}", path.display());
                 let restored = room.restore(Until::End, "out");
-                // Software is checked too: a restore from a target that rots is refused whatever rots.
+                // A restore is refused if any file is corrupted, including the software files.
                 assert!(restored.is_err(), "{} byte {at}: {restored:?}", path.display());
                 for id in ["1", "2", "3"] {
                     assert!(names_in(&room.root.join("out").join(id)).is_empty(), "nothing is left of it");
@@ -434,7 +434,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
         Err(error) => error.to_string(),
         Ok(found) => panic!("must be refused: {found:?}"),
     };
-    // No key, and another key.
+    // No key, and the wrong key.
     let verify_with = |identities: &Identities| {
         told(verify(&room.folder(), &manifest.id, identities, &room.root.join("scratch"), &Silent))
     };
@@ -450,7 +450,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
     assert!(told(room.verify(&manifest.id)).contains("is missing"));
     assert!(!is_usable(&room, &manifest, &Stored::default()));
     fs::rename(&aside, &object).expect("moved back");
-    // A manifest rewritten together with its sum: a newer format, another cluster's id, other data than it says.
+    // Manifests with a valid checksum but a newer format, another cluster's id or false contents.
     let path = room.folder().backups().join(&manifest.id);
     let rewrite = |change: &dyn Fn(&mut Manifest)| {
         let mut changed = manifest.clone();
@@ -465,7 +465,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
     assert!(rewrite(&|m| m.index += 1).contains("index of the data"));
     assert!(rewrite(&|m| m.digest = "00".repeat(32)).contains("digest of the data"));
     assert!(rewrite(&|m| m.database[0].name = "../escape".into()).contains("names a file"));
-    // The other cluster's data under this cluster's folder.
+    // Another cluster's data must not be backed up into this cluster's folder.
     let strange = Node::new(&room.root.join("strange"), Uuid::from_u128(9));
     let folder = room.folder();
     let mut held = folder.take_on(Work::Backup, "test").expect("free");
@@ -486,7 +486,7 @@ fn interrupted_anywhere_the_backup_before_stays_usable_and_the_next_succeeds() {
     let mut room = Room::new(true);
     room.node.grow(100);
     let first = room.take();
-    // Once: every checkpoint writes new tables, and steps would run away from who counts them.
+    // Grow only once: new tables in every checkpoint would add steps faster than the loop does.
     room.node.grow(3);
     let mut steps = 0;
     loop {
@@ -507,7 +507,7 @@ fn interrupted_anywhere_the_backup_before_stays_usable_and_the_next_succeeds() {
     }
     assert!(steps > 20, "{steps} steps were interrupted");
     assert!(names_in(&room.folder().tmp()).is_empty(), "what they left is cleared away");
-    // Once more, with new tables, stopped when the first of them is in place.
+    // Interrupt another backup just after its first new table is in place.
     room.node.grow(3);
     assert!(matches!(room.try_take(&StopIn("object in place")), Err(BackupError::Stopped)));
     let folder = room.folder();
@@ -545,7 +545,8 @@ fn an_interrupted_restore_is_no_node_and_can_be_begun_again() {
                 break;
             }
             Err(BackupError::Stopped) => {
-                // Where identities are written one directory may be complete already; the other is no node.
+                // While identities are being written, the first directory may be complete, but not the
+                // second.
                 assert!(!into.join("2/identity").exists(), "step {steps}");
                 fs::remove_dir_all(&into).expect("removed");
             }
@@ -563,7 +564,7 @@ fn a_target_that_goes_away_is_an_error_and_an_unprepared_one_is_refused() {
     let mut room = Room::new(false);
     room.node.grow(50);
     let first = room.take();
-    // Pulled out midway: everything under it is gone from one step to the next.
+    // Simulates unplugging the medium midway: the whole target vanishes between two steps.
     struct PullOut {
         root: PathBuf,
         aside: PathBuf,
@@ -585,7 +586,7 @@ fn a_target_that_goes_away_is_an_error_and_an_unprepared_one_is_refused() {
     };
     assert!(matches!(room.try_take(&pull), Err(BackupError::Io { .. })));
     assert!(!room.root.join("data/checkpoint").exists(), "the copy on the node's own disk is gone");
-    // What is left is an empty mount point: nothing is written under it.
+    // An empty mount point remains, and nothing may be written under it.
     fs::create_dir(room.target.root()).expect("made");
     let refused = Target::open(room.target.root()).expect_err("no medium").to_string();
     assert!(refused.contains("not mounted"), "{refused}");
@@ -621,7 +622,7 @@ fn pruning_keeps_what_a_kept_backup_needs() {
     let mut archiver = room.archiver();
     for _ in 0..4 {
         room.node.grow(400);
-        // The first one finds no backup to begin behind.
+        // In the first iteration there is no backup yet for the archive to start from.
         archiver.turn(&room.node, &Silent).expect("archived");
         taken.push(room.take());
         archiver.forget();
@@ -632,7 +633,7 @@ fn pruning_keeps_what_a_kept_backup_needs() {
     let dry = prune(&folder, &held, &policy, true, &Silent).expect("looked at");
     assert_eq!(dry.backups, [taken[0].id.clone(), taken[1].id.clone()]);
     assert_eq!(manifest::list(&folder).expect("listed").len(), 4, "a dry run removes nothing");
-    // A manifest that cannot be read may need anything: no file goes.
+    // An unreadable manifest may reference any file, so no file is deleted.
     let sum = folder.backups().join(&taken[3].id).join(manifest::SUM);
     flip(&sum, 0);
     let careful = prune(&folder, &held, &policy, false, &Silent).expect("pruned");
@@ -674,7 +675,7 @@ fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
     assert!(told(members(), vec![(1, out("1")), (2, out("1"))]).contains("twice"));
     assert!(told(members(), vec![]).contains("no directory"));
     assert!(!room.root.join("out").exists() || names_in(&out("1")).is_empty());
-    // A live directory.
+    // The data directory of a live node is refused.
     let live = told(members(), vec![(1, room.node.work.clone())]);
     assert!(live.contains("is not empty"), "{live}");
     for (text, expected) in [

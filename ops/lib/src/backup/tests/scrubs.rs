@@ -1,4 +1,4 @@
-//! Damage on a target is found by reading it again, and mended by the next backup.
+//! Tests that a scrub finds corruption on a target, and that the next backup fixes it.
 
 use super::{
     super::{
@@ -68,7 +68,7 @@ fn a_flipped_byte_a_missing_file_and_a_torn_manifest_are_found_without_a_key() {
         assert_eq!(told(&damage), State::Complete, "written anew since");
         assert!(found.trouble().expect("told").contains("SHA-256 as stored"), "{found:?}");
         assert_eq!(hurt(&manifest).damaged, 1);
-        // What a sealed segment holds is known to the key's holder only.
+        // Without the key, a scrub cannot verify the content of an encrypted segment.
         assert_eq!(hurt(&segment).damaged, u64::from(!sealed));
         fs::rename(&object, room.root.join("away")).expect("moved");
         let found = scrub::scrub(&room.folder(), 0, &Silent).expect("read");
@@ -99,7 +99,7 @@ fn a_scrub_is_due_when_the_last_one_is_old_unknown_or_from_the_future() {
     assert_eq!(scrub::due_in(Some(&last(0)), every, 40_000), Duration::from_secs(60));
     assert_eq!(scrub::due_in(Some(&last(0)), every, 100_000), Duration::ZERO);
     assert_eq!(scrub::due_in(Some(&last(50_000)), every, 40_000), Duration::ZERO);
-    // After damage was found it is not waited for a week.
+    // After damage is found, the next scrub is due in a day instead of a week.
     let week = Duration::from_secs(7 * 24 * 3_600);
     assert_eq!(scrub::due_in(Some(&last(0)), week, 0), week);
     let damaged = scrub::Scrubbed { damaged: 1, ..last(0) };
