@@ -1,4 +1,5 @@
-//! A report's file: its columns, filters and grouping. The shipped reports are such files, too (`shipped/`).
+//! Parses and validates a report definition: a TOML file with the report's columns, filters and grouping. The
+//! built-in reports are defined the same way, in `shipped/`.
 
 use crate::{
     FactKind,
@@ -20,12 +21,13 @@ use std::{
 };
 
 pub const COLUMNS_MAX: usize = 32;
-/// Figures of one report, those in formulas included: each is a look at every fact of its kind.
+/// The maximum number of measures in a report, including those in formulas. Each one is evaluated against
+/// every fact of its kind.
 const MEASURES_MAX: usize = 48;
 const GROUPINGS_MAX: usize = 8;
 pub const GROUP_MAX: usize = 3;
 pub const FILTERS_MAX: usize = 16;
-/// Keys of one filter: all offices of the largest region.
+/// The maximum number of keys in one filter, enough for all offices of the largest region.
 pub const KEYS_MAX: usize = 2_000;
 const TITLE_MAX: usize = 120;
 const ABOUT_MAX: usize = 600;
@@ -42,7 +44,7 @@ const SHIPPED: [&str; 9] = [
     include_str!("../shipped/marks.toml"),
 ];
 
-/// The shipped reports with their texts.
+/// Returns the built-in reports, each with its source text.
 pub fn shipped() -> &'static [(Definition, &'static str)] {
     static READ: LazyLock<Vec<(Definition, &str)>> = LazyLock::new(|| {
         SHIPPED.iter().map(|text| (Definition::parse(text).expect("a test reads every one"), *text)).collect()
@@ -66,14 +68,14 @@ pub struct Definition {
     pub title: Text,
     pub about: Text,
     pub chart: Chart,
-    /// Its usual grouping.
+    /// The default grouping.
     pub group: Vec<Dimension>,
     pub columns: Vec<Column>,
-    /// The bases, then its own groupings.
+    /// All available dimensions: the base ones, followed by the report's own groupings.
     dimensions: Vec<Dimension>,
     pub(crate) filters: Vec<Filter>,
     pub(crate) measures: Vec<Measure>,
-    /// Places of the columns, each behind those that its formula names.
+    /// The column indexes in evaluation order: each column comes after those that its formula references.
     pub(crate) order: Vec<usize>,
 }
 
@@ -84,7 +86,7 @@ pub struct Column {
     pub unit: Unit,
     pub charted: bool,
     pub(crate) terms: Vec<Term<Source>>,
-    /// The measure that it shows, if facts are behind it.
+    /// The index of the measure to drill down into; `None` if the column does not support drill-down.
     pub(crate) opens: Option<usize>,
 }
 
@@ -94,7 +96,7 @@ pub(crate) enum Source {
     Column(usize),
 }
 
-/// A figure of some of the facts.
+/// A measure together with the filters that restrict which facts it counts.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Measure {
     pub figure: &'static Figure,
@@ -108,7 +110,7 @@ enum Words {
     Two { ru: String, en: String },
 }
 
-/// One text, or a list.
+/// A TOML value that may be one string or a list of strings.
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "a text in quotes, or a list of them")]
 pub(crate) enum Several {
@@ -209,7 +211,7 @@ fn circle(place: &str, way: &[&str]) -> Refusal {
 }
 
 impl Definition {
-    /// A refusal names the place of the first fault.
+    /// Parses and validates a report definition. The refusal gives the location of the first error.
     pub fn parse(file: &str) -> Result<Self, Refusal> {
         let file: FileV1 = from_toml(file)?;
         expect_code("code", &file.code)?;
@@ -233,14 +235,14 @@ impl Definition {
         Ok(this)
     }
 
-    /// A report of these figures without any grouping.
+    /// Builds an ungrouped report with one column for each of the given measure codes.
     pub(crate) fn of_figures(codes: &[&str]) -> Result<Self, Refusal> {
         let column = |(place, code)| format!("[[column]]\ncode = \"c{place}\"\nfigure = {code:?}\n");
         let columns: String = codes.iter().enumerate().map(column).collect();
         Self::parse(&format!("code = \"figures\"\ntitle = \"figures\"\n{columns}"))
     }
 
-    /// The dimensions that all its figures have.
+    /// Returns the dimensions that apply to all the report's measures, plus those of its default grouping.
     pub fn offered(&self) -> impl Iterator<Item = &Dimension> {
         let planned = self.needs_plans();
         self.dimensions.iter().filter(move |dimension| {
@@ -255,20 +257,21 @@ impl Definition {
         self.measures.iter().any(|measure| !measure.figure.counts())
     }
 
-    /// Does it tell officers apart, whatever it is asked?
+    /// Returns true if the definition itself filters by officer, regardless of the request.
     pub(crate) fn filters_officers(&self) -> bool {
         let mut all = self.filters.iter().chain(self.measures.iter().flat_map(|measure| &measure.filters));
         all.any(|filter| filter.dimension.base == Base::Officer)
     }
 
-    /// The kinds of facts that it counts, each once.
+    /// Returns the distinct kinds of facts that the report counts.
     pub fn kinds(&self) -> Vec<FactKind> {
         let counts =
             |kind: &FactKind| self.measures.iter().any(|one| one.figure.counts() && one.figure.kind == *kind);
         FactKind::ALL.into_iter().filter(counts).collect()
     }
 
-    /// The grouping that a caller asks for: none is the usual one, and `none` no grouping.
+    /// Resolves the grouping requested by a caller. An empty list means the default grouping, and the single
+    /// code `none` means no grouping.
     pub fn grouping(&self, codes: &[String]) -> Result<Vec<Dimension>, Refusal> {
         match codes {
             [] => Ok(self.group.clone()),
@@ -277,12 +280,13 @@ impl Definition {
         }
     }
 
-    /// A caller's filter.
+    /// Validates and resolves a filter supplied by a caller.
     pub fn filter(&self, dimension: &str, keys: Vec<String>) -> Result<Filter, Refusal> {
         self.filter_for(FIELD_INVALID, "filters", dimension, keys)
     }
 
-    /// The place of a column that can be opened.
+    /// Returns the index of the column with this code, or a refusal if there is no such column that supports
+    /// drill-down.
     pub fn opening(&self, code: &str) -> Result<usize, Refusal> {
         let found = self.columns.iter().position(|column| column.code == code && column.opens());
         let known = self.columns.iter().filter(|column| column.opens()).map(|column| column.code.as_str());
@@ -468,7 +472,7 @@ impl Column {
     }
 }
 
-/// Days and hours as people type them.
+/// Normalizes a day or hour key, as people type it, to its canonical form.
 fn plain_key(dimension: &Dimension, key: String) -> String {
     match dimension.plain() {
         Some(Base::Day | Base::Week) => typed::date(&key).map_or(key, |day| day.to_string()),

@@ -1,4 +1,5 @@
-//! What facts are grouped and filtered by, and the key that a fact has there.
+//! Dimensions, by which facts are grouped and filtered. A fact has one key in each dimension, such as an
+//! office code or a month.
 
 use crate::{
     FactKind,
@@ -12,7 +13,7 @@ use okno_domain::{
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-/// The dimensions that every report knows.
+/// The built-in dimensions, which every report has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Base {
     Office,
@@ -47,7 +48,7 @@ const BASES: [(Base, &str, &str, &str); 13] = [
 ];
 
 impl Base {
-    /// Do facts of this kind have it?
+    /// Returns true if facts of this kind have a value in this dimension.
     pub fn fits(self, kind: FactKind) -> bool {
         use FactKind as K;
         let complaint = matches!(kind, K::Complaint | K::ComplaintEnded);
@@ -61,7 +62,7 @@ impl Base {
         }
     }
 
-    /// The key of a day; `None`: it is no dimension of days.
+    /// Returns a day's key in this dimension, or `None` if the dimension is not derived from the date.
     fn of_day(self, day: Date) -> Option<String> {
         Some(match self {
             Self::Day => day.to_string(),
@@ -75,13 +76,14 @@ impl Base {
     }
 }
 
-/// One of the [`Base`] ones, or a region's grouping of it.
+/// A [`Base`] dimension, or a region's own grouping of the keys of one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Dimension {
     pub code: String,
     pub title: Text,
     pub base: Base,
-    /// Key → the name of its group, applied in turn. A key that is in no group has none.
+    /// The mappings from key to group name, applied in order. A key that is in no group maps to the empty
+    /// key.
     pub(crate) steps: Vec<Arc<BTreeMap<String, String>>>,
 }
 
@@ -99,20 +101,21 @@ impl Dimension {
         Self::bases().find(|one| one.base == base).expect("every base stands in the table")
     }
 
-    /// `None`: a region's grouping, whose keys are their own labels.
+    /// Returns the base dimension, or `None` for a region's own grouping, whose keys are already labels.
     pub fn plain(&self) -> Option<Base> {
         self.steps.is_empty().then_some(self.base)
     }
 }
 
-/// Only facts that have one of these keys.
+/// Selects the facts that have one of the given keys in a dimension.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Filter {
     pub dimension: Dimension,
     pub keys: Vec<String>,
 }
 
-/// The code of the authority that an officer means, or what they typed.
+/// Resolves an authority's code or name, as an officer typed it, to its catalogue code. Returns the input if
+/// nothing matches.
 pub fn authority_meant<'a>(catalogue: &'a Catalogue, typed: &'a str) -> &'a str {
     let key = name_key(typed);
     let mut all = catalogue.authorities();
@@ -123,14 +126,16 @@ pub fn authority_meant<'a>(catalogue: &'a Catalogue, typed: &'a str) -> &'a str 
 
 const UNSEEN: u32 = u32::MAX;
 
-/// A dimension at work: gives records the numbers of their keys, and works each out once.
+/// Evaluates a dimension during a scan. It maps each record to the number of its key, and caches the result
+/// for each distinct value.
 pub(crate) struct Axis<'a> {
     dimension: &'a Dimension,
     names: &'a Names,
     catalogue: &'a Catalogue,
     pub keys: Vec<String>,
     numbers: BTreeMap<String, u32>,
-    /// By the number of a name or the hour; the second half for authorities that requests name.
+    /// The cached key numbers, indexed by interned name or by hour. The second half is for the authority
+    /// names written in requests.
     seen: Vec<u32>,
     today: Option<u32>,
 }
@@ -141,7 +146,7 @@ impl<'a> Axis<'a> {
         Self { dimension, names, catalogue, keys: Vec::new(), numbers: BTreeMap::new(), seen, today: None }
     }
 
-    /// The number of a key of this dimension.
+    /// Returns the number of a key, assigning the next free one if the key is new.
     pub fn number(&mut self, key: &str) -> u32 {
         *self.numbers.entry(key.to_owned()).or_insert_with(|| {
             self.keys.push(key.to_owned());
@@ -154,7 +159,7 @@ impl<'a> Axis<'a> {
         self.number(steps.iter().fold(key, |key, step| step.get(key).map_or("", String::as_str)))
     }
 
-    /// The records that follow are of this day.
+    /// Sets the day to which the following records belong.
     pub fn begin(&mut self, day: Date) {
         self.today = self.dimension.base.of_day(day).map(|key| self.grouped(&key));
     }
@@ -199,10 +204,11 @@ impl<'a> Axis<'a> {
     }
 }
 
-/// A filter at work.
+/// Evaluates a [`Filter`] against records during a scan.
 pub(crate) struct Sieve<'a> {
     pub axis: Axis<'a>,
-    /// The keys that pass got the first numbers.
+    /// The number of accepted keys. They are registered first, so a record passes if its key's number is
+    /// below this.
     passing: usize,
 }
 

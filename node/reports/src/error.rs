@@ -1,4 +1,4 @@
-//! Why there is no figure, and how a fault in a region's file is told.
+//! The errors of this crate, and helpers that build refusals for invalid requests and configuration files.
 
 use okno_domain::{
     entity::Refusal,
@@ -8,10 +8,11 @@ use serde::de::DeserializeOwned;
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The question, or a file, is wrong.
+    /// The request or a configuration file is invalid.
     #[error("{}", .0.text_en)]
     Refused(Refusal),
-    /// The store is not as it was written. Its keeper has been told, and makes it anew.
+    /// The fact store is corrupted. It has been flagged as damaged, and the background task that owns it will
+    /// rebuild it.
     #[error("the store of figures is damaged: {0}")]
     Damaged(String),
     #[error("the store of figures cannot be used: {0}")]
@@ -28,22 +29,23 @@ impl From<Refusal> for Error {
     }
 }
 
-/// Characters of a refusal's text: it may repeat what was typed.
+/// The maximum length of a refusal's text in characters. The text may quote user input, so it must be
+/// bounded.
 const TEXT_MAX: usize = 400;
 
-/// A refusal in words of its own.
+/// Builds a refusal with a custom message in both languages, prefixed with the field or location `place`.
 pub(crate) fn told(reason: Reason, place: &str, russian: &str, english: &str) -> Refusal {
     let cut = |text: &str| format!("{place}: {text}").chars().take(TEXT_MAX).collect::<String>();
     let key: String = place.chars().take(80).collect();
     Refusal { text_ru: cut(russian), text_en: cut(english), ..refuse(reason).with(key, english) }
 }
 
-/// A fault at a place of a file.
+/// Builds a `REPORT_INVALID` refusal for an error at `place` in a configuration file.
 pub(crate) fn fault(place: &str, russian: &str, english: &str) -> Refusal {
     told(REPORT_INVALID, place, russian, english)
 }
 
-/// Reads TOML; a fault names its line.
+/// Parses TOML. On failure, the refusal gives the line number.
 pub(crate) fn from_toml<T: DeserializeOwned>(text: &str) -> Result<T, Refusal> {
     let text = text.trim_start_matches('\u{feff}');
     toml::from_str(text).map_err(|error| {
@@ -54,7 +56,7 @@ pub(crate) fn from_toml<T: DeserializeOwned>(text: &str) -> Result<T, Refusal> {
     })
 }
 
-/// A code as files and addresses take it.
+/// Checks that `code` is valid for use in file names and URLs.
 pub(crate) fn expect_code(place: &str, code: &str) -> Result<(), Refusal> {
     if okno_domain::reporting::is_code(code) {
         return Ok(());

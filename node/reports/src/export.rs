@@ -1,6 +1,8 @@
-//! The journal as lines of JSON, for whoever counts by themselves (`docs/administrator/reports.md`, `scripts/figures.py`).
+//! Exports journal events as lines of JSON, so that reports can be recomputed independently
+//! (`docs/administrator/reports.md`, `scripts/figures.py`).
 //!
-//! Events are told as they were written, and nothing is computed. What may name an applicant is left out: people, notes, reasons, texts.
+//! Events are exported as they were recorded, with nothing computed. Everything that could identify an
+//! applicant is omitted: people, notes, reasons and free text.
 
 use crate::extract::{Entry, decision, ground};
 use okno_domain::{
@@ -13,14 +15,14 @@ use okno_domain::{
 };
 use serde_json::{Value, json};
 
-/// The lines of one entry; most events of most kinds have none.
+/// Returns the JSON lines for one journal entry. Most kinds of events produce none.
 pub fn lines(entry: Entry<'_>) -> impl Iterator<Item = String> {
     entry.events.iter().filter_map(told).map(move |mut line| {
         line["index"] = entry.index.into();
         if line["at_ms"].is_null() {
             line["at_ms"] = entry.time_ms.into();
         }
-        // A mark's id is its case's.
+        // Omit a rating's id, because it is the id of the rated case.
         line["entity"] =
             if entry.entity.kind == Kind::Mark { "mark/".into() } else { entry.entity.to_string().into() };
         line.to_string()

@@ -1,7 +1,8 @@
-//! From the journal's events to facts.
+//! Extracts facts from journal events.
 //!
-//! Invariant: the facts of an entry depend on the journal up to it and on nothing else. So every node has the same, wherever it began to
-//! read: what is remembered of a case is only a cache of its history.
+//! Invariant: the facts of an entry depend only on the journal up to that entry. Every node therefore derives
+//! the same facts, wherever it started reading. The per-case state held in memory is only a cache of the
+//! case's history.
 
 use crate::{Error, Fact, FactKind};
 use jiff::civil::Date;
@@ -17,50 +18,52 @@ use okno_domain::{
 };
 use std::{collections::BTreeMap, num::NonZeroUsize};
 
-/// Cases remembered, some 300 bytes each: those of about two weeks, at a million a year.
+/// The capacity of the case cache. An entry takes about 300 bytes, and this covers about two weeks at a
+/// million cases a year.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(50_000).expect("not zero");
-/// Characters of an authority's name as an officer typed it.
+/// The maximum number of characters retained of an authority's name as an officer typed it.
 const AUTHORITY_MAX: usize = 100;
 
 /// One entry of the journal.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry<'a> {
     pub index: u64,
-    /// When it was decided.
+    /// When the change was decided, in milliseconds since the Unix epoch.
     pub time_ms: i64,
-    /// How much later the journal got it: days, if an office decided it alone.
+    /// The delay until the change reached the journal. It can be days if an office made the change offline.
     pub delay_ms: i64,
     pub entity: &'a EntityRef,
     pub events: &'a [AnyEvent],
 }
 
-/// The journal as it was before.
+/// Read access to earlier journal entries.
 pub trait Past {
-    /// The entries of one entity with an index below `before`, oldest first.
+    /// Calls `each` for the entries of one entity with an index below `before`, oldest first.
     fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error>;
 }
 
-/// Reads a journal from some entry on, without a gap.
+/// Turns consecutive journal entries into facts. It may start at any entry but must not skip any.
 pub struct Extractor {
-    /// Minutes east of UTC. An office that was removed keeps its own.
+    /// Each office's offset from UTC in minutes. It is retained after the office is removed.
     offsets: BTreeMap<String, i32>,
     cases: LruCache<String, Known>,
 }
 
-/// What facts need of a case's past.
+/// The parts of a case's history that its later facts depend on.
 #[derive(Debug, Default)]
 struct Known {
     office: String,
     service: String,
     officer: String,
     deadline: Option<Date>,
-    /// `None`: an office has issued what the cluster had not made ready.
+    /// When the result became ready for issue. It can be `None` at issue, if an offline office handed out a
+    /// case that the cluster had not made ready.
     ready_ms: Option<i64>,
-    /// The day on which it is counted as overdue, and for whom.
+    /// The day on which the case was counted as overdue, and the officer it was counted against.
     overdue: Option<(Date, String)>,
-    /// The day on which its storage term is counted as over.
+    /// The day on which the case's storage period was counted as expired.
     storage_over: Option<Date>,
-    /// Requests without an answer.
+    /// The case's unanswered interagency requests.
     open: Vec<Open>,
 }
 
@@ -68,11 +71,11 @@ struct Known {
 struct Open {
     number: u32,
     authority: String,
-    /// What a channel was asked; empty: a person asked.
+    /// The kind of request sent through a channel; empty if a person sent it.
     kind: String,
 }
 
-/// When something happened, by an office's clock.
+/// A journal entry with its office's UTC offset, from which a fact's local day and hour are derived.
 struct Moment<'a> {
     entry: Entry<'a>,
     offset: i32,
@@ -89,7 +92,7 @@ impl Moment<'_> {
         let hour = (time_ms + i64::from(self.offset) * MINUTE_MS).rem_euclid(DAY_MS) / HOUR_MS;
         Fact {
             index,
-            // Of a correction, people are told when it came.
+            // A late fact is a correction, so report the time at which it reached the journal.
             at_ms: if late { time_ms + delay_ms } else { time_ms },
             hour: u8::try_from(hour).unwrap_or(0),
             subject: entity.id.clone(),
@@ -100,7 +103,7 @@ impl Moment<'_> {
 }
 
 impl Extractor {
-    /// For the entries behind `after`.
+    /// Creates an extractor for the entries that follow the index `after`.
     pub fn new(past: &dyn Past, after: u64) -> Result<Self, Error> {
         let mut this = Self { offsets: BTreeMap::new(), cases: LruCache::new(REMEMBERED) };
         let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
@@ -108,7 +111,8 @@ impl Extractor {
         Ok(this)
     }
 
-    /// Adds the facts of the next entry. After an error it must be made anew.
+    /// Appends the facts of the next journal entry to `facts`. After an error, the extractor must be
+    /// recreated.
     pub fn take(&mut self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
         match entry.entity.kind {
             Kind::Directory => self.note_offices(entry),
@@ -171,7 +175,7 @@ impl Extractor {
         for event in entry.events {
             match event {
                 AnyEvent::Queue(queue::Event::Moved(moved)) => {
-                    // What the queue's own statistics count, so that the two agree.
+                    // Count exactly what the queue's own statistics count, so that the two agree.
                     let Some(counted) = &moved.counted else { continue };
                     let outcome = match counted.ending {
                         Ending::Served => "served",
@@ -253,7 +257,8 @@ impl Known {
                     self.officer.clone_from(&assignment.officer);
                 }
                 E::Stepped(stepped) => {
-                    // The case's own time, which its pages show. The entry's may be some milliseconds later.
+                    // Use the step's own timestamp, which the case's pages display. The entry's may be a few
+                    // milliseconds later.
                     let entry = Entry { time_ms: stepped.record.stamp.at_ms, ..entry };
                     self.step(stepped, &Moment { entry, ..at }, facts);
                 }
@@ -268,7 +273,8 @@ impl Known {
                         let exchange = dealt.exchanges.iter().rfind(|one| one.number == request.number);
                         let outcome = match exchange.map(|exchange| &exchange.state) {
                             Some(ExchangeState::Closed { outcome, .. }) => outcome.name(),
-                            // Nobody waits for it any longer, and the channel has yet to say so.
+                            // The case has stopped waiting for the request, but the channel has not confirmed
+                            // that yet.
                             _ => "withdrawn",
                         };
                         let kind = exchange.map_or("", |exchange| &exchange.kind);
@@ -280,7 +286,8 @@ impl Known {
         }
     }
 
-    /// The officer who did it; the case's own where a machine did.
+    /// Returns the officer to credit for an action: the actor if it is a person, and otherwise the case's
+    /// officer.
     fn who(&self, by: &Principal) -> String {
         if by.kind == "operator" { by.id.clone() } else { self.officer.clone() }
     }
@@ -328,7 +335,7 @@ impl Known {
                 outcome: named(outcome),
                 ..own(FactKind::Issued)
             }),
-            // A draft that is given up was never a request for a service.
+            // A withdrawn draft does not count, because it was never an accepted application.
             (Step::Withdraw { .. }, _, Some(_)) => facts.push(own(FactKind::Withdrawn)),
             (Step::RefuseApplication { .. }, ..) => facts.push(own(FactKind::Declined)),
             (Step::MarkUnclaimed, ..) => facts.push(self.fact(FactKind::Unclaimed, at)),
@@ -337,7 +344,7 @@ impl Known {
         if let Some(request) = &stepped.request {
             self.request(request, "", "answered", at, facts);
         }
-        // An office had issued it in time, and could not say so.
+        // An offline office handed the result out in time, so retract the expiry that the cluster counted.
         if record.to == State::Issued
             && stepped.cleared.contains(&Mark::StorageOver)
             && let Some(day) = self.storage_over.take()
@@ -375,12 +382,13 @@ impl Known {
     ) {
         let place = self.open.iter().position(|open| open.number == request.number);
         match (request.answered_ms, place) {
-            // Addresses are looked up in a file beside the connector: no authority is asked.
+            // Address lookups use a file next to the connector and involve no authority.
             (None, None) if kind.starts_with("gar.") => {}
             (None, None) => {
-                // One channel serves many authorities, whose kinds of data are called `fns.egrul`.
+                // One channel serves many authorities, so take the authority from the data kind's prefix, as
+                // in `fns.egrul`.
                 let authority = kind.split_once('.').map_or(request.authority.trim(), |(owner, _)| owner);
-                // A set goes to the authority of its service.
+                // A document set goes to the authority of the case's service, which an empty name denotes.
                 let authority = if kind == case::handover::SET_KIND { "" } else { authority };
                 let authority: String = authority.chars().take(AUTHORITY_MAX).collect();
                 let open = Open { number: request.number, authority, kind: kind.to_owned() };
@@ -404,7 +412,8 @@ impl Known {
     }
 }
 
-/// They name neither the case nor anything that would lead to it.
+/// Extracts the facts of a rating. They contain neither the case id nor anything that could be traced to the
+/// case.
 fn marks(entry: Entry<'_>, facts: &mut Vec<Fact>) {
     for event in entry.events {
         let AnyEvent::Mark(mark::Event::Given(given)) = event else { continue };

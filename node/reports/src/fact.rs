@@ -1,42 +1,69 @@
-//! A fact: one thing that happened and that figures count. It names offices, services and officers, never an applicant.
+//! Facts: the countable occurrences from which reports are computed, such as an accepted case or a finished
+//! visit. A fact identifies offices, services and officers, but never an applicant.
 
 use jiff::civil::Date;
 use okno_domain::time::plus_days;
 
-/// Names and numbers are stored: new kinds go last.
+/// The kind of a [`Fact`]. Each variant documents what the fact's generic fields mean for it.
+///
+/// The names and positions of the variants are stored on disk, so add new kinds at the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FactKind {
-    /// A case was taken in.
+    /// A case was accepted.
     Accepted,
-    /// Its result, or the notice of refusal, is ready for issue. `value`: ms since acceptance. `good`: by its deadline. `second`: the
-    /// share of its term that it took, in per cent, rounded up. `outcome`: `result` or `refusal`.
+    /// A case's result or notice of refusal became ready for issue.
+    ///
+    /// - `value`: the milliseconds since acceptance.
+    /// - `second`: the percentage of the time limit used, rounded up.
+    /// - `good`: the deadline was met.
+    /// - `outcome`: `result` or `refusal`.
     Done,
-    /// `value`: ms that the result lay. `good`: it had not been marked as unclaimed. `outcome`: `result` or `refusal`.
+    /// A result or notice of refusal was handed out.
+    ///
+    /// - `value`: the milliseconds for which it waited for collection.
+    /// - `good`: it had not been marked as unclaimed.
+    /// - `outcome`: `result` or `refusal`.
     Issued,
-    /// The authority refused.
+    /// The authority refused the service.
     Refused,
-    /// By the applicant, after acceptance.
+    /// The applicant withdrew the case after acceptance.
     Withdrawn,
-    /// The office did not take an application that came electronically.
+    /// The office refused to accept an electronic application.
     Declined,
-    /// Counts on the day after the deadline.
+    /// A case missed its deadline. It is counted on the day after the deadline.
     Overdue,
-    /// A result lies beyond its storage term.
+    /// A result was not collected within its storage period.
     StorageOver,
     Unclaimed,
-    /// An interagency request left. `authority`: whom it asks.
+    /// An interagency request was sent. `authority` is its recipient.
     Requested,
-    /// It ended. `value`: ms since it left. `good`: with an answer. `outcome`: `answered`, `rejected`, `expired` and others.
+    /// An interagency request ended.
+    ///
+    /// - `value`: the milliseconds since it was sent.
+    /// - `good`: it ended with an answer.
+    /// - `outcome`: `answered`, `rejected`, `expired` and others.
     Answered,
-    /// A ticket ended; counts on the day and in the hour of its taking. `value`: ms waited, if called. `second`: ms in service.
-    /// `good`: called within the norm. `outcome`: `served`, `did-not-come`, `unserved`, `left`. `detail`: its purpose.
+    /// A visitor's ticket ended. It is counted on the day and in the hour that the ticket was issued.
+    ///
+    /// - `value`: the wait in milliseconds, if the visitor was called.
+    /// - `second`: the service time in milliseconds.
+    /// - `good`: the visitor was called within the target waiting time.
+    /// - `outcome`: `served`, `did-not-come`, `unserved` or `left`.
+    /// - `detail`: the purpose of the visit.
     Visit,
     Consultation,
-    /// Counts on the day of registration. `detail`: its ground.
+    /// A complaint was registered. It is counted on the day of registration, and `detail` is its ground.
     Complaint,
-    /// Counts on the day of the decision. `good`: within its term. `outcome`: `upheld`, `partly-upheld`, `rejected` and others.
+    /// A complaint was decided. It is counted on the day of the decision.
+    ///
+    /// - `good`: the deadline was met.
+    /// - `outcome`: `upheld`, `partly-upheld`, `rejected` and others.
     ComplaintEnded,
-    /// One criterion of a visitor's marks. `value`: 1 to 5. `good`: 4 or 5. `detail`: the criterion. It has no subject, officer or hour.
+    /// A visitor rated one criterion. The fact has no subject, officer or hour.
+    ///
+    /// - `value`: the rating, 1 to 5.
+    /// - `good`: the rating is 4 or 5.
+    /// - `detail`: the criterion.
     Mark,
 }
 
@@ -82,41 +109,44 @@ impl FactKind {
     }
 }
 
-/// Texts that a fact does not have are empty.
+/// One countable occurrence, extracted from the journal. String fields that do not apply to it are empty.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Fact {
-    /// The office's local day on which it counts.
+    /// The office's local day on which the fact is counted.
     pub day: Date,
-    /// Of the journal's entry that told it.
+    /// The index of the journal entry that produced the fact.
     pub index: u64,
     pub kind: FactKind,
-    /// When the journal learned of it.
+    /// When the event happened or, for a late fact, when it reached the journal.
     pub at_ms: i64,
     /// The office's local hour.
     pub hour: u8,
     pub office: String,
     pub service: String,
-    /// Id in the directory.
+    /// The officer's id in the directory.
     pub officer: String,
-    /// Only of requests and their answers, as it was written. Other facts have that of their service, which the catalogue knows.
+    /// The authority as written in an interagency request; set only for requests and their answers. Other
+    /// facts use the authority of their service, from the catalogue.
     pub authority: String,
     pub window: String,
     pub detail: String,
     pub outcome: String,
-    /// Id of the case or complaint; the number of a ticket.
+    /// The id of the case or complaint, or the number of the ticket.
     pub subject: String,
-    /// Not below 0. These three: see [`FactKind`].
+    /// The fact's main measurement, never negative. [`FactKind`] defines the meaning of `value`, `second` and
+    /// `good`.
     pub value: Option<i64>,
     pub second: Option<i64>,
     pub good: bool,
-    /// The journal learned of it after its day was over.
+    /// True if the fact reached the journal after its day had ended.
     pub late: bool,
-    /// It takes back the last fact of its kind, day and subject. Readers of the store see neither.
+    /// True if this fact retracts the last one with the same kind, day and subject. Readers of the store see
+    /// neither of the two.
     pub retracts: bool,
 }
 
 impl Fact {
-    /// With nothing but what every fact has.
+    /// Creates a fact with only the required fields set.
     pub fn new(kind: FactKind, day: Date, office: &str) -> Self {
         Self {
             day,
@@ -141,7 +171,7 @@ impl Fact {
     }
 }
 
-/// Local days, both included.
+/// An inclusive range of local days.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
     pub from: Date,
@@ -149,14 +179,14 @@ pub struct Period {
 }
 
 impl Period {
-    /// Three years: this one against the two before.
+    /// The maximum length of a report's period: three years, enough to compare a year with the two before it.
     pub const DAYS_MAX: i64 = 1_096;
 
     pub const fn day(day: Date) -> Self {
         Self { from: day, to: day }
     }
 
-    /// So many days, the last of which is `to`.
+    /// Returns the period of `days` days that ends on `to`.
     pub fn ending(to: Date, days: u16) -> Self {
         Self { from: plus_days(to, 1 - i32::from(days)), to }
     }

@@ -1,4 +1,5 @@
-//! The figures that a report can show: which facts each counts, and how. `docs/administrator/reports.md` says the same in words.
+//! The measures that a report can show. Each one defines which facts it counts and how it aggregates them.
+//! `docs/administrator/reports.md` documents the same definitions for users.
 
 use crate::FactKind;
 use okno_domain::time::{DAY_MS, MINUTE_MS};
@@ -15,7 +16,7 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// A fact's value in this unit.
+    /// Converts a fact's raw value (milliseconds, for durations) to this unit.
     pub fn of(self, value: i64) -> f64 {
         match self {
             Self::Minutes => value as f64 / MINUTE_MS as f64,
@@ -24,7 +25,7 @@ impl Unit {
         }
     }
 
-    /// Digits behind the comma that people are shown.
+    /// Returns the number of decimal places to display.
     pub const fn digits(self) -> usize {
         match self {
             Self::Count => 0,
@@ -34,21 +35,21 @@ impl Unit {
     }
 }
 
-/// Some of the facts of a kind.
+/// Selects a subset of the facts of one kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Which {
     All,
-    /// Those with a value.
+    /// The facts that have a `value`.
     Valued,
     Good,
-    /// With a value, and not good.
+    /// The facts that have a `value` and are not `good`.
     Bad,
     Outcome(&'static str),
-    /// Done within half the term.
+    /// The cases completed within half their time limit.
     Quick,
 }
 
-/// Which number of a fact.
+/// Selects which numeric field of a fact to aggregate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Of {
     Value,
@@ -58,14 +59,14 @@ pub(crate) enum Of {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum How {
     Count,
-    /// Per cent of them that are also these.
+    /// The percentage of the selected facts that also match this subset.
     Share(Which),
     Average(Of),
-    /// The smallest value that so many per cent do not exceed.
+    /// A percentile: the smallest value that the given percentage of the facts does not exceed.
     Within(Of, u32),
-    /// The same as the queue's statistics tell it: the upper end of that value's bucket.
+    /// A percentile rounded up to the bound of its histogram bucket, as in the queue's statistics.
     Bucket(Of, u32),
-    /// From the region's plans, not from facts.
+    /// The planned number of cases, taken from the region's plans instead of from facts.
     Plan,
 }
 
@@ -148,12 +149,13 @@ pub fn find(code: &str) -> Option<&'static Figure> {
 }
 
 impl Figure {
-    /// It comes of facts, not of plans.
+    /// Returns true if the measure is computed from facts, and false if it comes from plans.
     pub fn counts(&self) -> bool {
         self.how != Plan
     }
 
-    /// It can be opened down to its facts. Nobody learns who gave which mark (R-I11).
+    /// Returns true if the measure can be drilled down to its facts. Ratings cannot, so that nobody learns
+    /// who gave which rating (R-I11).
     pub fn opens(&self) -> bool {
         self.counts() && self.kind != FactKind::Mark
     }

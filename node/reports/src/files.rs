@@ -1,4 +1,5 @@
-//! A report as a file for spreadsheets. Numbers are numbers, days are days, and no text becomes a formula.
+//! Writes a report as an XLSX or CSV file. Numbers and dates keep their types, and no text can be interpreted
+//! as a formula.
 
 use crate::{
     Error, Question, Table,
@@ -11,16 +12,16 @@ use jiff::civil::Date;
 use rust_xlsxwriter::{ExcelDateTime, Format as Style, FormatAlign, FormatBorder, Workbook, XlsxError};
 use serde::Deserialize;
 
-/// Corrected days that a note names one by one.
+/// The maximum number of corrected days that the note lists individually.
 const NOTED_DAYS_MAX: usize = 31;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Format {
     Xlsx,
-    /// As Russian Excel opens it by a double click: a byte order mark, semicolons, decimal commas.
+    /// CSV that Russian Excel opens with a double click: a byte order mark, semicolons and decimal commas.
     Csv,
-    /// RFC 4180 with codes, for programs.
+    /// RFC 4180 CSV with codes instead of labels, for programs.
     PlainCsv,
 }
 
@@ -54,13 +55,13 @@ pub fn write(
     Ok(File { name, media_type, content: content.map_err(Error::File)? })
 }
 
-/// A value as people read it.
+/// Formats a value for display, with its unit's decimal places and the language's decimal separator.
 pub fn shown(value: f64, unit: Unit, english: bool) -> String {
     let text = format!("{value:.*}", unit.digits());
     if english { text } else { text.replace('.', ",") }
 }
 
-/// Says which days were changed after they were over; `None`: none.
+/// Returns a note that lists the days corrected after they ended, or `None` if there are none.
 pub fn corrections(table: &Table, words: Words<'_>) -> Option<String> {
     let named = table.corrections.iter().take(NOTED_DAYS_MAX);
     let days: Vec<_> = named.map(|(day, (facts, _))| format!("{} ({facts})", words.day(*day))).collect();
@@ -69,7 +70,8 @@ pub fn corrections(table: &Table, words: Words<'_>) -> Option<String> {
     (!days.is_empty()).then(|| format!("{lead}: {}{more}", days.join(", ")))
 }
 
-/// CSV has no types: a spreadsheet takes what begins so for a formula, in quotes or not. An apostrophe before it prevents that.
+/// Prevents CSV formula injection. A spreadsheet treats a cell that starts with certain characters as a
+/// formula, even in quotes, so such text is prefixed with an apostrophe.
 fn harmless(text: &str) -> String {
     let dangerous = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
     if dangerous { format!("'{text}") } else { text.to_owned() }
@@ -89,7 +91,7 @@ impl Sheet<'_> {
         titles.map(|title| title.of(self.words.english)).collect()
     }
 
-    /// The labels of a row; of the total, the word for it.
+    /// Returns a row's label for each dimension. The total row gets the word "Total".
     fn labels(&self, row: &Row) -> Vec<String> {
         let group = self.question.group.iter().enumerate();
         let label = |(place, dimension): (usize, &Dimension)| match row.keys.get(place) {
@@ -100,7 +102,7 @@ impl Sheet<'_> {
         group.map(label).collect()
     }
 
-    /// The period, and the caller's filters.
+    /// Returns the subtitle, which states the period and the caller's filters.
     fn subtitle(&self) -> String {
         let filters = self.question.filters.iter().map(|filter| {
             let mut labels: Vec<_> =
@@ -155,7 +157,7 @@ impl Sheet<'_> {
         let mut book = Workbook::new();
         let sheet = book.add_worksheet().set_name(self.words.pick("Отчёт", "Report"))?;
         let (plain, bold) = (Style::new().set_align(FormatAlign::Top), Style::new().set_bold());
-        // `write_string` never makes a formula.
+        // `write_string` never creates a formula, so XLSX needs no escaping.
         sheet.write_string_with_format(
             0,
             0,
@@ -222,7 +224,7 @@ impl Sheet<'_> {
             sheet.autofilter(HEAD, 0, last - 1, u16::try_from(titles.len() - 1).unwrap_or(0))?;
         }
         sheet.set_freeze_panes(HEAD + 1, 0)?.set_repeat_rows(HEAD, HEAD)?;
-        // A4 across, one page wide.
+        // Print on A4 in landscape, one page wide.
         sheet.set_paper_size(9).set_landscape().set_print_fit_to_pages(1, 0);
         book.save_to_buffer()
     }

@@ -1,9 +1,10 @@
-//! A column's formula: numbers, names, `+ - * /` and brackets.
+//! Parses and evaluates the formula of a report column, which consists of numbers, names, `+ - * /` and
+//! parentheses.
 
-/// Characters of a formula; bounds how deep it is, too.
+/// The maximum length of a formula. It also bounds the parser's recursion depth.
 pub const LENGTH_MAX: usize = 300;
 
-/// In reverse Polish order.
+/// One token of a parsed formula. A formula is a list of these in reverse Polish notation.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Term<Name> {
     Number(f64),
@@ -11,7 +12,8 @@ pub enum Term<Name> {
     Sign(char),
 }
 
-/// `Err`: the rest of the text, from where it cannot be read.
+/// Parses a formula into reverse Polish notation. On failure, returns the text from the point of the error
+/// onwards.
 pub fn parse(text: &str) -> Result<Vec<Term<String>>, String> {
     let mut reader = Reader { rest: text, terms: Vec::new() };
     match reader.sum() {
@@ -63,7 +65,8 @@ impl Reader<'_> {
     }
 }
 
-/// `None`: a name has no value, or it divides by zero.
+/// Evaluates a formula, looking names up with `of`. Returns `None` if a name has no value or a division by
+/// zero occurs.
 pub fn value<Name>(terms: &[Term<Name>], of: impl Fn(&Name) -> Option<f64>) -> Option<f64> {
     let mut stack = Vec::new();
     for term in terms {

@@ -1,11 +1,13 @@
-//! A year's plan, as a spreadsheet saves it: month; office; service (may be empty); cases to accept.
+//! A yearly plan of how many cases to accept, parsed from CSV as a spreadsheet saves it. The columns are
+//! month, office, service (may be empty) and number of cases.
 
 use crate::{Fact, FactKind, Period, error::fault};
 use jiff::civil::Date;
 use okno_domain::{catalogue::Catalogue, directory::Directory, entity::Refusal, typed};
 use std::collections::BTreeSet;
 
-/// A planned case is spread over the days of its month in so many parts: 28, 29, 30 and 31 divide it.
+/// The number of fixed-point units in one planned case. It is divisible by 28, 29, 30 and 31, so a month's
+/// plan spreads exactly over its days.
 pub(crate) const PARTS: i64 = 377_580;
 const CASES_MAX: u32 = 10_000_000;
 
@@ -17,9 +19,9 @@ pub struct Plan {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Line {
-    /// In its file.
+    /// The line number in the plan's file.
     number: usize,
-    /// Its first day.
+    /// The first day of the planned month.
     month: Date,
     office: String,
     service: String,
@@ -31,7 +33,8 @@ fn wrong(number: usize, russian: &str, english: &str) -> Refusal {
     Refusal { text_ru: refusal.text_ru.replacen("line", "строка", 1), ..refusal }
 }
 
-/// `2026-01`, `01.2026`, or any day of it: spreadsheets make days of months.
+/// Parses a month given as `2026-01`, `01.2026`, or any date within it, since spreadsheets turn months into
+/// dates.
 fn month(text: &str) -> Option<Date> {
     let day = [text.to_owned(), format!("{text}-01"), format!("01.{text}")]
         .iter()
@@ -90,7 +93,7 @@ impl Plan {
         Ok(Self { year, lines })
     }
 
-    /// All that it names is there.
+    /// Checks that every office and service in the plan exists.
     pub fn check(&self, catalogue: &Catalogue, directory: &Directory) -> Result<(), Refusal> {
         for Line { number, office, service, .. } in &self.lines {
             if directory.office(office).is_none() {
@@ -112,7 +115,8 @@ impl Plan {
     }
 }
 
-/// Each day's part of the plans, in the form of facts whose value is in [`PARTS`] of a case.
+/// Spreads the plans evenly over the days of a period, as facts whose value is in units of 1/[`PARTS`] of a
+/// case.
 pub(crate) fn by_day(
     plans: &[Plan],
     period: Period,

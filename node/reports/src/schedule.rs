@@ -1,4 +1,4 @@
-//! A schedule's file: which report goes to whom by mail, and when.
+//! A report schedule, parsed from TOML: which report is e-mailed to whom, and when.
 
 use crate::{
     Period,
@@ -28,7 +28,7 @@ pub struct Schedule {
     pub code: String,
     pub report: String,
     pub every: Every,
-    /// Of the region's time, on the first day after the period.
+    /// The hour at which to send the report, in the region's time, on the first day after the period.
     pub hour: u8,
     pub to: Vec<String>,
     pub channel: String,
@@ -84,7 +84,7 @@ impl Schedule {
         })
     }
 
-    /// The last period whose hour has come.
+    /// Returns the most recent period whose sending time has passed.
     pub fn due(&self, now_ms: i64, offset_minutes: i32) -> Period {
         let today = local_date(now_ms - i64::from(self.hour) * HOUR_MS, offset_minutes);
         match self.every {

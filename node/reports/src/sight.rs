@@ -1,4 +1,5 @@
-//! Whose facts a caller sees, and the file that grants a partner organisation its own.
+//! Visibility: which facts a caller may see in reports. Also parses the file that grants a partner
+//! organisation access.
 
 use crate::{
     definition::Several,
@@ -11,7 +12,7 @@ use serde::Deserialize;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sight {
     All,
-    /// The facts of these offices, and those of these authorities in any office.
+    /// The caller sees the facts of these offices, plus the facts of these authorities in any office.
     Some {
         offices: Vec<String>,
         authorities: Vec<String>,
@@ -19,12 +20,13 @@ pub enum Sight {
 }
 
 impl Sight {
-    /// An authority sees into offices that are not its own, and so sees no officers.
+    /// Returns true if the caller may see officers. A caller with access by authority may not, because it
+    /// sees into offices that are not its own.
     pub fn sees_officers(&self) -> bool {
         !matches!(self, Self::Some { authorities, .. } if !authorities.is_empty())
     }
 
-    /// May anything of this office be seen?
+    /// Returns true if the caller may see any facts of this office.
     pub fn reaches(&self, office: &str) -> bool {
         match self {
             Self::All => true,
@@ -34,7 +36,8 @@ impl Sight {
         }
     }
 
-    /// A fact is seen if one of them lets it pass; none: all are seen.
+    /// Returns the filters that implement this visibility. A fact is visible if it passes any of them; an
+    /// empty list means that all facts are.
     pub(crate) fn filters(&self) -> Vec<Filter> {
         let Self::Some { offices, authorities } = self else { return Vec::new() };
         let filter = |(base, keys): (Base, &Vec<String>)| Filter {
@@ -45,7 +48,7 @@ impl Sight {
     }
 }
 
-/// What the certificate `partner/<code>` sees.
+/// A partner's grant: the offices and authorities that the certificate `partner/<code>` may see.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Partner {
     pub code: String,
@@ -79,7 +82,7 @@ impl Partner {
         Ok(this)
     }
 
-    /// All that it names is there.
+    /// Checks that every office and authority in the grant exists.
     pub fn check(&self, catalogue: &Catalogue, directory: &Directory) -> Result<(), Refusal> {
         let office =
             self.offices.iter().find(|code| directory.office(code).is_none()).map(|code| ("offices", code));

@@ -1,4 +1,4 @@
-//! Keys and periods as people read them.
+//! Human-readable labels for dimension keys, days and periods, in Russian or English.
 
 use crate::{
     Period,
@@ -32,7 +32,8 @@ const WEEKDAYS: [(&str, &str); 7] = [
     ("воскресенье", "Sunday"),
 ];
 
-/// Purposes of visits, grounds of complaints, criteria of marks.
+/// The Russian and English labels of the `detail` keys: purposes of visits, grounds of complaints and rating
+/// criteria.
 const DETAILS: &[(&str, &str, &str)] = &[
     ("apply", "Подача документов", "Applying"),
     ("ask-status", "Справка о ходе дела", "Asking about a case"),
@@ -83,7 +84,7 @@ impl Words<'_> {
         }
     }
 
-    /// What nobody knows a name for is its own.
+    /// Returns the label of a key in a base dimension, or the key itself if it has none.
     pub fn name(&self, base: Base, key: &str) -> String {
         self.known(base, key).unwrap_or_else(|| key.to_owned())
     }

@@ -1,8 +1,10 @@
-//! Signs of coming trouble (R-P4; docs/administrator/early-warnings.md). Pure: a [`Hall`] is judged as it stands, a [`Watch`] is told the facts of the
-//! last weeks and the cases that are open.
+//! Early warnings of operational problems (R-P4; docs/administrator/early-warnings.md).
 //!
-//! A sign that is often wrong is soon not read. So each needs both: a change that chance does not explain, and one that is large
-//! enough to act on.
+//! The module is pure. A [`Hall`] forecasts a queue from its current state. A [`Watch`] is given the facts of
+//! recent weeks and the open cases, and detects all other warnings.
+//!
+//! People soon ignore a warning that is often wrong. So every warning requires a change that is both
+//! statistically significant and large enough to act on.
 
 mod answers;
 pub mod chance;
@@ -25,10 +27,10 @@ use okno_domain::{
 };
 use std::collections::BTreeMap;
 
-/// Cases that a sign names; it says how many there are.
+/// The maximum number of cases that a warning lists. It also reports their total.
 pub const CASES_MAX: usize = 20;
 
-/// The most urgent first.
+/// The kinds of early warning, most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     Queue,
@@ -50,7 +52,7 @@ impl Words {
     }
 }
 
-/// A case on which a sign rests, with the day that matters of it.
+/// A case cited as evidence for a warning, with the date that is relevant to that warning.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cited {
     pub day: Date,
@@ -60,14 +62,14 @@ pub struct Cited {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sign {
     pub kind: Kind,
-    /// Empty: of all offices that were watched.
+    /// The office concerned; empty if the warning is based on all the observed offices.
     pub office: String,
     /// Code of the authority or service, or the officer's id.
     pub subject: String,
     pub title: Words,
-    /// The figures, and what they were compared with.
+    /// The evidence: the measured values and the baseline they were compared with.
     pub grounds: Words,
-    /// The earliest [`CASES_MAX`].
+    /// The cited cases with the earliest dates, at most [`CASES_MAX`].
     pub cases: Vec<Cited>,
     pub cases_total: usize,
 }
@@ -92,7 +94,7 @@ impl Sign {
     }
 }
 
-/// `3 дела`.
+/// Formats a count with the matching Russian plural form, e.g. `3 дела`.
 fn counted(count: u64, forms: [&str; 3]) -> String {
     let form = match (count % 10, count % 100) {
         (_, 11..=14) => 2,
@@ -103,37 +105,37 @@ fn counted(count: u64, forms: [&str; 3]) -> String {
     format!("{count} {}", forms[form])
 }
 
-/// With one digit after the comma.
+/// Formats a number with one decimal place and a decimal comma.
 fn decimal(number: f64) -> String {
     format!("{number:.1}").replace('.', ",")
 }
 
-/// The working days that are compared with those before: today, so that a sudden change is seen at once, and the week, so that a
-/// small office sees one at all.
+/// The recent windows, in working days, that are compared with the preceding weeks, with their labels. One
+/// day detects a sudden change quickly, and five days give a small office enough data to detect one at all.
 const LATELY: [(f64, &str, &str); 2] = [
     (1.0, "За последний рабочий день", "In the last working day"),
     (5.0, "За пять рабочих дней", "In five working days"),
 ];
 
-/// Gathers what signs other than the queue's rest on.
+/// Collects facts and open cases, and detects every kind of warning except the queue warning.
 pub struct Watch<'a> {
     days: Days,
     catalogue: &'a Catalogue,
     directory: &'a Directory,
-    /// By office and authority.
+    /// The workload, by office and authority.
     work: BTreeMap<(String, String), deadlines::Work>,
-    /// By authority.
+    /// The interagency requests, by authority.
     requests: BTreeMap<String, answers::Requests>,
-    /// An authority as officers type it → as reports know it.
+    /// A cache that maps an authority's name, as officers typed it, to its code in reports.
     meant: BTreeMap<String, String>,
-    /// By service.
+    /// The authorities' decisions, by service.
     decisions: BTreeMap<String, refusals::Decisions>,
-    /// By office.
+    /// The open drafts, by office.
     drafts: BTreeMap<String, drafts::Drafts>,
 }
 
 impl<'a> Watch<'a> {
-    /// The facts that it wants.
+    /// The kinds of facts that must be passed to [`Self::fact`].
     pub const KINDS: [FactKind; 4] =
         [FactKind::Accepted, FactKind::Done, FactKind::Requested, FactKind::Answered];
 
@@ -142,12 +144,13 @@ impl<'a> Watch<'a> {
         Self { days, catalogue, directory, work, requests, meant, decisions, drafts }
     }
 
-    /// The days whose facts it wants.
+    /// Returns the period whose facts must be passed to [`Self::fact`].
     pub fn period(&self) -> Period {
         Period { from: plus_days(self.days.today, -days::BEHIND), to: self.days.today }
     }
 
-    /// The deadlines of the open cases that it wants, beside all drafts.
+    /// Returns the range of deadlines for which open cases must be passed to [`Self::case`], in addition to
+    /// all drafts.
     pub fn due(&self) -> Period {
         let days = (0..=days::AHEAD).map(|days| plus_days(self.days.today, days));
         let to = days.take_while(|day| self.days.end_of(*day) - self.days.now() <= deadlines::AHEAD).last();
@@ -167,7 +170,7 @@ impl<'a> Watch<'a> {
         self.requests.entry(meant.clone()).or_default()
     }
 
-    /// Facts come oldest day first.
+    /// Records a fact. Facts must be passed in order of their days, oldest first.
     pub fn fact(&mut self, fact: &Fact) {
         let at = self.days.at(fact.at_ms);
         let lately = self.days.now() - at <= deadlines::BEHIND;
@@ -187,7 +190,7 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// A case as it stands now.
+    /// Records the current state of an open case.
     pub fn case(&mut self, case: &Case) {
         let root = case.head();
         if let (State::Draft, Some(opened)) = (case.state(), &root.opened) {
@@ -220,7 +223,8 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// In the order of their kinds. Those of authorities and services rest on all that was told, and name no office.
+    /// Returns the detected warnings, ordered by kind. Warnings about authorities and services are based on
+    /// all recorded facts and name no office.
     pub fn signs(&self) -> Vec<Sign> {
         let days = &self.days;
         let work = self.work.iter();
