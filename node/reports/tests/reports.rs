@@ -1,4 +1,5 @@
-//! From events to figures over many days, which no test of a cluster can wait for; the store's faults; the region's files.
+//! Tests of the path from events to reports over many days, which a cluster test cannot wait for. Also covers
+//! store faults and the region's configuration files.
 
 #![allow(
     clippy::unwrap_used,
@@ -43,7 +44,7 @@ impl Past for Journal {
     }
 }
 
-/// A case as its steps tell it.
+/// The state of a test case, as needed to generate its step events.
 struct Case {
     id: String,
     due: DueDates,
@@ -59,7 +60,7 @@ fn stamp(at_ms: i64) -> Stamp {
     }
 }
 
-/// At one in the morning of the office, which is the day before in UTC.
+/// Returns 01:00 office time on a day in March, which is still the previous day in UTC.
 fn at(day: i8) -> i64 {
     local_hour_ms(march(day), 1, OFFSET)
 }
@@ -69,7 +70,7 @@ impl Journal {
         (1..).zip(&self.0).map(|(index, (time_ms, entity, events))| Entry {
             index,
             time_ms: *time_ms,
-            // The journal's own time never goes back.
+            // The journal's own time never decreases, so an entry with an earlier time counts as delayed.
             delay_ms: self.0[..index as usize].iter().map(|(at_ms, ..)| at_ms - time_ms).max().unwrap_or(0),
             entity,
             events,
@@ -102,7 +103,7 @@ impl Journal {
         self.tell(case, day, case::Event::Stepped(Box::new(stepped)));
     }
 
-    /// On the second of March, with the twelfth as its last day.
+    /// Accepts a case on 2 March with a deadline of 12 March.
     fn accept(&mut self, n: u64) -> Case {
         let last = Deadline { date: march(12), provisional: None };
         let deadlines = ServiceDeadlines { execution: last.clone(), ready: last };
@@ -140,7 +141,8 @@ impl Journal {
         );
     }
 
-    /// Twelve cases. Ten are done after 1 to 9 and 15 days; three miss their deadline, and a new calendar moves that of two.
+    /// Builds a journal of twelve cases. Ten are completed, after 1 to 9 and 15 days. Three miss their
+    /// deadline, and a new calendar moves the deadline of two.
     fn of_march() -> Self {
         let office = Arc::new(Office { code: "c1".into(), utc_offset_minutes: OFFSET, ..Office::default() });
         let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() };
@@ -241,7 +243,7 @@ fn what_an_office_tells_days_late_lands_on_its_own_day() {
     );
     journal.tell(&quick, 13, case::Event::Marked { mark: Mark::DeadlinePassed });
     journal.tell(&lying, 14, case::Event::Marked { mark: Mark::StorageOver });
-    // The line is back on the fourteenth.
+    // The office's link is restored on the 14th, and its offline actions are synced.
     let life = Life::ReadyForIssue { since_ms: at(10), outcome: Outcome::Result, keep_until: None };
     journal.step(&mut quick, 10, Step::MakeReady { note: String::new() }, life, &[Mark::DeadlinePassed]);
     for (case, cleared) in [(&mut lying, &[Mark::StorageOver][..]), (&mut withdrawn, &[])] {
@@ -318,7 +320,7 @@ fn a_store_goes_on_from_what_was_saved_and_notices_damage() {
     store.add(&facts[5..], place).unwrap();
     assert_eq!(some(&before, MARCH, &["accepted"]), [Some(5.0)], "a view does not change");
 
-    // The process dies: what was not saved is counted again, and not twice.
+    // Simulate a crash: the unsaved facts are added again and must not be counted twice.
     let mut store = Store::open(&path).unwrap();
     assert_eq!(store.place().index, 1_000);
     store.add(&facts[5..], place).unwrap();

@@ -1,25 +1,30 @@
-//! An authority that answers more slowly than usual.
+//! Detects an authority that is answering more slowly than usual.
 //!
-//! Times of answers alone would miss the worst case, the authority that has stopped answering. So this counts the requests whose
-//! usual time has run out lately, and how many of them had no answer by then.
+//! Response times alone would miss the worst case, an authority that has stopped answering. So this takes the
+//! requests whose usual response time ran out recently, and counts how many of them were still unanswered at
+//! that point.
 
 use super::{Cited, Days, Kind, LATELY, Sign, Words, chance::Share, decimal};
 use crate::Fact;
 use jiff::civil::Date;
 use std::collections::BTreeMap;
 
-/// The usual time is that within which so many of a hundred answers came…
+/// The percentile of past response times that defines the usual response time.
 const USUAL_PERCENT: usize = 90;
-/// …to requests that are so many working days old: of younger ones only the quick answers are known.
+/// The minimum age, in working days, of the requests that define the usual time. For newer requests only the
+/// fast answers are known, which would bias it.
 const SETTLED: f64 = 10.0;
-/// Answers from which a usual time can be told.
+/// The minimum number of answers needed to estimate the usual time.
 const KNOWN_LEAST: usize = 20;
-/// Working days, about an hour: whether a machine answers in a second or a minute is nobody's trouble.
+/// The lower bound of the usual time in working days, about an hour. It does not matter whether an automated
+/// system answers in a second or a minute.
 const USUAL_LEAST: f64 = 0.11;
-/// Answers come in batches and are less independent than the test assumes: so the bar is high.
+/// The significance level. It is strict because answers arrive in batches and are less independent than the
+/// test assumes.
 const CHANCE: f64 = 1e-5;
 const LATE_LEAST: u64 = 5;
-/// The share of late ones is at least this, and so many times the usual.
+/// The minimum share of late requests for a warning. The share must also be at least `TIMES` times the usual
+/// one.
 const SHARE_LEAST: f64 = 0.5;
 const TIMES: f64 = 3.0;
 
@@ -30,7 +35,7 @@ struct Request {
     ended_ms: Option<i64>,
 }
 
-/// To one authority, by case.
+/// The requests sent to one authority, by case id.
 #[derive(Debug, Default)]
 pub struct Requests(BTreeMap<String, Vec<Request>>);
 
@@ -40,7 +45,7 @@ impl Requests {
         self.0.entry(fact.subject.clone()).or_default().push(request);
     }
 
-    /// The end of a request from before the period is left out.
+    /// Records that a request ended. Ignores a request that was sent before the observed period.
     pub fn ended(&mut self, fact: &Fact) {
         let sent_ms = fact.at_ms - fact.value.unwrap_or(0);
         let open = self.0.get_mut(&fact.subject).into_iter().flatten().filter(|one| one.ended_ms.is_none());
@@ -50,7 +55,7 @@ impl Requests {
     }
 
     pub fn sign(&self, days: &Days, code: &str, authority: &Words) -> Option<Sign> {
-        // With when it left and how long it took, in working days.
+        // Yields every request with its sending time and its duration, both in working days.
         let all = || {
             let all = self.0.iter().flat_map(|(case, requests)| requests.iter().map(move |one| (case, one)));
             all.map(|(case, one)| {

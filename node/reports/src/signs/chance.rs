@@ -1,6 +1,7 @@
-//! How likely a count is by chance alone. The tests are exact, because the counts of one office are small.
+//! Statistical tests that give the probability of observing a count by chance, and a seeded random number
+//! generator. The tests are exact, because one office's counts are too small for approximations.
 
-/// ln n!, by Stirling's series where that is right to ten digits.
+/// Returns ln n!. For large `n` it uses Stirling's series, which is then accurate to ten digits.
 fn ln_factorial(n: u64) -> f64 {
     if n < 20 {
         return (2..=n).map(|factor| (factor as f64).ln()).sum();
@@ -13,7 +14,7 @@ fn ln_choose(n: u64, k: u64) -> f64 {
     ln_factorial(n) - ln_factorial(k) - ln_factorial(n - k)
 }
 
-/// So many of so many.
+/// A proportion: `some` occurrences out of `all` observations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Share {
     pub some: u64,
@@ -26,7 +27,7 @@ impl Share {
         self.all += 1;
     }
 
-    /// 0 to 1; of nothing, 0.
+    /// Returns the proportion as a fraction from 0 to 1, or 0 if there are no observations.
     pub fn part(self) -> f64 {
         self.some as f64 / self.all.max(1) as f64
     }
@@ -35,7 +36,8 @@ impl Share {
         (self.part() * 100.0).round() as u64
     }
 
-    /// The chance of this share or a larger one if nothing has changed since `before`: Fisher's test, one-sided.
+    /// Returns the probability of a proportion at least this large if nothing has changed since `before`
+    /// (one-sided Fisher's exact test).
     pub fn chance_after(self, before: Self) -> f64 {
         let (some, all) = (self.some + before.some, self.all + before.all);
         let of = |k| ln_choose(some, k) + ln_choose(all - some, self.all - k) - ln_choose(all, self.all);
@@ -43,26 +45,30 @@ impl Share {
     }
 }
 
-/// The chance of `wanted` events or more in `ahead` days, when `seen` came in `behind` days and the pace stays. The pace is
-/// itself only estimated: so this compares two Poisson counts, which comes to a binomial tail. Both spans are above zero.
+/// Returns the probability of at least `wanted` events in `ahead` days, given `seen` events in the past
+/// `behind` days and an unchanged rate. Both spans must be positive.
+///
+/// The rate is itself an estimate, so this compares two Poisson counts, which reduces to a binomial tail.
 pub fn of_pace(wanted: u64, ahead: f64, seen: u64, behind: f64) -> f64 {
     let (all, part) = (wanted + seen, ahead / (ahead + behind));
     let of = |k: u64| ln_choose(all, k) + k as f64 * part.ln() + (all - k) as f64 * (1.0 - part).ln();
     (wanted..=all).map(|k| of(k).exp()).sum()
 }
 
-/// The chance of `count` or more where `usual`, above zero, is expected: Poisson's tail.
+/// Returns the Poisson probability of at least `count` events when `usual`, which must be positive, are
+/// expected.
 pub fn of_count(count: u64, usual: f64) -> f64 {
     let fewer: f64 = (0..count).map(|k| (k as f64 * usual.ln() - usual - ln_factorial(k)).exp()).sum();
     (1.0 - fewer).max(0.0)
 }
 
-/// Random numbers that repeat with their seed (SplitMix64), so that every node foresees the same.
+/// A seeded random number generator (SplitMix64). It is deterministic, so that every node computes the same
+/// forecast.
 #[derive(Debug, Clone)]
 pub struct Dice(pub u64);
 
 impl Dice {
-    /// Above 0 and below 1.
+    /// Returns a uniform random number strictly between 0 and 1.
     pub fn roll(&mut self) -> f64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -70,12 +76,12 @@ impl Dice {
         (((mixed ^ (mixed >> 31)) >> 12) as f64 + 0.5) / (1_u64 << 52) as f64
     }
 
-    /// The time between events that come by chance, `mean` apart.
+    /// Returns an exponentially distributed interval with the given mean, as between random arrivals.
     pub fn gap(&mut self, mean: f64) -> f64 {
         -self.roll().ln() * mean
     }
 
-    /// `None`: there is nothing to choose from.
+    /// Returns a random element, or `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, among: &'a [T]) -> Option<&'a T> {
         among.get((self.roll() * among.len() as f64) as usize)
     }
@@ -89,10 +95,10 @@ mod tests {
     fn chances_are_those_of_the_books() {
         let near =
             |found: f64, known: f64| assert!((found / known - 1.0).abs() < 1e-4, "{found}, not {known}");
-        // Fisher's lady, who names three cups of four rightly.
+        // Fisher's lady tasting tea, who identifies three of four cups correctly.
         near(Share { some: 3, all: 4 }.chance_after(Share { some: 1, all: 4 }), 17.0 / 70.0);
         near(Share { some: 0, all: 40 }.chance_after(Share { some: 30, all: 400 }), 1.0);
-        // Sixty heads or more in a hundred throws.
+        // At least sixty heads in a hundred coin tosses.
         near(of_pace(60, 2.0, 40, 2.0), 0.028_444);
         near(of_count(3, 1.0), 1.0 - 2.5 / std::f64::consts::E);
     }

@@ -1,24 +1,26 @@
-//! Time that counts working days only, so that a weekend or the holidays of January make nobody slow.
+//! A time scale that counts only working time, so that weekends and the January holidays do not make anyone
+//! appear slow.
 
 use jiff::civil::Date;
 use okno_domain::time::{DAY_MS, HOUR_MS, local_date, local_hour_ms, plus_days};
 
-/// How far the signs look back, in days of the calendar: a week, and eight to compare it with.
+/// How far back the warnings look, in calendar days: one week, plus eight weeks to compare it with.
 pub const BEHIND: i32 = 63;
-/// How far they look ahead: some working days, across the longest holidays.
+/// How far ahead the warnings look, in calendar days: enough for several working days across the longest
+/// holidays.
 pub const AHEAD: i32 = 21;
-/// A working day is taken to run between these hours.
+/// The hours at which a working day is assumed to start and end.
 const HOURS: (i8, i8) = (9, 18);
 
-/// The working days around a moment.
+/// A calendar of the days around the current time, which converts instants to working time.
 #[derive(Debug, Clone)]
 pub struct Days {
     pub now_ms: i64,
     pub today: Date,
     pub offset_minutes: i32,
-    /// The first midnight that is known.
+    /// The local midnight at which the calendar starts.
     first_ms: i64,
-    /// For each day from then on: working days before it, and whether it is one.
+    /// For each day of the calendar: the number of working days before it, and whether it is a working day.
     known: Vec<(u32, bool)>,
 }
 
@@ -36,7 +38,8 @@ impl Days {
         Self { now_ms, today, offset_minutes, first_ms, known }
     }
 
-    /// A moment in working days since the first that is known; moments outside are at the ends.
+    /// Converts an instant to fractional working days since the start of the calendar. Instants outside it
+    /// are clamped.
     pub fn at(&self, at_ms: i64) -> f64 {
         let since_ms = (at_ms - self.first_ms).clamp(0, self.known.len() as i64 * DAY_MS - 1);
         let (before, works) = self.known[(since_ms / DAY_MS) as usize];
@@ -49,12 +52,12 @@ impl Days {
         self.at(self.now_ms)
     }
 
-    /// The end of a day.
+    /// Returns the end of a day, in working days since the start of the calendar.
     pub fn end_of(&self, day: Date) -> f64 {
         self.at(local_hour_ms(day, 23, self.offset_minutes))
     }
 
-    /// Working days as hours of work.
+    /// Converts working days to working hours.
     pub fn hours(days: f64) -> f64 {
         days * f64::from(HOURS.1 - HOURS.0)
     }

@@ -1,25 +1,28 @@
-//! Deadlines that will be missed at the present pace: more of an authority's cases are due by some day than get done until then,
-//! even if the most urgent are done first.
+//! Detects deadlines that will be missed at the current pace. It warns if more of an authority's cases are
+//! due by some day than can be completed by then, even if the most urgent are completed first.
 
 use super::{Cited, Days, Kind, Sign, Words, chance, counted, decimal};
 
-/// Working days that tell the pace. Results come by courier, so one day alone says little.
+/// The number of past working days from which the pace is estimated. Results arrive by courier in batches, so
+/// one day is not enough.
 pub const BEHIND: f64 = 3.0;
-/// Working days that it looks ahead.
+/// The number of working days to look ahead.
 pub const AHEAD: f64 = 6.0;
-/// All would be in time with a smaller chance than this.
+/// A warning requires the probability of meeting all deadlines to be below this.
 const CHANCE: f64 = 0.01;
-/// Fewer are seen in the list of deadlines, and are no matter of pace.
+/// The minimum number of predicted misses for a warning. Fewer are visible in the list of deadlines and do
+/// not indicate a problem of pace.
 const MISSED_LEAST: u64 = 5;
-/// Working days: what is due today has this long at least, because a day's results often come at its end.
+/// The minimum time, in working days, assumed to remain until a deadline, because a day's results often
+/// arrive at its end.
 const LEFT_LEAST: f64 = 1.0;
 
-/// An office's cases of one authority.
+/// An office's workload for one authority.
 #[derive(Debug, Default)]
 pub struct Work {
-    /// In the last [`BEHIND`] working days.
+    /// The number of cases completed in the last [`BEHIND`] working days.
     pub done: u64,
-    /// Open, with their deadlines, none of which has passed.
+    /// The open cases with their deadlines, none of which has passed.
     pub due: Vec<Cited>,
 }
 

@@ -1,20 +1,22 @@
-//! An officer's open drafts: cases that were begun and neither accepted nor given up, so that no term runs for their applicants.
+//! Detects an officer with unusually many open drafts. A draft is a case that was opened but neither accepted
+//! nor withdrawn, so no time limit is running for its applicant.
 
 use super::{Cited, Kind, Sign, Words, chance, counted, decimal};
 use okno_domain::directory::Directory;
 use std::collections::BTreeMap;
 
 const CHANCE: f64 = 1e-3;
-/// What colleagues have counts as usual within these bounds. Below: everybody has a visitor now and then who went for a paper.
-/// Above: it is no excuse that all have many. So six drafts are a sign at the earliest, and ten always.
+/// The bounds to which the colleagues' average number of drafts is clamped. The lower bound allows for the
+/// occasional visitor who leaves to fetch a document. The upper bound ensures that many drafts are flagged
+/// even if everyone has many. As a result, a warning needs at least six drafts, and ten always cause one.
 const USUAL: (f64, f64) = (0.5, 2.0);
 
-/// Of one office, by officer.
+/// The open drafts of one office, by officer.
 #[derive(Debug, Default)]
 pub struct Drafts(BTreeMap<String, Vec<Cited>>);
 
 impl Drafts {
-    /// Whoever takes cases in is a colleague, also without a draft.
+    /// Registers an officer who accepts cases, so that they count as a colleague even without drafts.
     pub fn works(&mut self, officer: &str) {
         if !officer.is_empty() {
             self.0.entry(officer.to_owned()).or_default();
@@ -31,7 +33,7 @@ impl Drafts {
         let sign = |(officer, drafts): (&String, &Vec<Cited>)| {
             let count = drafts.len() as u64;
             let others = (all - drafts.len()) as f64 / colleagues.max(1) as f64;
-            // One is that of the visitor at the window.
+            // Subtract one draft for the visitor currently at the window.
             if chance::of_count(count.checked_sub(1)?, others.clamp(USUAL.0, USUAL.1)) >= CHANCE {
                 return None;
             }

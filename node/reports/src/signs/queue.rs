@@ -1,8 +1,9 @@
-//! A queue that will pass the norm within the hour.
+//! Forecasts whether a queue will exceed the office's target waiting time (the "norm") within the hour.
 //!
-//! The hour is played many times from the hall as it is: who waits since when, which windows work and whom they serve. Visitors
-//! come as in the last two hours, or as in the last half hour if that is a rush which chance does not explain; services take as long
-//! as those measured. The pace of arrivals is drawn anew for each play, as uncertain as its count leaves it.
+//! The next hour is simulated many times from the hall's current state: who has been waiting since when,
+//! which windows are open, and whom they are serving. Visitors arrive at the rate of the last two hours, or
+//! of the last half hour if that shows a statistically significant rush. Service times are sampled from those
+//! measured today. Each run draws its own arrival rate, to reflect the uncertainty of the observed count.
 
 use super::{
     Kind, Sign, Words,
@@ -15,59 +16,64 @@ use okno_domain::{
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 
-/// Arrivals of so long a time tell the pace of a rush, and the usual one.
+/// The window over which the arrival rate of a rush is measured. `USUAL_MS` is the window for the normal
+/// rate.
 const PACE_MS: i64 = 30 * MINUTE_MS;
 const USUAL_MS: i64 = 2 * HOUR_MS;
-/// A half hour that is less likely than this is a rush. One that is merely busy is mostly followed by a usual one.
+/// The significance level at which the last half hour counts as a rush. A merely busy half hour is usually
+/// followed by a normal one.
 const RUSH_CHANCE: f64 = 1e-3;
 const PLAYS: usize = 100;
-/// In so many of the plays the trouble must come.
+/// The number of simulation runs that must exceed the target for a warning.
 const SURE: usize = 85;
-/// So many must wait too long: one visitor behind a long service is no queue.
+/// The number of visitors who must wait too long in a run. One visitor stuck behind a long service is not a
+/// queue problem.
 const VISITORS_LEAST: usize = 3;
-/// Services that must have been measured before they are believed.
+/// The number of measured service times needed to rely on measurements alone.
 const MEASURED_LEAST: usize = 8;
-/// Until then a service is taken to last between these minutes.
+/// The range of service times, in minutes, that is assumed until enough have been measured.
 const GUESSED_MINUTES: std::ops::RangeInclusive<i64> = 5..=20;
-/// Visitors of one play, waiting and to come, each: a hall with more has its sign anyway.
+/// The maximum number of waiting visitors, and of arrivals, in one run. A hall with more gets a warning
+/// anyway.
 const VISITORS_MAX: usize = 300;
 
-/// A window at which somebody works.
+/// A staffed service window.
 #[derive(Debug, Clone, Default)]
 pub struct Window {
-    /// Letters of the groups that it serves; empty: all.
+    /// The ticket prefixes of the groups that the window serves; empty means all.
     pub groups: Vec<char>,
-    /// Since when it has its visitor.
+    /// When the window's current visitor was called; `None` if it is free.
     pub busy_since_ms: Option<i64>,
-    /// The end of its break; 0: it has none.
+    /// When the window's break ends; 0 if it is not on a break.
     pub back_ms: i64,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub struct Visitor {
     pub group: char,
-    /// Since when the wait counts; for an appointment it may lie ahead.
+    /// When the visitor's wait starts. For an appointment this may be in the future.
     pub from_ms: i64,
 }
 
-/// An office's hall at a moment.
+/// A snapshot of an office's hall, from which its queue is forecast.
 #[derive(Debug, Clone, Default)]
 pub struct Hall {
     pub now_ms: i64,
     pub norm_minutes: u32,
-    /// When the last ticket is given.
+    /// When the office stops issuing tickets.
     pub closes_ms: i64,
     pub windows: Vec<Window>,
-    /// In the order in which they are called.
+    /// The waiting visitors, in calling order.
     pub waiting: Vec<Visitor>,
-    /// Today's tickets, with the moments at which they were taken.
+    /// All of today's tickets, with the times at which they were issued.
     pub came: Vec<Visitor>,
-    /// Today's services, from the call to the end.
+    /// The durations of today's finished services, from the call to the end.
     pub services_ms: Vec<i64>,
 }
 
 impl Hall {
-    /// `queue` is loaded with `Share::Hall` at least. A queue of another day is an empty hall.
+    /// Builds the snapshot from an office's queue, which must be loaded with at least `Share::Hall`. A queue
+    /// from another day gives an empty hall.
     pub fn of(queue: &Queue, directory: &Directory, now_ms: i64, closes_ms: i64) -> Self {
         let office = queue.office();
         let today = local_date(now_ms, directory.office(office).map_or(0, |known| known.utc_offset_minutes));
@@ -113,7 +119,7 @@ impl Hall {
         self.came.iter().filter(|one| one.from_ms > self.now_ms - span_ms).copied().collect()
     }
 
-    /// The visitors like whom others will come, and the time in which they came.
+    /// Returns the past arrivals on which future ones are modelled, and the time span that they cover.
     fn arrivals(&self) -> (Vec<Visitor>, i64) {
         let first_ms = self.came.iter().map(|one| one.from_ms).min().unwrap_or(self.now_ms);
         let span_ms = (self.now_ms - first_ms + 1).min(USUAL_MS);
@@ -129,11 +135,13 @@ impl Hall {
         if span_ms <= PACE_MS || rush() { (lately, PACE_MS) } else { (all, span_ms) }
     }
 
-    /// One play: the moments within the hour at which somebody's wait passes the norm, in order. `services_ms` is sorted.
+    /// Runs one simulation of the next hour. Returns the sorted times at which a visitor's wait exceeds the
+    /// target. `services_ms` must be sorted.
     fn play(&self, (lately, span_ms): (&[Visitor], i64), services_ms: &[i64], dice: &mut Dice) -> Vec<i64> {
         let (now_ms, end_ms) = (self.now_ms, self.now_ms + HOUR_MS);
         let mut line: Vec<Visitor> = self.waiting.iter().take(VISITORS_MAX).copied().collect();
-        // A sum of so many gaps has the gamma distribution, which is what a count says of a pace.
+        // Draw the arrival rate from a gamma distribution, as a sum of exponential intervals. That is the
+        // uncertainty of a rate estimated from a count.
         let pace: f64 = lately.iter().map(|_| dice.gap(1.0)).sum();
         let mut at_ms = now_ms;
         for _ in 0..VISITORS_MAX {
@@ -148,7 +156,7 @@ impl Hall {
             let done_ms = window.busy_since_ms.map_or(now_ms, |since_ms| {
                 let longer =
                     &services_ms[services_ms.partition_point(|took_ms| since_ms + took_ms <= now_ms)..];
-                // A service that is longer than any so far goes on as if it began now.
+                // If the service has already lasted longer than any measured one, treat it as starting now.
                 let rest = dice.pick(longer).map(|took_ms| since_ms + took_ms);
                 rest.unwrap_or_else(|| now_ms + dice.pick(services_ms).unwrap_or(&0))
             });
@@ -175,11 +183,12 @@ impl Hall {
         passed
     }
 
-    /// `None`: nobody waits, or the hour will probably go well.
+    /// Returns a warning, or `None` if nobody is waiting or the target will probably be met for the next
+    /// hour.
     pub fn sign(&self) -> Option<Sign> {
         let now_ms = self.now_ms;
         let longest_ms = self.waiting.iter().map(|visitor| now_ms - visitor.from_ms).max()?;
-        // Before the first window opens, people who came early are no trouble yet.
+        // Do not warn about early arrivals before the first window opens.
         if self.windows.is_empty() && self.services_ms.is_empty() && longest_ms < self.norm_ms() / 2 {
             return None;
         }

@@ -1,20 +1,23 @@
-//! A service whose refusals rise: their share among the latest decisions, against that of the weeks before.
+//! Detects a rise in a service's refusals, by comparing their share among recent decisions with their share
+//! in the preceding weeks.
 
 use super::{Cited, Days, Kind, LATELY, Sign, Words, chance::Share};
 use crate::Fact;
 
-/// Hundreds of services are looked at all day long: one in a thousand would be a sign every week.
+/// The significance level. Hundreds of services are checked all day, so a level of one in a thousand would
+/// cause a false warning every week.
 const CHANCE: f64 = 1e-5;
 const REFUSED_LEAST: u64 = 5;
-/// The share is at least so many times the usual.
+/// The minimum ratio of the recent share of refusals to the usual share.
 const TIMES: f64 = 2.0;
 
-/// Of one service: when, in working days, and the case if it was refused.
+/// The decisions on one service: the time of each in working days, with the case if it was refused.
 #[derive(Debug, Default)]
 pub struct Decisions(Vec<(f64, Option<Cited>)>);
 
 impl Decisions {
-    /// A refusal counts when its notice is ready, as a result does: so both are late by the same time.
+    /// Records a decision. Like a result, a refusal counts when it is ready for issue, so that both have the
+    /// same delay.
     pub fn add(&mut self, at: f64, done: &Fact) {
         let refused =
             (done.outcome == "refusal").then(|| Cited { day: done.day, case: done.subject.clone() });

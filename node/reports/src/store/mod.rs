@@ -1,9 +1,13 @@
-//! A node's facts on its disk: a file for each day and kind (`2026-11/21.accepted`) that only grows, and `state`, which says how far the
-//! journal is counted and holds every file's length and checksum.
+//! A node's on-disk store of facts. It has one append-only file per day and kind of fact
+//! (`2026-11/21.accepted`). A `state` file records how far the journal has been processed, and each file's
+//! length and checksum.
 //!
-//! Invariants: `state` is replaced at once, after the files that it speaks of are on the disk, so a crash loses only work that is done
-//! again. What lies behind a file's length does not exist. Nothing here is the only copy of anything: the remedy for every fault is
-//! [`Store::clear`].
+//! Invariants:
+//!
+//! - `state` is replaced atomically, after the files it describes are durable. A crash therefore loses only
+//!   work that is redone.
+//! - Bytes beyond a file's recorded length are ignored.
+//! - All data is derived from the journal, so any fault can be fixed with [`Store::clear`].
 
 pub(crate) mod record;
 mod view;
@@ -23,19 +27,20 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-/// Raised whenever records or the meaning of facts change: a store of another form is made anew.
+/// The store's format version. Increment it whenever the records or the meaning of facts change; a store with
+/// another version is rebuilt.
 const FORM: u32 = 1;
 const STATE: &str = "state";
 
-/// How far the journal is counted, and which journal it was.
+/// The position up to which the journal has been processed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Place {
     pub index: u64,
-    /// The journal's hash chain there.
+    /// The journal's hash chain at `index`, which identifies the history that was processed.
     pub chain: [u8; 32],
 }
 
-/// What is known of one file.
+/// The metadata of one fact file: its length, its checksum, and whether it contains retractions.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Shelf {
     bytes: u64,
@@ -43,7 +48,7 @@ struct Shelf {
     retractions: bool,
 }
 
-/// By [`FactKind`].
+/// The metadata of one day's files, indexed by [`FactKind`].
 type Day = [Shelf; FactKind::ALL.len()];
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +58,7 @@ struct State {
     days: BTreeMap<Date, Arc<Day>>,
 }
 
-/// The one writer of a folder.
+/// The single writer of a fact store. Readers use a [`View`].
 pub struct Store {
     now: View,
     unsaved: BTreeSet<PathBuf>,
@@ -69,7 +74,7 @@ fn make(folder: &Path) -> std::io::Result<()> {
 }
 
 impl Store {
-    /// As it was last saved; empty if that cannot be read.
+    /// Opens the store as it was last saved. If its state cannot be read, the store is cleared.
     pub fn open(folder: &Path) -> Result<Self, Error> {
         let mut store = Self { now: View::empty(folder), unsaved: BTreeSet::new(), saved: Place::default() };
         match fs::read(folder.join(STATE)).ok().as_deref().and_then(state_of) {
@@ -82,7 +87,7 @@ impl Store {
         Ok(store)
     }
 
-    /// Forgets everything. Views of before fail from now on.
+    /// Deletes all stored facts. Reads through earlier views fail from then on.
     pub fn clear(&mut self) -> Result<(), Error> {
         let folder = self.now.folder.clone();
         *self = Self { now: View::empty(&folder), unsaved: BTreeSet::new(), saved: Place::default() };
@@ -99,17 +104,17 @@ impl Store {
         self.now.place
     }
 
-    /// A reader has found it wrong.
+    /// Returns true if a reader has detected corruption.
     pub fn is_damaged(&self) -> bool {
         self.now.damaged.load(Ordering::Relaxed)
     }
 
-    /// What it holds now; does not change afterwards.
+    /// Returns an immutable snapshot of the current contents.
     pub fn view(&self) -> View {
         self.now.clone()
     }
 
-    /// Adds the facts of the journal up to `place`: all of them, or none.
+    /// Atomically adds the facts extracted from the journal up to `place`.
     pub fn add(&mut self, facts: &[Fact], place: Place) -> Result<(), Error> {
         let mut more: BTreeMap<(Date, FactKind), (Vec<u8>, bool)> = BTreeMap::new();
         let names = &mut self.now.names;
@@ -142,7 +147,7 @@ impl Store {
         Ok(())
     }
 
-    /// Makes what it holds outlive the process and the power.
+    /// Makes the current contents durable against a crash or power loss.
     pub fn save(&mut self) -> Result<(), Error> {
         if self.saved == self.now.place {
             return Ok(());

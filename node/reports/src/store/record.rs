@@ -1,22 +1,24 @@
-//! A fact as bytes: 64 of them and its subject. Texts stand as their numbers in [`Names`].
+//! The binary encoding of a fact: a fixed 64-byte header followed by its subject. Strings are stored as their
+//! numbers in [`Names`].
 
 use crate::{Fact, FactKind};
 use jiff::civil::Date;
 use std::collections::HashMap;
 use uuid::Uuid;
 
-/// Different texts of one store. Codes and ids are far fewer; what officers type as an authority has no bound of its own.
+/// The maximum number of distinct strings in a store. Codes and ids need far fewer, but the authority names
+/// that officers type are otherwise unbounded.
 const NAMES_MAX: usize = 200_000;
-/// Stands for every text beyond that.
+/// The placeholder for all new strings once [`NAMES_MAX`] is reached.
 const OTHERS: &str = "…";
 const HEAD: usize = 64;
 const GOOD: u8 = 1;
 const LATE: u8 = 2;
 const RETRACTS: u8 = 4;
-/// The subject is the 16 bytes of a UUID.
+/// The flag for a subject that is stored as a 16-byte UUID.
 const UUID: u8 = 8;
 
-/// Texts by number; 0 is the empty one.
+/// A string interner that maps strings to numbers. Number 0 is the empty string.
 #[derive(Debug, Clone)]
 pub(crate) struct Names {
     pub list: Vec<String>,
@@ -34,7 +36,8 @@ impl Names {
         Self { numbers: list.iter().cloned().zip(0..).collect(), list }
     }
 
-    /// `None`: it is not known, and there is room for it.
+    /// Returns the number of a string, or `None` if it is not interned yet. If the table is full, an unknown
+    /// string gets the placeholder's number.
     pub fn find(&self, text: &str) -> Option<u32> {
         self.numbers.get(text).copied().or((self.list.len() >= NAMES_MAX).then_some(1))
     }
@@ -53,7 +56,7 @@ impl Names {
     }
 }
 
-/// The texts of a record, by their place in it.
+/// The string fields of a record, in storage order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Field {
     Office,
@@ -85,14 +88,14 @@ pub(crate) fn pack(fact: &Fact, mut number: impl FnMut(&str) -> u32, bytes: &mut
     bytes.extend(subject);
 }
 
-/// A view of one fact's bytes.
+/// A borrowed view of one encoded fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Record<'a> {
     head: &'a [u8; HEAD],
     pub subject: &'a [u8],
 }
 
-/// The records of some bytes; ends where no whole one follows.
+/// Iterates over the records in `bytes`, stopping at the first incomplete one.
 pub(crate) fn records(mut bytes: &[u8]) -> impl Iterator<Item = Record<'_>> {
     std::iter::from_fn(move || {
         let (head, rest) = bytes.split_first_chunk::<HEAD>()?;

@@ -1,4 +1,4 @@
-//! Reading a store as it was at one moment.
+//! Read access to a snapshot of the fact store.
 
 use super::{
     Day, Place, Shelf, path_of,
@@ -18,7 +18,7 @@ use std::{
     },
 };
 
-/// Cheap to clone. Its methods read files: they block.
+/// An immutable snapshot of a fact store. It is cheap to clone. Its methods read files and therefore block.
 #[derive(Debug, Clone)]
 pub struct View {
     pub(super) folder: Arc<Path>,
@@ -28,7 +28,7 @@ pub struct View {
     pub(super) damaged: Arc<AtomicBool>,
 }
 
-/// A day of which a store holds other facts than it should.
+/// A day on which the stored facts differ from those derived from the journal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Difference {
     pub day: Date,
@@ -47,17 +47,18 @@ impl View {
         }
     }
 
-    /// The journal is counted up to here.
+    /// Returns the log index up to which the journal has been processed.
     pub fn index(&self) -> u64 {
         self.place.index
     }
 
-    /// Somebody has found the store wrong: its keeper is about to make it anew.
+    /// Returns true if corruption has been detected. The background task that owns the store will then
+    /// rebuild it.
     pub fn is_damaged(&self) -> bool {
         self.damaged.load(Ordering::Relaxed)
     }
 
-    /// Does any fact name this office, service, officer or authority?
+    /// Returns true if any fact mentions this office, service, officer or authority.
     pub fn knows(&self, name: &str) -> bool {
         self.names.find(name).is_some()
     }
@@ -66,12 +67,13 @@ impl View {
         self.days.get(&day).map(|day| day[kind as usize]).unwrap_or_default()
     }
 
-    /// The days of a period that have facts.
+    /// Returns the days within a period that have facts.
     pub(crate) fn days_of(&self, period: Period) -> impl Iterator<Item = Date> {
         self.days.range(period.from..).map(|(day, _)| *day).take_while(move |day| *day <= period.to)
     }
 
-    /// Every byte is checked before it is counted.
+    /// Reads the file for a day and kind into `bytes` and verifies its checksum. On corruption, flags the
+    /// store as damaged.
     fn read(&self, day: Date, kind: FactKind, bytes: &mut Vec<u8>) -> Result<Shelf, Error> {
         let shelf = self.shelf(day, kind);
         bytes.clear();
@@ -85,7 +87,8 @@ impl View {
                 return Ok(shelf);
             }
             Ok(_) => "its checksum is wrong".to_owned(),
-            // EIO: the medium. Anything else, such as too many open files, says nothing of the store.
+            // A missing file or EIO means damage. Other errors, such as too many open files, say nothing
+            // about the store.
             Err(error) if error.kind() == ErrorKind::NotFound || error.raw_os_error() == Some(5) => {
                 error.to_string()
             }
@@ -95,7 +98,8 @@ impl View {
         Err(Error::Damaged(format!("{}: {fault}", path.display())))
     }
 
-    /// The records of a day and kind in the journal's order, retractions too, without those that were taken back.
+    /// Calls `each` for the records of a day and kind, in journal order. Retracted records are skipped, but
+    /// the retractions themselves are included.
     pub(crate) fn scan(
         &self,
         day: Date,
@@ -118,7 +122,8 @@ impl View {
         left.try_for_each(|(_, record)| each(record))
     }
 
-    /// The facts that hold, day by day; within a day kind by kind, and then in the journal's order.
+    /// Calls `each` for every fact in the period that is not retracted, ordered by day, then by kind, then by
+    /// journal position.
     pub fn each_fact(
         &self,
         period: Period,
@@ -139,14 +144,16 @@ impl View {
         Ok(())
     }
 
-    /// The same as a list, at some 300 bytes a fact: for short periods.
+    /// Collects the facts of [`Self::each_fact`] into a list. Each takes about 300 bytes, so use it only for
+    /// short periods.
     pub fn facts(&self, period: Period, kinds: &[FactKind]) -> Result<Vec<Fact>, Error> {
         let mut facts = Vec::new();
         self.each_fact(period, kinds, |fact| facts.push(fact))?;
         Ok(facts)
     }
 
-    /// Compares what it holds of a period and a stretch of the journal with what that stretch gives. A difference is damage.
+    /// Compares the stored facts of a period and a range of journal indexes with the facts `given`, which
+    /// were derived from that range again. Any difference flags the store as damaged.
     pub fn compare(
         &self,
         period: Period,

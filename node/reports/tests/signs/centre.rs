@@ -1,4 +1,5 @@
-//! An office in memory: commands are decided by the real entities, and their events become facts as a node's journal does.
+//! An in-memory office for tests. The real entities decide its commands, and their events become facts just
+//! as they do from a node's journal.
 
 use jiff::civil::Date;
 use okno_domain::{
@@ -23,10 +24,10 @@ use uuid::Uuid;
 pub const OFFICE: &str = "tikhaya";
 pub const OFFSET_MINUTES: i32 = 420;
 pub const OFFICERS: [&str; 6] = ["lipova", "klenova", "dubov", "ivina", "grabov", "elkina"];
-/// Tickets are given between these hours.
+/// The hours between which tickets are issued.
 pub const HOURS: (i8, i8) = (9, 18);
 
-/// What decisions look at, and what their events come to.
+/// The context in which commands are decided, and the facts extracted from their events.
 pub struct Around {
     pub now_ms: i64,
     pub catalogue: Catalogue,
@@ -36,7 +37,8 @@ pub struct Around {
     pub facts: Vec<Fact>,
 }
 
-/// The extractor has seen every case from its beginning, and forgets none of so few.
+/// A journal history that must never be read. The extractor sees every case from its start, and there are too
+/// few cases for any to be evicted.
 struct NoPast;
 
 impl Past for NoPast {
@@ -47,7 +49,7 @@ impl Past for NoPast {
 }
 
 impl Around {
-    /// Decides, folds and counts.
+    /// Decides a command, applies its events to the entity, and extracts their facts.
     fn commit<E: Registered>(
         &mut self,
         entity: &mut E,
@@ -86,7 +88,7 @@ impl Around {
 pub struct Centre {
     pub around: Around,
     pub queue: Queue,
-    /// Until they are ready for issue or given up.
+    /// The open cases. A case is removed when it is ready for issue or withdrawn.
     pub cases: BTreeMap<String, Case>,
 }
 
@@ -102,7 +104,7 @@ fn shipped() -> Catalogue {
 }
 
 impl Centre {
-    /// With the shipped catalogue, and a window for each officer.
+    /// Creates an office with the built-in catalogue and one window per officer.
     pub fn new() -> Self {
         let directory = Directory::empty(directory::ENTITY_ID);
         let mut around = Around {
@@ -142,7 +144,7 @@ impl Centre {
         self.around.catalogue.is_working_day(day, "").unwrap()
     }
 
-    /// At the window of this officer.
+    /// Runs a queue command at the given officer's window.
     pub fn in_hall(
         &mut self,
         officer: usize,
@@ -201,7 +203,7 @@ impl Centre {
         Hall::of(&self.queue, &self.around.directory, now_ms, closes_ms)
     }
 
-    /// All but the queue's.
+    /// Returns all early warnings except the queue warning.
     pub fn signs(&self) -> Vec<Sign> {
         let days = Days::new(self.around.now_ms, OFFSET_MINUTES, |day| self.works(day));
         let mut watch = Watch::new(days, &self.around.catalogue, &self.around.directory);

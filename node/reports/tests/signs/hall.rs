@@ -1,5 +1,8 @@
-//! A day in a hall of six windows, minute by minute: about 160 visitors, most before noon and after work; services of 11 minutes,
-//! some of forty; a lunch break for each window; days that differ by a tenth. Its head looks at the signs every minute.
+//! Simulates one day in a hall with six windows, minute by minute.
+//!
+//! About 160 visitors arrive, most before noon and after work. A service takes about 11 minutes, and some
+//! take forty. Each window has a lunch break, and the load varies by a tenth between days. The office's head
+//! checks the early warnings every minute.
 
 use super::{
     centre::{Centre, HOURS, OFFICE, OFFICERS, OFFSET_MINUTES},
@@ -13,10 +16,10 @@ use okno_domain::{
 };
 use okno_reports::signs::{Sign, chance::Dice};
 
-/// Visitors of each hour from opening.
+/// The expected number of visitors in each hour from opening.
 const COME: [f64; 9] = [16.0, 20.0, 21.0, 16.0, 14.0, 16.0, 18.0, 20.0, 17.0];
 const NORM_MINUTES: i64 = 15;
-/// Minutes from opening.
+/// The start of the lunch breaks, in minutes from opening.
 const LUNCH_FROM: i64 = 180;
 const LUNCH: u16 = 30;
 pub const TROUBLE_AT: i64 = 370;
@@ -24,17 +27,17 @@ pub const TROUBLE_AT: i64 = 370;
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Trouble {
     None,
-    /// Three times as many come.
+    /// Three times as many visitors arrive.
     Rush,
-    /// Four windows of six close.
+    /// Four of the six windows close.
     WindowsClose,
 }
 
-/// In minutes from opening.
+/// The outcome of a simulated day. Times are in minutes from opening.
 #[derive(Debug, Default)]
 pub struct Day {
     pub sign: Option<(i64, Sign)>,
-    /// When each wait passed the norm.
+    /// The times at which a visitor's wait exceeded the target.
     pub passed: Vec<i64>,
 }
 
@@ -43,7 +46,7 @@ pub fn play(centre: &mut Centre, seed: u64, trouble: Trouble) -> Day {
     let opens_ms = local_hour_ms(date(2026, 10, 14), HOURS.0, OFFSET_MINUTES);
     let busy = dice.around(1.0, 0.1);
     let mut day = Day::default();
-    // Each window's visitor, with the minute until which the window is taken.
+    // Each window's current visitor, and the minute until which the window is busy.
     let mut windows: [(Option<TicketRef>, i64); OFFICERS.len()] = Default::default();
     let mut had_lunch = [false; OFFICERS.len()];
     (centre.queue, centre.around.now_ms) = (Queue::empty(OFFICE), opens_ms);

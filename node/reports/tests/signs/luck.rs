@@ -1,11 +1,12 @@
-//! The randomness of an office's days.
+//! Random distributions for simulating an office's days.
 
 use okno_reports::signs::chance::Dice;
 
 pub trait Luck {
     fn happens(&mut self, chance: f64) -> bool;
     fn between(&mut self, least: f64, most: f64) -> f64;
-    /// Around a median, with a long tail above, as times of work are: log-normal with this deviation.
+    /// Returns a log-normal sample with the given median and log deviation `spread`. Like real work times, it
+    /// has a long upper tail.
     fn around(&mut self, median: f64, spread: f64) -> f64;
 }
 

@@ -1,6 +1,9 @@
-//! Weeks of an office's cases, by the production calendar: about 40 a day of three services, more on Mondays; a request to another
-//! authority for every second, answered in hours or days; results by courier twice a day, a few of them late; a refusal in
-//! twenty; a visitor in thirty who goes for a paper and leaves a draft. Its head looks at the signs every second hour.
+//! Simulates weeks of an office's cases on the production calendar.
+//!
+//! About 40 cases a day are opened for three services, with more on Mondays. Every second case needs an
+//! interagency request, which is answered in hours or days. Results arrive by courier twice a day, a few of
+//! them late. One case in twenty is refused, and one visitor in thirty leaves a draft behind to fetch a
+//! document. The office's head checks the early warnings every two hours.
 
 use super::{
     centre::{Centre, HOURS, OFFICERS, OFFSET_MINUTES},
@@ -14,28 +17,28 @@ use okno_domain::{
 use okno_reports::signs::{Sign, chance::Dice};
 use std::collections::BTreeMap;
 
-/// Code, cases a day, working days of its term, share of refusals.
+/// For each service: its code, cases per day, time limit in working days, and share of refusals.
 const SERVICES: [(&str, f64, f64, f64); 3] = [
     ("rosreestr.rights", 22.0, 7.0, 0.04),
     ("sfr.unified-benefit", 14.0, 10.0, 0.08),
     ("mvd.residence", 4.0, 8.0, 0.02),
 ];
-/// Hours of a working day.
+/// The length of a working day in hours.
 const DAY: f64 = (HOURS.1 - HOURS.0) as f64;
-/// Hours from opening.
+/// The couriers' arrival times, in hours from opening.
 const COURIERS: [f64; 2] = [2.0, 6.5];
 const LOOKS: [f64; 5] = [0.5, 2.5, 4.5, 6.5, 8.5];
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Trouble {
     None,
-    /// Of the results of `rosreestr` that are due, nine in ten stay where they are.
+    /// Nine in ten of the results due from `rosreestr` do not arrive.
     ResultsStall,
-    /// `fns` answers nothing.
+    /// The authority `fns` stops answering.
     AnswersStop,
-    /// Six in ten of `rosreestr.rights` are refused.
+    /// Six in ten cases of `rosreestr.rights` are refused.
     Refusals,
-    /// The second officer accepts nothing that she opens.
+    /// The second officer accepts none of the cases that she opens.
     Drafts,
 }
 
@@ -51,15 +54,15 @@ pub struct Weeks {
     pub centre: Centre,
     pub today: Date,
     dice: Dice,
-    /// Working hours before today.
+    /// The working hours simulated before today.
     hours: f64,
-    /// By working second and order of planning.
+    /// The scheduled events, keyed by working second and then by the order of scheduling.
     planned: BTreeMap<(u64, u64), Deed>,
     plans: u64,
 }
 
 impl Weeks {
-    /// After nine quiet weeks from this day on.
+    /// Creates an office and simulates nine quiet weeks starting on `from`.
     pub fn after_quiet_ones(seed: u64, from: Date) -> Self {
         let mut weeks = Self {
             centre: Centre::new(),
@@ -75,7 +78,7 @@ impl Weeks {
         weeks
     }
 
-    /// The next working day, and the signs that were seen on it.
+    /// Simulates the next working day and returns the warnings seen on it.
     pub fn day(&mut self, trouble: Trouble) -> Vec<Sign> {
         self.work(trouble, &LOOKS)
     }
@@ -95,7 +98,7 @@ impl Weeks {
         self.today =
             (1..).map(|days| plus_days(self.today, days)).find(|day| self.centre.works(*day)).unwrap();
         let busy = self.dice.around(if self.today.weekday() == Weekday::Monday { 1.25 } else { 0.95 }, 0.15);
-        // An authority has good and bad days: answers are not independent.
+        // An authority has fast and slow days, so its answers are not independent.
         let slow = self.dice.around(1.0, 0.2);
         for (service, (_, a_day, ..)) in SERVICES.into_iter().enumerate() {
             let mut hour = self.dice.gap(DAY / a_day / busy);
