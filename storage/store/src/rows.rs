@@ -1,6 +1,6 @@
-//! Stored rows: the frozen forms of what apply writes and readers read (keys are in `keys`).
+//! The frozen formats of the row values that apply writes. The key formats are in `keys`.
 //!
-//! Like everything in `schema`, a struct here never changes once released.
+//! As in `schema`, a struct here never changes once it is released.
 
 use crate::{
     codec::{self, corrupt, kind},
@@ -29,15 +29,16 @@ fn payload<'a, T: Deserialize<'a>>(
     codec::decode(what, payload)
 }
 
-/// An entity's last commit and where it stands in the log.
+/// The id and log index of an entity's last commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Head {
     pub id: CommitId,
     pub index: u64,
 }
 
-/// Root row: head's term, counter, index (8 bytes each), the record's type and version (2 each), its body. Fixed
-/// places instead of bincode, because every commit writes one and every activation reads one.
+/// The size of a root row's fixed prefix: the head's term, counter and index (8 bytes each) and the record's
+/// type and version (2 bytes each). The body follows. It avoids bincode because every commit writes a root
+/// and every activation reads one.
 const ROOT_PREFIX: usize = 28;
 
 pub(crate) fn root(head: Head, tag: RecordTag, body: &[u8]) -> Vec<u8> {
@@ -64,34 +65,34 @@ pub(crate) fn parse_root(bytes: &Bytes) -> Result<(Head, Record), StorageError> 
     Ok((head, Record { tag, body: bytes.slice_ref(body) }))
 }
 
-/// The journal row but for its events, which stand behind it as they stood in the commit.
+/// The metadata of a journal row. The events follow it, encoded exactly as in the commit.
 #[derive(Serialize, Deserialize)]
 struct JournalV1<'a> {
     term: u64,
     outcome: u8,
     time_ms: i64,
-    /// Empty for an entry that is no commit.
+    /// The entity key, or empty if the entry is not a commit.
     entity: &'a str,
     commit: (u64, u64),
     principal: &'a str,
     workstation: &'a str,
     rest: [u8; 32],
     chain: [u8; 32],
-    /// H(events), kept when the events themselves are not (a slim row).
+    /// H(events), stored only if the row omits the events themselves.
     events: Option<[u8; 32]>,
 }
 
-/// What the second form of a journal row has behind the facts of the first. Only rows with events have that form.
+/// The fields that version 2 of a journal row adds to the metadata. Only rows with events use version 2.
 #[derive(Serialize, Deserialize)]
 struct JournalV2 {
-    /// Replicated time less the commit's own.
+    /// Replicated time minus the commit's own timestamp.
     earlier_ms: i64,
     request: Option<[u8; 16]>,
 }
 
 const JOURNAL_VERSION_2: u16 = 2;
 
-/// What the journal says about one log entry.
+/// The data from which one log entry's journal row is encoded.
 pub(crate) struct JournalFacts<'a> {
     pub term: u64,
     pub outcome_code: u8,
@@ -102,11 +103,11 @@ pub(crate) struct JournalFacts<'a> {
     pub rest: [u8; 32],
     pub chain: [u8; 32],
     pub events: [u8; 32],
-    /// The events section of an applied commit; empty for a slim row.
+    /// The encoded events of an applied commit, or empty if the row omits them.
     pub section: &'a [u8],
 }
 
-/// Journal row: length of the facts (4), facts, events section.
+/// Encodes a journal row: the metadata's length (4 bytes), the metadata, and the events section.
 pub(crate) fn journal(facts: &JournalFacts<'_>) -> Result<Vec<u8>, StorageError> {
     let origin = facts.commit.and_then(|c| c.origin.as_ref());
     let v1 = JournalV1 {
@@ -187,7 +188,7 @@ pub(crate) fn parse_journal(index: u64, bytes: &Bytes) -> Result<JournalEntry, S
 #[derive(Serialize, Deserialize)]
 struct MessageRowV1<'a> {
     hops: u16,
-    /// Target, source, term, counter, place.
+    /// The key of the request being responded to: target, source, term, counter and place.
     answers: Option<(&'a str, &'a str, u64, u64, u16)>,
     kind: u16,
     version: u16,
@@ -228,7 +229,7 @@ pub(crate) fn parse_message(key: MessageKey, bytes: &Bytes) -> Result<Message, S
     Ok(Message { key, hops: v1.hops, answers, record })
 }
 
-/// Why a message was buried, when, and its outbox row as it was.
+/// A stored dead letter: the reason, the time, and the original outbox row.
 #[derive(Serialize, Deserialize)]
 struct DeadLetterV1<'a> {
     reason: &'a str,
@@ -274,7 +275,7 @@ pub(crate) fn parse_request(bytes: &Bytes) -> Result<RememberedRequest, StorageE
     Ok(RememberedRequest { hash: v1.hash, reply, index: v1.index })
 }
 
-/// Index, term, chain, replicated time.
+/// The stored applied position: index, term, hash chain and replicated time.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct MarkV1(pub u64, pub u64, pub [u8; 32], pub i64);
 
@@ -286,7 +287,7 @@ pub(crate) fn parse_mark(bytes: &[u8]) -> Result<MarkV1, StorageError> {
     payload("applied mark", bytes, kind::MARK)
 }
 
-/// Commit index and configuration state as of the last batch.
+/// The stored commit index and raft configuration state, as of the last apply batch.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct NodeMarkV1<'a>(pub u64, #[serde(borrow)] pub &'a Raw);
 
@@ -315,7 +316,7 @@ pub(crate) fn parse_level(bytes: &[u8]) -> Result<u32, StorageError> {
     payload("feature level", bytes, kind::LEVEL)
 }
 
-/// Cluster, then members as node id, incarnation, address.
+/// The stored founding record: the cluster id, and each member's node id, incarnation and address.
 #[derive(Serialize, Deserialize)]
 struct FoundingV1<'a>([u8; 16], #[serde(borrow)] Vec<(u64, [u8; 16], &'a str)>);
 

@@ -1,14 +1,14 @@
-//! The frozen forms of this crate's durable records, and the way from and to what the rest of the code uses.
+//! The frozen encoding of commits, and the conversions to and from the in-memory types.
 //!
-//! A struct here never changes once released: a new form is a new struct with the next version number, a writer
-//! that uses it only from the feature level that allows it, and an upcast from the one before. Golden
-//! files of every version stand in `tests/golden/`.
+//! A struct here never changes once it is released. A new format needs a new struct with the next version
+//! number, a writer that uses it only from the feature level that allows it, and a conversion from the
+//! previous version. `tests/golden/` has golden files of every version.
 //!
-//! The second form of a commit has the bytes of the first; its number says that the commit is a note, whose record is
+//! Commit version 2 has the same layout as version 1. Its number marks the commit as a note, whose record is
 //! its only event.
 //!
-//! The commit is written compactly: what its entity, id and origin already say is not said again in its messages,
-//! timers and replies, and read back from them.
+//! The encoding is compact: messages, timers and replies omit what the commit's entity, id and origin already
+//! imply.
 
 use crate::{
     codec::{self, corrupt, kind},
@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::Bytes as Raw;
 use uuid::Uuid;
 
-/// Everything of a commit but its events.
+/// All fields of an encoded commit except its events.
 #[derive(Serialize, Deserialize)]
 struct RestV1<'a> {
     #[serde(borrow)]
@@ -170,7 +170,7 @@ impl MessageKeyV1<'_> {
     }
 }
 
-/// A message sent: its source and commit are the commit's.
+/// A sent message. Its source and commit id are implied by the commit.
 #[derive(Serialize, Deserialize)]
 struct SentV1<'a> {
     target: &'a str,
@@ -182,7 +182,7 @@ struct SentV1<'a> {
     record: RecordV1<'a>,
 }
 
-/// A message consumed: its target is the commit's entity.
+/// A consumed message. Its target is the commit's entity.
 #[derive(Serialize, Deserialize)]
 struct ConsumedV1<'a> {
     source: &'a str,
@@ -190,7 +190,7 @@ struct ConsumedV1<'a> {
     place: u16,
 }
 
-/// A timer of the commit's entity; one that is set has the commit's id as its generation.
+/// A change to a timer of the commit's entity. A timer being set has the commit's id as its generation.
 #[derive(Serialize, Deserialize)]
 enum TimerV1<'a> {
     Set { due_ms: i64, name: &'a str },
@@ -209,14 +209,14 @@ struct OriginV1<'a> {
 #[derive(Serialize, Deserialize)]
 struct RequestV1<'a> {
     id: [u8; 16],
-    /// Absent when it is the origin's.
+    /// The principal, or `None` if it is the origin's.
     principal: Option<&'a str>,
     hash: [u8; 32],
 }
 
 #[derive(Serialize, Deserialize)]
 struct ReplyV1<'a> {
-    /// Absent when it is the origin's.
+    /// The request, or `None` if it is the origin's.
     #[serde(borrow)]
     request: Option<RequestV1<'a>>,
     #[serde(borrow)]
@@ -259,8 +259,8 @@ enum SystemV1<'a> {
     Time,
 }
 
-/// What the form that is tried as the next release's says beyond the first: the level it was written at, for nobody to
-/// use, and whether the commit is a note.
+/// The extra fields of the simulated next release's commit format: an unused feature level, and whether the
+/// commit is a note.
 #[derive(Serialize, Deserialize)]
 struct NextForm {
     level: u32,
@@ -287,7 +287,7 @@ fn request_owned(request: &RequestV1<'_>, principal: Option<&str>) -> Result<Req
     Ok(RequestRef { key, hash: request.hash })
 }
 
-/// `None`: the first form has no such operation.
+/// Converts a system operation to version 1. Returns `None` for a note, which that version lacks.
 fn system_v1(op: &SystemOp) -> Option<SystemV1<'_>> {
     Some(match op {
         SystemOp::Found { cluster, members } => {
@@ -342,13 +342,14 @@ fn member_owned(member: &MemberV1<'_>) -> MemberRecord {
     }
 }
 
-/// An encoded commit: header ‖ length of rest ‖ rest ‖ events.
+/// A decoded commit, with the position of its events in the encoding: header ‖ length of rest ‖ rest ‖
+/// events.
 ///
-/// The two sections lie side by side so that the hash chain is computed over the bytes as they came, and the
-/// journal copies the events without decoding them.
+/// The events form a separate section, so that the hash chain can use the bytes as received and the journal
+/// can copy them without decoding.
 pub(crate) struct Decoded {
     pub commit: Commit,
-    /// Where the events section begins.
+    /// The offset of the events section.
     pub events_at: usize,
 }
 
@@ -449,7 +450,7 @@ fn encode_events(out: &mut Vec<u8>, events: &[Record]) -> Result<(), StorageErro
     codec::encode_into(out, &events)
 }
 
-/// Decodes an events section, as it stands in commits and journal rows; bodies share its memory.
+/// Decodes the events section of a commit or journal row. The bodies share the section's memory.
 pub(crate) fn decode_events(what: &'static str, section: &Bytes) -> Result<Vec<Record>, StorageError> {
     let events: Vec<RecordV1<'_>> = codec::decode(what, section)?;
     Ok(events.iter().map(|e| e.owned(section)).collect())

@@ -1,12 +1,12 @@
-//! Reads everything a store holds, a little at a time, to find damage before somebody needs what is damaged.
+//! The scrubber's core. It incrementally reads a whole store, to find corruption before the data is needed.
 //!
-//! A pass goes through all column families in key order. Every block it meets passes RocksDB's checksum, every value this
-//! crate's own; the journal's hash chain is computed again, and rows that belong to an entity or to a journal row are
-//! looked for theirs. Each step takes a view of its own, so that a pass of hours pins nothing: what was deleted
-//! meanwhile is not met, and what one view shows belongs together.
+//! A pass scans all column families in key order. It verifies RocksDB's block checksums and this crate's
+//! value checksums, recomputes the journal's hash chain, and checks that each row's entity or journal row
+//! exists. Every step takes a fresh view, so a pass of several hours pins nothing, and each check compares
+//! rows of one consistent view.
 //!
-//! There are two kinds of findings. Rot is in this copy alone and closes the node. An orphan, a row without its owner,
-//! may come from a fault of the program, which all members would share; so it is only reported.
+//! There are two kinds of finding. Corruption affects only this replica and closes the node. An orphan, which
+//! is a row without its owner, may come from a bug that affects all members, so it is only reported.
 
 use crate::{
     apply::chain_step,
@@ -19,38 +19,39 @@ use crate::{
 use bytes::Bytes;
 use std::ops::ControlFlow;
 
-/// Orphans reported by name in one pass; the rest is counted.
+/// The number of orphans described individually in one pass. The rest are only counted.
 pub const ORPHANS_TOLD: usize = 16;
 
-/// What a pass has seen so far.
+/// The statistics of a scrub pass so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Seen {
     pub rows: u64,
     pub bytes: u64,
-    /// Rows whose owner is not there, and the first of them by name.
+    /// The number of rows whose owner is missing. The next field describes the first few.
     pub orphans: u64,
     pub orphans_told: Vec<String>,
 }
 
-/// One pass. Invariant: everything before `cursor` in family `family`, and all families before it, was read.
+/// One scrub pass over a store. Invariant: all families before `family`, and its keys before `cursor`, have
+/// been read.
 #[derive(Debug, Default)]
 pub struct Pass {
     family: usize,
     cursor: Vec<u8>,
-    /// The last journal row read, and its chain.
+    /// The index and hash chain of the last journal row read.
     chain: Option<(u64, [u8; 32])>,
-    /// The last entity's root read.
+    /// The entity whose root was read last.
     root: Option<EntityKey>,
     seen: Seen,
-    /// The log is passed over.
+    /// True if the `log` family is skipped.
     without_log: bool,
 }
 
-/// A row to be examined after the scan.
+/// The key and value of a scanned row, to be checked after the scan.
 type Met = (Vec<u8>, Bytes);
 
 impl Pass {
-    /// A pass over a copy, which has no log.
+    /// Creates a pass over a snapshot, which has no log.
     pub fn of_a_copy() -> Self {
         Self { without_log: true, ..Self::default() }
     }
@@ -59,8 +60,8 @@ impl Pass {
         &self.seen
     }
 
-    /// Reads about `budget` bytes more of `read`, a view of this moment. True: the pass is complete. An error is damage
-    /// (`Corrupt`) or a disk that fails; the pass is over in either case.
+    /// Checks about `budget` more bytes of `read`, which should be a fresh view. Returns true when the pass
+    /// is complete. An error means corruption (`Corrupt`) or a disk failure, and ends the pass.
     pub fn step(&mut self, read: &dyn Read, budget: usize) -> Result<bool, StorageError> {
         let mut left = budget.max(1);
         while let Some(family) = Cf::ALL.get(self.family).copied() {
@@ -97,7 +98,7 @@ impl Pass {
 
     fn look(&mut self, read: &dyn Read, family: Cf, key: &[u8], value: &Bytes) -> Result<(), StorageError> {
         if !value.is_empty() {
-            // Header and checksum; what it means is for whoever uses it.
+            // Check only the header and checksum. The contents are opaque here.
             codec::unframe(value)?;
         }
         match family {
@@ -122,7 +123,8 @@ impl Pass {
                     self.root = Some(entity);
                     Ok(())
                 }
-                // Parts stand behind their root. One that a step before met is still there as long as its parts are.
+                // Parts sort after their root. A root seen in an earlier step still exists as long as its
+                // parts do.
                 (entity, false) if self.root.as_ref() == Some(&entity) => Ok(()),
                 (entity, false) => self.owned(read, &entity, "a part"),
             },

@@ -1,6 +1,7 @@
-//! Writing a share of another store's state into this one, beside apply: how an office's machine keeps its copy.
+//! Writes part of another store's state directly into this one, bypassing apply. An office server uses this
+//! to maintain its replica; cluster nodes never do.
 //!
-//! No node does this. Whoever does has apply stand still, and calls `StateStore::reload` before it applies again.
+//! The caller must pause apply, and call `StateStore::reload` before applying again.
 
 use crate::{
     commit::{CommitId, EntityKey, Record, RequestKey},
@@ -11,15 +12,16 @@ use crate::{
     state::{AppliedMark, RememberedRequest},
 };
 
-/// The head of every copied entity: nothing that is decided on the copy names the other store's commits.
+/// The placeholder head of every replicated entity. Commits decided on the replica never refer to the source
+/// store's commit ids.
 const COPIED: CommitId = CommitId { term: 0, counter: 1 };
 
-/// An entity's root as it stood at a log index.
+/// Writes an entity's root as of the log index `index`.
 pub fn put_root(batch: &mut Batch, entity: &EntityKey, index: u64, root: &Record) {
     batch.put(Cf::Entity, keys::root(entity), rows::root(Head { id: COPIED, index }, root.tag, &root.body));
 }
 
-/// A remembered reply.
+/// Writes a request's stored reply.
 pub fn put_request(
     batch: &mut Batch,
     key: &RequestKey,
@@ -29,7 +31,7 @@ pub fn put_request(
     Ok(())
 }
 
-/// Where apply goes on from, and at which feature level.
+/// Writes the position from which apply continues, and the feature level.
 pub fn put_mark(batch: &mut Batch, mark: &AppliedMark, level: u32) -> Result<(), StorageError> {
     batch.put(
         Cf::Meta,

@@ -1,10 +1,11 @@
-//! The engine a node runs on, exchangeable when a snapshot is installed.
+//! An engine wrapper whose database can be replaced when a snapshot is installed.
 //!
-//! Log, state and readers hold the slot, not the database: after [`EngineSlot::exchange`] they reach the new one, while
-//! views taken before, and scans under way, finish on the old one, which closes when the last of them is gone.
+//! The log, the state and readers hold the slot rather than the database. After [`EngineSlot::exchange`] they
+//! use the new database, while existing views and scans finish on the old one, which closes when the last of
+//! them ends.
 //!
-//! Invariant: nobody writes while the slot is exchanged. The raft thread exchanges it while apply stands still, and only
-//! these two threads write.
+//! Invariant: nothing writes during an exchange. Only the raft and apply threads write, and the raft thread
+//! performs the exchange while apply is paused.
 
 use crate::{
     engine::{Batch, Cf, Engine, Read, Sync, Visit},
@@ -14,7 +15,7 @@ use bytes::Bytes;
 use parking_lot::RwLock;
 use std::sync::Arc;
 
-/// Holds the current engine, which can be exchanged; clones share it.
+/// An engine that delegates to a replaceable inner engine. Clones share the slot.
 #[derive(Clone)]
 pub struct EngineSlot(Arc<RwLock<Arc<dyn Engine>>>);
 
@@ -23,12 +24,12 @@ impl EngineSlot {
         Self(Arc::new(RwLock::new(engine)))
     }
 
-    /// The current engine. The lock is held only while the handle is cloned.
+    /// Returns the current engine. The lock is held only to clone the handle.
     pub fn now(&self) -> Arc<dyn Engine> {
         self.0.read().clone()
     }
 
-    /// Puts another engine in its place; returns the one before. Log and state have to be reloaded
+    /// Replaces the engine and returns the previous one. Reload the log and the state afterwards
     /// ([`crate::log::LogStore::reload`], [`crate::state::StateStore::reload`]).
     pub fn exchange(&self, engine: Arc<dyn Engine>) -> Arc<dyn Engine> {
         std::mem::replace(&mut *self.0.write(), engine)

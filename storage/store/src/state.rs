@@ -1,8 +1,10 @@
-//! The applied state of this node: the apply step's owner and its readers.
+//! This node's applied state, with its single writer and its readers.
 //!
-//! `StateStore` belongs to the apply thread alone. `StateReader` is for everybody else, cheap to clone.
-//! Invariant: applied index, term, chain hash, replicated time and configuration state are written in the same
-//! batch as the changes they describe.
+//! Only the apply thread uses `StateStore`. All other code reads through `StateReader`, which is cheap to
+//! clone.
+//!
+//! Invariant: the applied index, term, hash chain, replicated time and configuration state are written in the
+//! same batch as the changes that they describe.
 
 pub use crate::view::StateView;
 use crate::{
@@ -25,67 +27,69 @@ use std::sync::{
     atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering},
 };
 
-/// Where apply stands.
+/// The position of apply: the last applied entry and the values derived up to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppliedMark {
     pub index: u64,
     pub term: u64,
-    /// hᵢ of the hash chain.
+    /// The hash chain value hᵢ at this index.
     pub chain: [u8; 32],
-    /// Replicated time, milliseconds since the Unix epoch.
+    /// Replicated time, in Unix milliseconds.
     pub time_ms: i64,
-    /// Encoded raft configuration state, opaque here.
+    /// Raft's encoded configuration state, which this crate does not interpret.
     pub conf_state: Bytes,
-    /// Raft's commit index known when the batch was written.
+    /// Raft's commit index when the batch was written.
     pub commit: u64,
 }
 
-/// An entity as stored.
+/// An entity's stored records.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredEntity {
     pub key: EntityKey,
-    /// Its last commit.
+    /// The id of the entity's last commit.
     pub head: CommitId,
-    /// Log index of its last commit.
+    /// The log index of the entity's last commit.
     pub head_index: u64,
     pub root: Record,
-    /// Part name → record, in order of names.
+    /// The (name, record) pairs of the parts, sorted by name.
     pub parts: Vec<(Bytes, Record)>,
 }
 
-/// A journal row: one applied log entry.
+/// A journal row, which records one applied log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JournalEntry {
     pub index: u64,
     pub term: u64,
     pub outcome_code: u8,
-    /// Replicated time: it never goes back from one row to the next.
+    /// Replicated time, which never decreases from one row to the next.
     pub time_ms: i64,
-    /// The commit's own time. Far before `time_ms` if an office decided it alone; equal to it below feature level 8.
+    /// The commit's own timestamp. It can be long before `time_ms` for an offline action, and equals it below
+    /// feature level 8.
     pub decided_ms: i64,
-    /// Id of the request that its events answer; known from feature level 8 on.
+    /// The id of the request that caused the events. It is stored from feature level 8 on.
     pub request: Option<uuid::Uuid>,
     pub entity: Option<EntityKey>,
     pub commit: CommitId,
     pub principal: String,
     pub workstation: String,
     pub events: Vec<Record>,
-    /// H(rest) of the chain.
+    /// The hash chain's input H(rest), which covers the commit without its events.
     pub rest: [u8; 32],
-    /// H(events) of the chain. Stored by itself when the row holds no events (none in the commit, or not applied).
+    /// The hash chain's input H(events). It is stored explicitly if the row has no events, because the commit
+    /// had none or was not applied.
     pub events_hash: [u8; 32],
     pub chain: [u8; 32],
 }
 
-/// What one slice of applied entries did, for waiting callers and for watchers.
+/// The result of applying one batch ("slice") of log entries, for waiting callers and watchers.
 #[derive(Debug, Clone, Default)]
 pub struct AppliedSlice {
     pub first: u64,
     pub last: u64,
     pub time_ms: i64,
-    /// One per entry, in order.
+    /// The result of each entry, in log order.
     pub entries: Vec<AppliedEntry>,
-    /// Index of a marker: digest all rows as of it. Apply ends its batch there.
+    /// The index of a marker, at which all rows must be digested. A marker always ends its slice.
     pub marker: Option<u64>,
 }
 
@@ -99,11 +103,11 @@ pub struct AppliedEntry {
     pub sent: Vec<Message>,
     /// Timers this entry set, for the leader's scanner.
     pub timers: Vec<TimerKey>,
-    /// True when the entity's state moved (there were events).
+    /// True if the entry had events, and so changed the entity's state.
     pub moved: bool,
 }
 
-/// What the owner and the readers share.
+/// The state shared between the store and its readers.
 pub(crate) struct Shared {
     pub engine: Arc<dyn Engine>,
     pub genesis: Genesis,
@@ -115,7 +119,7 @@ pub(crate) struct Shared {
 }
 
 impl Genesis {
-    /// The stored mark, or the cluster's initial one if nothing was ever applied.
+    /// Reads the stored applied position, or returns the initial one if nothing was ever applied.
     pub(crate) fn mark(&self, read: &dyn Read) -> Result<AppliedMark, StorageError> {
         let Some(bytes) = read.get(Cf::Meta, keys::MARK)? else {
             let Self { chain, conf_state } = self.clone();
@@ -130,11 +134,11 @@ impl Genesis {
     }
 }
 
-/// Owner of the applied state; lives on the apply thread.
+/// The writer of the applied state, owned by the apply thread.
 ///
-/// Invariants: unless `held`, `mark` and the caches agree with the engine. While `held`, a configuration
-/// entry is applied but not written, because the configuration it leads to is not known yet: both must be in one
-/// batch, or a crash between them would start the node with a configuration older than its applied index.
+/// Invariant: `mark` and the caches match the engine, unless `held` is set. `held` is the unwritten batch of
+/// a configuration entry whose resulting configuration is not known yet. Both must be written together, or a
+/// crash could leave a configuration older than the applied index.
 pub struct StateStore {
     shared: Arc<Shared>,
     mark: AppliedMark,
@@ -143,9 +147,9 @@ pub struct StateStore {
 }
 
 impl StateStore {
-    /// Opens the state and rebuilds caches (entity heads lazily, request ids of the last 10 minutes eagerly).
-    /// `genesis` is h₀ = H(cluster id ‖ initial member list) and the initial configuration state; used when
-    /// nothing was ever applied.
+    /// Opens the state and rebuilds its caches: entity heads lazily, and the last 10 minutes of request ids
+    /// eagerly. `genesis` is used if nothing was ever applied. It holds h₀ = H(cluster id ‖ initial member
+    /// list) and the initial configuration state.
     pub fn open(engine: Arc<dyn Engine>, genesis: Genesis) -> Result<Self, StorageError> {
         let mark = genesis.mark(&*engine)?;
         let caches = ApplyCaches::load(&*engine)?;
@@ -163,15 +167,15 @@ impl StateStore {
         &self.mark
     }
 
-    /// Applies contiguous entries following `mark().index` as one unsynced batch (the caller bounds the slice).
-    /// Stops early after an entry carrying `SystemOp::Marker`, and before and after a configuration entry, so the
-    /// returned `last` may be smaller than the last entry given: call again with the rest.
-    /// `commit` is raft's commit index known to the caller (≥ the last entry's index).
+    /// Applies the contiguous entries that follow `mark().index`, as one unsynced batch whose size the caller
+    /// limits. `commit` is raft's commit index, at least the last entry's index.
     ///
-    /// A configuration entry comes alone in its slice; it is written when [`StateStore::set_conf_state`] says
-    /// what it led to, and nothing is applied before that.
+    /// It stops early after a `SystemOp::Marker`, and before and after a configuration entry. If the returned
+    /// `last` is not the last entry given, call it again with the rest. A configuration entry forms its own
+    /// slice and is written only by the following [`StateStore::set_conf_state`]; nothing more can be applied
+    /// until then.
     ///
-    /// An error changes nothing and stops apply: skipping an entry would make this node differ from the others.
+    /// An error changes nothing and must stop apply, because skipping an entry would make this node diverge.
     pub fn apply(&mut self, entries: &[LogEntry], commit: u64) -> Result<AppliedSlice, StorageError> {
         if self.held.is_some() {
             return Err(crate::codec::corrupt(
@@ -239,15 +243,15 @@ impl StateStore {
         Ok(slice)
     }
 
-    /// Records the configuration state that raft computed for the configuration entry just applied, together with
-    /// that entry.
+    /// Writes the configuration entry just applied, together with the configuration state that raft computed
+    /// for it.
     pub fn set_conf_state(&mut self, conf_state: Bytes) -> Result<(), StorageError> {
         self.set_configuration(conf_state, None)
     }
 
-    /// As [`StateStore::set_conf_state`], with the change of members that the entry carries: entry, table of members and
-    /// configuration state in one batch. A change that the table refuses is an error and changes nothing: check it with
-    /// [`StateStore::members`] first, and pass `None` for it.
+    /// Like [`StateStore::set_conf_state`], but also writes the member table after `change` in the same
+    /// batch. A change that the table refuses is an error and changes nothing; check it against
+    /// [`StateStore::members`] first and pass `None` instead.
     pub fn set_configuration(
         &mut self,
         conf_state: Bytes,
@@ -266,12 +270,12 @@ impl StateStore {
         let mark = AppliedMark { conf_state, ..self.mark.clone() };
         batch.put(Cf::Meta, keys::NODE_MARK.to_vec(), rows::node_mark(mark.commit, &mark.conf_state)?);
         if mark.index == 0 {
-            // Nothing was ever applied: a reader expects both marks or none.
+            // Nothing was ever applied, and readers expect either both position rows or neither.
             let first = MarkV1(mark.index, mark.term, mark.chain, mark.time_ms);
             batch.put(Cf::Meta, keys::MARK.to_vec(), rows::mark(&first)?);
         }
-        // A change of members is on disk before anybody acts on it. A removed member closes itself; if the others forgot
-        // the change in a power cut, they would need its vote to commit it again, and never get it.
+        // Sync a membership change before anyone acts on it. A removed member closes itself, and if the
+        // others lost the change in a power cut, they could never get its vote to commit it again.
         let sync = if change.is_some() { Sync::Yes } else { Sync::No };
         self.write(batch, mark, Overlay::EMPTY, sync)
     }
@@ -299,13 +303,13 @@ impl StateStore {
         Ok(())
     }
 
-    /// The table of members as of the last write.
+    /// Returns the member table as of the last write.
     pub fn members(&self) -> Result<Members, StorageError> {
         view::members(&*self.shared.engine)
     }
 
-    /// Reads the state again after the engine below was exchanged. Readers go on with the new state; views taken before
-    /// stay as they were.
+    /// Reloads the state after the underlying engine was replaced. Readers then see the new state, and
+    /// existing views are unaffected.
     pub fn reload(&mut self) -> Result<(), StorageError> {
         if self.held.is_some() {
             return Err(crate::codec::corrupt(
@@ -317,14 +321,16 @@ impl StateStore {
         let mark = self.shared.genesis.mark(engine)?;
         let caches = ApplyCaches::load(engine)?;
         *self.shared.requests.write() = RequestFilter::load(engine, mark.time_ms)?;
-        // A copy may have a higher level than the state it replaces; new records are written at that level.
+        // A snapshot may have a higher feature level than the state that it replaces, and new records must
+        // use it.
         self.shared.level.store(view::level(engine)?, Ordering::Release);
         (self.mark, self.caches) = (mark, caches);
         self.publish();
         Ok(())
     }
 
-    /// Called last, so that whoever sees the index finds rows and caches at least as new.
+    /// Publishes the applied index and time. Call it last, so that a reader of the index finds rows and
+    /// caches at least as new.
     fn publish(&self) {
         self.shared.applied_time.store(self.mark.time_ms, Ordering::Release);
         self.shared.applied_index.store(self.mark.index, Ordering::Release);
@@ -335,25 +341,26 @@ impl StateStore {
     }
 }
 
-/// Is it a write of one of the two marks? Only a planted fault asks.
+/// Returns true if `op` writes one of the two position rows. Only a mutant uses this.
 fn is_mark(op: &BatchOp) -> bool {
     matches!(op, BatchOp::Put(Cf::Meta, key, _) if key == keys::MARK || key == keys::NODE_MARK)
 }
 
-/// What the applied state starts from.
+/// The initial hash chain value and raft configuration of a state to which nothing has been applied.
 #[derive(Debug, Clone)]
 pub struct Genesis {
     pub chain: [u8; 32],
     pub conf_state: Bytes,
 }
 
-/// Reads the applied state; cheap to clone, callable from any thread. Multi-row reads go through a view.
+/// A reader of the applied state. It is cheap to clone and usable from any thread. Use a view for multi-row
+/// reads.
 #[derive(Clone)]
 pub struct StateReader {
     shared: Arc<Shared>,
 }
 
-/// A remembered request.
+/// The stored record of an executed request: its hash, its reply and the index at which it was applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RememberedRequest {
     pub hash: [u8; 32],
@@ -365,17 +372,17 @@ impl StateReader {
     pub fn view(&self) -> StateView {
         StateView::new(self.shared.engine.view(), self.shared.clone())
     }
-    /// Lock-free copy of the latest mark's index and time, updated after each apply. The time is that of the
-    /// index or of a later one.
+    /// Returns the applied index and replicated time without locking. The time belongs to that index or a
+    /// later one.
     pub fn applied(&self) -> (u64, i64) {
         let index = self.shared.applied_index.load(Ordering::Acquire);
         (index, self.shared.applied_time.load(Ordering::Acquire))
     }
-    /// The replicated feature level as applied, lock-free. It decides which forms may be written.
+    /// Returns the applied feature level without locking. It determines which formats may be written.
     pub fn level(&self) -> u32 {
         self.shared.level.load(Ordering::Acquire).max(1)
     }
-    /// Through the shared request cache; falls back to one read.
+    /// Looks up a request's stored record, using the request filter to avoid most reads.
     pub fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError> {
         apply::remembered(&*self.shared.engine, &self.shared.requests, &keys::request(key))
     }

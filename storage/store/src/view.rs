@@ -1,4 +1,4 @@
-//! Reading the applied state as of one moment.
+//! Point-in-time reads of the applied state.
 
 use crate::{
     codec::{self, corrupt},
@@ -32,7 +32,7 @@ pub(crate) fn chain_at(read: &dyn Read, index: u64) -> Result<Option<[u8; 32]>, 
     row.map(|bytes| Ok(rows::parse_journal(index, &bytes)?.chain)).transpose()
 }
 
-/// A consistent point-in-time view. It pins resources of the engine: hold it briefly.
+/// A consistent point-in-time view of the applied state. It pins engine resources, so hold it briefly.
 pub struct StateView {
     read: Arc<dyn Read>,
     shared: Arc<Shared>,
@@ -73,13 +73,14 @@ impl StateView {
         }
     }
 
-    /// The root alone, with the log index of the entity's last commit: of an entity with many parts the rest costs more.
+    /// Reads only an entity's root, with the log index of its last commit. This is much cheaper than loading
+    /// an entity with many parts.
     pub fn root(&self, key: &EntityKey) -> Result<Option<(u64, Record)>, StorageError> {
         let stored = self.read.get(Cf::Entity, &keys::root(key))?;
         stored.map(|bytes| rows::parse_root(&bytes).map(|(head, root)| (head.index, root))).transpose()
     }
 
-    /// Parts of one entity from the name `from` on, in the order of their names, at most `limit`.
+    /// Reads up to `limit` parts of an entity in name order, starting at the name `from`.
     pub fn parts(
         &self,
         key: &EntityKey,
@@ -89,7 +90,7 @@ impl StateView {
         self.parts_in(key, &keys::part(key, from), &keys::entity_range(key).1, limit)
     }
 
-    /// Parts of one entity whose names are in `[from, to)`, in the order of their names.
+    /// Reads the parts of an entity whose names are in `[from, to)`, in name order.
     pub fn parts_between(
         &self,
         key: &EntityKey,
@@ -112,8 +113,8 @@ impl StateView {
         })
     }
 
-    /// Entities of a kind behind `after`, in the order of their ids, at most `limit`. Goes from one to the next without
-    /// reading what they are made of.
+    /// Lists up to `limit` entities of a kind after `after`, in id order. It seeks from one to the next
+    /// without reading their parts.
     pub fn entities(
         &self,
         kind: &str,
@@ -140,7 +141,7 @@ impl StateView {
         self.read.get(Cf::Entity, &keys::part(key, part))?.map(|bytes| codec::unframe(&bytes)).transpose()
     }
 
-    /// Reason of an entity's quarantine.
+    /// Returns the reason for an entity's quarantine, or `None` if it is not quarantined.
     pub fn quarantined(&self, key: &EntityKey) -> Result<Option<String>, StorageError> {
         self.read
             .get(Cf::Meta, &keys::quarantine(key))?
@@ -155,11 +156,11 @@ impl StateView {
         })
     }
 
-    /// Rows of a table whose row key is in `[from, to)` (an empty `to`: to the table's end), with their entity, in
-    /// order; `after` resumes behind a row returned before (key and entity).
+    /// Lists the (key, entity) pairs of a table's rows with keys in `[from, to)`, in order. An empty `to`
+    /// means the end of the table. `after` resumes after a previously returned row.
     ///
-    /// A row's entity stands behind its key without a separator, so the row keys of one table must be free of
-    /// prefixes: of fixed length, or ended by a byte that does not occur in them.
+    /// The entity follows the row key without a separator, so a table's keys must be prefix-free: of fixed
+    /// length, or terminated by a byte that they do not contain.
     pub fn rows(
         &self,
         table: u16,
@@ -179,7 +180,7 @@ impl StateView {
         })
     }
 
-    /// The value of one row: `Some(None)` when it is key-only.
+    /// Reads one row. Returns `None` if it does not exist, and `Some(None)` if it has only a key.
     pub fn row(
         &self,
         table: u16,
@@ -193,12 +194,12 @@ impl StateView {
         }
     }
 
-    /// A remembered request, as of this view.
+    /// Looks up a request's stored record in this view.
     pub fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError> {
         self.read.get(Cf::Request, &keys::request(key))?.map(|row| rows::parse_request(&row)).transpose()
     }
 
-    /// Journal rows of one entity with index > `after`, oldest first.
+    /// Returns an entity's journal rows after the index `after`, oldest first.
     pub fn history(
         &self,
         key: &EntityKey,
@@ -212,7 +213,7 @@ impl StateView {
         indexes.into_iter().map(|index| self.journal_row(key, index)).collect()
     }
 
-    /// Journal rows of one entity with index < `before`, newest first.
+    /// Returns an entity's journal rows before the index `before`, newest first.
     pub fn recent(
         &self,
         key: &EntityKey,
@@ -230,7 +231,7 @@ impl StateView {
         indexes.into_iter().map(|index| self.journal_row(key, index?)).collect()
     }
 
-    /// The newest journal row of one entity.
+    /// Returns an entity's newest journal row.
     pub fn last_of(&self, key: &EntityKey) -> Result<Option<JournalEntry>, StorageError> {
         Ok(self.recent(key, u64::MAX, 1)?.pop())
     }
@@ -242,7 +243,7 @@ impl StateView {
         }
     }
 
-    /// Journal rows by global position (log index) > `after`.
+    /// Returns the journal rows of all entities after the log index `after`, oldest first.
     pub fn journal(&self, after: u64, limit: usize) -> Result<Vec<JournalEntry>, StorageError> {
         let from = keys::journal(after.saturating_add(1));
         self.collect(Cf::Journal, &from, keys::END, limit, |key, value| {
@@ -250,13 +251,13 @@ impl StateView {
         })
     }
 
-    /// Outbox messages with key > `after`, in key order (target, source, commit, place).
+    /// Returns the outbox messages after the key `after`, ordered by (target, source, commit, place).
     pub fn outbox(&self, after: Option<&MessageKey>, limit: usize) -> Result<Vec<Message>, StorageError> {
         let from = after.map(|key| keys::behind(keys::message(key))).unwrap_or_default();
         self.messages(&from, keys::END, limit)
     }
 
-    /// Messages waiting for one target, in order of (source, commit, place).
+    /// Returns the outbox messages for one target, ordered by (source, commit, place).
     pub fn outbox_of(&self, target: &EntityKey, limit: usize) -> Result<Vec<Message>, StorageError> {
         let (from, to) = keys::outbox_of(target);
         self.messages(&from, &to, limit)
@@ -273,7 +274,8 @@ impl StateView {
         row.map(|bytes| rows::parse_message(key.clone(), &bytes)).transpose()
     }
 
-    /// Buried messages with key > `after`, why, and the replicated time of the burial.
+    /// Returns the dead letters after the key `after`, each with its reason and the replicated time at which
+    /// it was moved.
     pub fn dead_letters(
         &self,
         after: Option<&MessageKey>,
@@ -286,7 +288,7 @@ impl StateView {
         })
     }
 
-    /// Timers with key > `after` and due at or before `until_ms`, in order of due time.
+    /// Returns the timers after the key `after` that are due at or before `until_ms`, in order of due time.
     pub fn timers(
         &self,
         after: Option<&TimerKey>,
@@ -299,16 +301,18 @@ impl StateView {
         })
     }
 
-    /// Digest of every row outside the log and node-local meta, in key order per column family.
-    /// Reads everything: run it off the hot threads.
+    /// Computes a digest of all replicated rows, which excludes the log and node-local metadata. It reads
+    /// everything, so keep it off the raft and apply threads.
     ///
-    /// Each family is digested by itself (length and bytes of key and value of every row), then the digests in
-    /// order of families, so that families can be digested in parallel ([`StateView::digest_of`]).
+    /// Each column family is hashed separately, over the length and bytes of every key and value in key
+    /// order. The results are then hashed in family order, so families can be digested in parallel
+    /// ([`StateView::digest_of`]).
     pub fn digest(&self) -> Result<[u8; 32], StorageError> {
         self.digest_with(&mut |_| Ok(()))
     }
 
-    /// As [`StateView::digest`]; `passed` hears of each row's bytes, may take its time, and may end it by an error.
+    /// Computes the digest like [`StateView::digest`], calling `passed` with each row's size. The callback
+    /// may sleep to throttle the scan, or return an error to abort it.
     pub fn digest_with<E: From<StorageError>>(
         &self,
         passed: &mut dyn FnMut(usize) -> Result<(), E>,
@@ -321,7 +325,7 @@ impl StateView {
         Ok(all.finalize().into())
     }
 
-    /// Digest of one column family's replicated rows.
+    /// Computes the digest of one column family's replicated rows.
     pub fn digest_of(&self, cf: Cf) -> Result<[u8; 32], StorageError> {
         self.rows_of(cf, &mut |_| Ok(()))
     }
@@ -351,27 +355,27 @@ impl StateView {
         ended.map_or_else(|| Ok(hash.finalize().into()), Err)
     }
 
-    /// The founding commit's facts, once applied.
+    /// Returns the cluster id and founders, once the founding commit is applied.
     pub fn founding(&self) -> Result<Option<(Uuid, Vec<MemberRecord>)>, StorageError> {
         self.read.get(Cf::Meta, keys::FOUNDING)?.map(|bytes| rows::parse_founding(&bytes)).transpose()
     }
 
-    /// Who belongs to the cluster, and who never may again; empty before the founding commit.
+    /// Returns the table of current and removed members. It is empty before the founding commit.
     pub fn members(&self) -> Result<Members, StorageError> {
         members(&*self.read)
     }
 
-    /// hᵢ of the hash chain at an applied index, from its journal row; `None` if there is no such row.
+    /// Returns the hash chain value hᵢ at an applied index, or `None` if the journal has no such row.
     pub fn chain_at(&self, index: u64) -> Result<Option<[u8; 32]>, StorageError> {
         chain_at(&*self.read, index)
     }
 
-    /// The replicated feature level; 0 until one was set.
+    /// Returns the replicated feature level, or 0 if none has been set.
     pub fn level(&self) -> Result<u32, StorageError> {
         level(&*self.read)
     }
 
-    /// Visits a range in order and keeps what `take` makes of its rows, at most `limit`.
+    /// Scans a range in order and collects up to `limit` results of `take`.
     fn collect<T>(
         &self,
         cf: Cf,

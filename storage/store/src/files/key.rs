@@ -1,4 +1,5 @@
-//! The key under which one node's files lie: 32 random bytes, as 64 hexadecimal digits in a file outside the data directory.
+//! The key that encrypts a node's stored files: 32 random bytes, kept as 64 hex digits in a file outside the
+//! data directory.
 
 use super::{FileError, seal};
 use ring::{aead, hkdf};
@@ -11,7 +12,7 @@ use std::{
     path::Path,
 };
 
-/// The key's file unless a setting names another; it lies beside the key of the node's certificate for peers.
+/// The default name of the key file, which is stored beside the private key of the node's peer certificate.
 pub const KEY_NAME: &str = "files.key";
 
 #[derive(Clone)]
@@ -39,7 +40,7 @@ impl Key {
         Ok(Self(bytes))
     }
 
-    /// Makes a new one if the file is not there. Of several processes that do so at once, all get the same.
+    /// Reads the key, creating it if the file does not exist. Concurrent processes all get the same key.
     pub fn read_or_make(path: &Path) -> Result<Self, FileError> {
         if !path.exists() {
             make(path).map_err(|why| {
@@ -49,12 +50,13 @@ impl Key {
         Self::read(path)
     }
 
-    /// Tells keys apart and says nothing about them.
+    /// Returns a fingerprint that identifies the key without revealing it.
     pub fn id(&self) -> String {
         hex::encode(&Sha256::new().chain_update(b"okno files: key id").chain_update(self.0).finalize()[..16])
     }
 
-    /// Every file has a key of its own, so that random nonces stay far from meeting and pieces fit no other file.
+    /// Derives a file's own key from its salt. Per-file keys make nonce collisions negligible and stop chunks
+    /// from being valid in another file.
     pub(super) fn of_file(&self, salt: &[u8]) -> Result<aead::LessSafeKey, FileError> {
         let secret = hkdf::Salt::new(hkdf::HKDF_SHA256, salt).extract(&self.0);
         let made = secret.expand(&[b"okno files: pieces"], &aead::AES_256_GCM);
@@ -68,7 +70,7 @@ fn make(path: &Path) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
     let named = writeln!(file, "{}", hex::encode(seal::random::<32>()?))
         .and_then(|()| file.sync_all())
-        // Unlike renaming, this never replaces a key.
+        // Unlike a rename, a hard link never replaces an existing key.
         .and_then(|()| fs::hard_link(&draft, &path));
     fs::remove_file(&draft)?;
     match named {

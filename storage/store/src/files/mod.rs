@@ -1,14 +1,15 @@
-//! Files beside the log: `blobs/` in the data directory. A file is named by the SHA-256 of its plain bytes and lies sealed
-//! under this node's [`Key`]. Every call blocks, and takes and gives plain bytes.
+//! The node's blob store, which holds files outside the raft log. Each file is named by the SHA-256 of its
+//! plaintext and encrypted with this node's [`Key`]. All calls block, and take and return plaintext.
 //!
 //! ```text
-//! blobs/key-id            which key sealed them
-//! blobs/ab/abcdef…        whole files, by their first byte
-//! blobs/partial/<name>    what is on its way: uploads, copies from other members
+//! blobs/key-id            identifies the encryption key
+//! blobs/ab/abcdef…        complete files, grouped by their first byte
+//! blobs/partial/<name>    incomplete uploads and replicas from other members
 //! ```
 //!
-//! Invariants: a file has its name only when it is whole and on the disk; no plain byte is written; nothing here decides
-//! that a file goes. Unlike the database's, an error here is never final: other members have the file.
+//! Invariants: a file gets its final name only when it is complete and synced, no plaintext is written to
+//! disk, and this module never decides to delete a file. Unlike a database error, an error here is not fatal,
+//! because other members have the file.
 
 mod key;
 mod partial;
@@ -29,22 +30,22 @@ use std::{
     time::SystemTime,
 };
 
-/// The folder in the data directory.
+/// The name of the blob store's folder in the data directory.
 pub const FOLDER: &str = "blobs";
 const PARTIAL: &str = "partial";
 const KEY_ID: &str = "key-id";
 
-/// SHA-256 of a file's plain bytes.
+/// A file's id: the SHA-256 of its plaintext.
 pub type Id = [u8; 32];
 
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
     #[error("the file is not here")]
     Missing,
-    /// What lies there is not what was written.
+    /// The stored file is corrupt.
     #[error("the file is damaged: {0}")]
     Damaged(&'static str),
-    /// The bytes that were given are another file's.
+    /// The supplied bytes do not have the expected id.
     #[error("the bytes have the SHA-256 {}, not the expected one", hex::encode(.found))]
     Mismatch { found: Id },
     #[error("{0}")]
@@ -54,7 +55,7 @@ pub enum FileError {
 }
 
 impl From<io::Error> for FileError {
-    /// Finds again what went through [`Read`].
+    /// Recovers a `FileError` that was wrapped in an I/O error by [`Read`], and wraps any other.
     fn from(error: io::Error) -> Self {
         error.downcast::<Self>().unwrap_or_else(Self::Io)
     }
@@ -70,7 +71,7 @@ impl From<FileError> for io::Error {
     }
 }
 
-/// The files of one node. Cheap to clone; any number of threads may use it.
+/// One node's encrypted, content-addressed file store. It is cheap to clone and thread-safe.
 #[derive(Debug, Clone)]
 pub struct Files {
     folder: PathBuf,
@@ -78,7 +79,8 @@ pub struct Files {
 }
 
 impl Files {
-    /// Opens `blobs/` in this data directory, or makes it. Refuses a key other than the one that sealed what lies there.
+    /// Opens or creates `blobs/` in the data directory. Fails if its files were encrypted with a different
+    /// key.
     pub fn open(data_dir: &Path, key: Key) -> Result<Self, FileError> {
         let files = Self { folder: data_dir.join(FOLDER), key };
         make_folder(&files.folder)?;
@@ -86,7 +88,7 @@ impl Files {
         if fs::read(&mark).is_ok_and(|found| found == ours.as_bytes()) {
             return Ok(files);
         }
-        // The mark may be what is damaged, or there is nothing to lose: the files themselves say.
+        // The key id file may be missing or corrupt, or the store empty. Try the key on the files themselves.
         let some = files.list(None, 16)?;
         if !some.is_empty() && !some.iter().any(|id| files.read(id).is_ok()) {
             let folder = files.folder.display();
@@ -98,8 +100,9 @@ impl Files {
         Ok(files)
     }
 
-    /// The same with the key in this file, which is made if neither it nor any file is there yet. The key may not lie in
-    /// the data directory: whoever takes that away must not get both.
+    /// Opens the store with the key in the file `key`, creating the key if neither it nor any stored file
+    /// exists. The key must be outside the data directory, so that stealing that directory does not yield
+    /// both.
     pub fn open_with_key_at(data_dir: &Path, key: &Path) -> Result<Self, FileError> {
         let real = |path: &Path| fs::canonicalize(path).or_else(|_| std::path::absolute(path));
         if real(key.parent().filter(|up| !up.as_os_str().is_empty()).unwrap_or(Path::new(".")))?
@@ -114,35 +117,35 @@ impl Files {
         Self::open(data_dir, if unused { Key::read_or_make(key)? } else { Key::read(key)? })
     }
 
-    /// Where the file lies, or would.
+    /// Returns the path of a file, whether or not it exists.
     pub fn path(&self, id: &Id) -> PathBuf {
         path(&self.folder, id)
     }
 
-    /// Is something there under this name? [`Files::verify`] says whether it is sound.
+    /// Returns true if a file with this id exists. [`Files::verify`] checks its contents.
     pub fn has(&self, id: &Id) -> bool {
         self.path(id).is_file()
     }
 
-    /// When it was written, by this machine's clock.
+    /// Returns the file's modification time by this host's clock.
     pub fn written_at(&self, id: &Id) -> Result<SystemTime, FileError> {
         Ok(fs::metadata(self.path(id)).map_err(missing)?.modified()?)
     }
 
-    /// The plain bytes. Each piece is proven when it is read.
+    /// Opens a file for reading its plaintext. Each chunk is authenticated as it is read.
     pub fn read(&self, id: &Id) -> Result<Reader, FileError> {
         Reader::of_whole(File::open(self.path(id)).map_err(missing)?, &self.key, id)
     }
 
-    /// Reads the file through and checks it against its name; returns its size in bytes.
+    /// Reads the whole file and checks its hash against its id. Returns its size in bytes.
     pub fn verify(&self, id: &Id) -> Result<u64, FileError> {
         let (mut reader, mut hash) = (self.read(id)?, Sha256::new());
         let size = io::copy(&mut reader, &mut hash)?;
         if Id::from(hash.finalize()) == *id { Ok(size) } else { Err(FileError::Damaged("another SHA-256")) }
     }
 
-    /// Keeps all that `plain` gives, in place of a copy that may be there; on the disk when it returns. With `expected`,
-    /// other bytes are refused. Returns id and size.
+    /// Durably stores everything that `plain` yields, replacing any existing replica, and returns the id and
+    /// size. If `expected` is given, content with another id is rejected.
     pub fn put(&self, expected: Option<&Id>, mut plain: impl Read) -> Result<(Id, u64), FileError> {
         let name = seal::random::<32>()?;
         let mut write = || {
@@ -161,7 +164,8 @@ impl Files {
         write().inspect_err(|_| drop(self.forget_partial(&name)))
     }
 
-    /// What has come under this name so far; begins it if nothing has. One user of a name at a time.
+    /// Opens the partial file with this name, creating it if necessary. Only one caller may use a name at a
+    /// time.
     pub fn partial(&self, name: &[u8; 32]) -> Result<Partial, FileError> {
         make_folder(&self.folder)?;
         make_folder(&self.folder.join(PARTIAL))?;
@@ -176,11 +180,12 @@ impl Files {
         remove(&self.partial_path(name)).map(drop)
     }
 
-    /// Removes what nobody went on with since `before`; returns how many stay, and their bytes.
+    /// Removes the partial files not modified since `before`. Returns the number and total size of those that
+    /// remain.
     pub fn sweep_partials(&self, before: SystemTime) -> Result<(usize, u64), FileError> {
         let (mut count, mut bytes) = (0, 0);
         for name in names(&self.folder.join(PARTIAL))? {
-            // It may have been finished meanwhile.
+            // The partial file may have been completed meanwhile.
             let Ok(facts) = fs::metadata(self.partial_path(&name)) else { continue };
             if facts.modified()? < before {
                 self.forget_partial(&name)?;
@@ -191,7 +196,7 @@ impl Files {
         Ok((count, bytes))
     }
 
-    /// Gives a whole file its name, in place of a copy that may be there; on the disk when it returns.
+    /// Durably moves a complete file to its final name, replacing any existing replica.
     pub fn keep(&self, whole: Whole) -> Result<(), FileError> {
         let to = self.path(whole.id());
         let folder = to.parent().unwrap_or(&self.folder);
@@ -201,22 +206,22 @@ impl Files {
         self.sync_name(folder)
     }
 
-    /// Makes sure that a file which is there stays after a loss of power: whoever named it may have ended before syncing.
+    /// Syncs an existing file's directory entry, in case the process that stored it ended before doing so.
     pub fn settle(&self, id: &Id) -> Result<(), FileError> {
         self.sync_name(self.path(id).parent().unwrap_or(&self.folder))
     }
 
-    /// Returns whether it was there.
+    /// Removes a file. Returns true if it existed.
     pub fn remove(&self, id: &Id) -> Result<bool, FileError> {
         remove(&self.path(id))
     }
 
-    /// The next `limit` ids behind `after`, in order.
+    /// Lists up to `limit` file ids after `after`, in order.
     pub fn list(&self, after: Option<&Id>, limit: usize) -> Result<Vec<Id>, FileError> {
         list(&self.folder, after, limit)
     }
 
-    /// The upper folder, too: another thread may have made the lower one and not synced it yet.
+    /// Syncs `folder` and its parent, since another thread may have created `folder` without syncing yet.
     fn sync_name(&self, folder: &Path) -> Result<(), FileError> {
         File::open(folder)?.sync_all()?;
         Ok(File::open(&self.folder)?.sync_all()?)
@@ -227,7 +232,7 @@ impl Files {
     }
 }
 
-/// As [`Files::has`], for those who have no key.
+/// Like [`Files::has`], but needs no key.
 pub fn lies_in(data_dir: &Path, id: &Id) -> bool {
     path(&data_dir.join(FOLDER), id).is_file()
 }
@@ -252,7 +257,7 @@ fn list(folder: &Path, after: Option<&Id>, limit: usize) -> Result<Vec<Id>, File
     Ok(found)
 }
 
-/// What in a folder is named by 32 bytes; other names are not ours.
+/// Lists the entries of a folder whose names are 32 hex-encoded bytes, ignoring all others.
 fn names(folder: &Path) -> Result<Vec<Id>, FileError> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),

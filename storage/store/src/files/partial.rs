@@ -1,5 +1,6 @@
-//! A file on its way. Nothing of it is synced until it is whole: after a loss of power it has as many bytes as still
-//! prove, and the sender goes on from there.
+//! Resumable writing of a file that is still being received. Nothing is synced until it is complete. After a
+//! power failure the file is cut back to the last chunk that authenticates, and the sender resumes from
+//! there.
 
 use super::{
     FileError, Id, Key, Reader,
@@ -9,12 +10,12 @@ use crate::planted::{self, Mutant};
 use sha2::{Digest, Sha256};
 use std::{fs::OpenOptions, os::unix::fs::OpenOptionsExt, path::PathBuf};
 
-/// After an error, open it again.
+/// An incomplete encrypted file that can be appended to. Reopen it after any error.
 pub struct Partial {
     path: PathBuf,
     sealed: Sealed,
     size: u64,
-    /// The last piece, while it is not full.
+    /// The plaintext of the last chunk, while that is not full.
     tail: Vec<u8>,
 }
 
@@ -44,7 +45,7 @@ impl Partial {
         Ok(Self { path, sealed, size, tail })
     }
 
-    /// Plain bytes so far.
+    /// Returns the number of plaintext bytes written so far.
     pub fn size(&self) -> u64 {
         self.size
     }
@@ -63,7 +64,8 @@ impl Partial {
         Ok(())
     }
 
-    /// Reads back what was written and learns its id. If a piece is damaged, it and all behind it are dropped.
+    /// Reads the file back and computes its id. If a chunk is corrupt, it and all later ones are dropped and
+    /// an error is returned.
     pub fn finish(mut self) -> Result<Whole, FileError> {
         let mut hash = Sha256::new();
         for number in 0..self.size.div_ceil(PIECE) {
@@ -77,7 +79,8 @@ impl Partial {
     }
 }
 
-/// All of a file, not under its name yet: for [`Files::keep`](super::Files::keep). Dropped, it stays a partial.
+/// A complete file that is ready for [`Files::keep`](super::Files::keep). If it is dropped instead, it
+/// remains a partial file.
 pub struct Whole {
     id: Id,
     partial: Partial,
@@ -96,7 +99,7 @@ impl Whole {
         Ok(Reader::new(self.partial.sealed.try_clone()?, self.size()))
     }
 
-    /// Ends and syncs it; returns where it lies.
+    /// Writes the trailer, syncs the file and returns its path.
     pub(super) fn close(self) -> Result<PathBuf, FileError> {
         self.partial.sealed.write_end(&self.id, self.size())?;
         if !planted::is(Mutant::SkipFileFsync) {

@@ -1,4 +1,4 @@
-//! The plain bytes of a sealed file, from any place, with one piece in memory.
+//! A seekable reader of an encrypted file's plaintext, which holds one chunk in memory.
 
 use super::{
     FileError, Id, Key,
@@ -10,12 +10,13 @@ use std::{
     io::{self, Read, Seek, SeekFrom},
 };
 
-/// Gives no byte that was not proven. Damage is an error of kind `InvalidData`, which [`FileError::from`] reads.
+/// Reads a stored file's plaintext and returns only authenticated bytes. Corruption gives an `InvalidData`
+/// error, which [`FileError::from`] converts back.
 pub struct Reader {
     sealed: Sealed,
     size: u64,
     at: u64,
-    /// The number of the piece in `plain`.
+    /// The number of the chunk in `plain`.
     held: Option<u64>,
     plain: Vec<u8>,
 }
@@ -37,7 +38,7 @@ impl Reader {
         Ok(Self::new(sealed, size))
     }
 
-    /// Plain bytes of the whole file.
+    /// Returns the file's plaintext size in bytes.
     pub fn size(&self) -> u64 {
         self.size
     }

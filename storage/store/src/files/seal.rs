@@ -1,12 +1,12 @@
-//! The frozen form of a file on the disk.
+//! The frozen on-disk format of an encrypted file.
 //!
 //! ```text
-//! head   "OKNOBLB1", 32 bytes of salt
-//! piece  nonce (12), up to 64 KiB under AES-256-GCM, tag (16); proven with its number
-//! end    the same over id (32) and size (8), with the number 2⁶⁴ − 1; only a whole file has it
+//! header   "OKNOBLB1", 32 bytes of salt
+//! chunk    nonce (12), up to 64 KiB of AES-256-GCM ciphertext, tag (16); its number is the associated data
+//! trailer  a chunk with the id (32) and size (8), numbered 2⁶⁴ − 1; only a complete file has one
 //! ```
 //!
-//! Every sealing draws a new nonce, so that a piece may be written again after a torn write.
+//! Every encryption uses a fresh random nonce, so a chunk can safely be rewritten after a torn write.
 
 use super::{FileError, Id, Key};
 use ring::{
@@ -15,12 +15,12 @@ use ring::{
 };
 use std::{fs::File, io, os::unix::fs::FileExt};
 
-/// Plain bytes of every piece but the last.
+/// The plaintext size of every chunk except the last.
 pub const PIECE_BYTES: usize = 64 * 1024;
 pub(super) const PIECE: u64 = PIECE_BYTES as u64;
 const MAGIC: &[u8; 8] = b"OKNOBLB1";
 pub(super) const HEAD: u64 = 8 + 32;
-/// Nonce and tag.
+/// The overhead of a chunk: its nonce and tag.
 pub(super) const AROUND: u64 = 12 + 16;
 pub(super) const END: u64 = 32 + 8 + AROUND;
 const END_NUMBER: u64 = u64::MAX;
@@ -31,19 +31,19 @@ pub(super) fn random<const N: usize>() -> io::Result<[u8; N]> {
     Ok(bytes)
 }
 
-/// Where the pieces of so many plain bytes end.
+/// Returns the file offset at which the chunks of `size` plaintext bytes end.
 pub(super) const fn length_for(size: u64) -> u64 {
     HEAD + size + size.div_ceil(PIECE) * AROUND
 }
 
-/// An open file with its key.
+/// An open encrypted file with its derived key.
 pub(super) struct Sealed {
     pub file: File,
     key: LessSafeKey,
 }
 
 impl Sealed {
-    /// Empties the file and gives it a head.
+    /// Truncates the file and writes a new header.
     pub fn begin(file: File, key: &Key) -> Result<Self, FileError> {
         let salt = random::<32>()?;
         file.set_len(0)?;
@@ -66,7 +66,7 @@ impl Sealed {
         self.write(number, length_for(number * PIECE), plain)
     }
 
-    /// Leaves in `plain` the piece of this number, of a file of `size` plain bytes.
+    /// Decrypts chunk `number` into `plain`. `size` is the file's plaintext size.
     pub fn read_piece(&self, number: u64, size: u64, plain: &mut Vec<u8>) -> Result<(), FileError> {
         self.read(number, length_for(number * PIECE), (size - number * PIECE).min(PIECE), plain)
     }
@@ -75,7 +75,7 @@ impl Sealed {
         self.write(END_NUMBER, length_for(size), &[&id[..], &size.to_be_bytes()].concat())
     }
 
-    /// The size, if this is the whole of that file.
+    /// Verifies that the trailer matches `id` and the file's length, and returns the plaintext size.
     pub fn read_end(&self, id: &Id) -> Result<u64, FileError> {
         let at = self.file.metadata()?.len().checked_sub(END).ok_or(FileError::Damaged("it is cut short"))?;
         let mut end = Vec::new();

@@ -1,16 +1,16 @@
-//! What RocksDB tells about itself beyond the totals of [`Engine::stats`](crate::engine::Engine::stats): figures by
-//! family, the write-ahead log, and its own report. Neither keys nor values are in any of it.
+//! RocksDB metrics beyond the totals of [`Engine::stats`](crate::engine::Engine::stats): per-family values,
+//! the write-ahead log's size and RocksDB's own report. None of them contain keys or values.
 
 use super::RocksEngine;
 use crate::engine::Cf;
 use rocksdb::properties;
 use std::fmt::Write;
 
-/// Levels a family can have (RocksDB's default).
+/// The number of levels in a column family (RocksDB's default).
 const LEVELS: usize = 7;
 
 impl RocksEngine {
-    /// Figures by family: (family, figure, value).
+    /// Returns per-family metrics as (family, metric, value).
     pub fn family_figures(&self) -> Vec<(&'static str, &'static str, u64)> {
         let shared = &*self.0;
         let mut out = Vec::new();
@@ -30,7 +30,7 @@ impl RocksEngine {
         out
     }
 
-    /// Tables by family and level: (family, level, files).
+    /// Returns the number of table files as (family, level, count).
     pub fn level_files(&self) -> Vec<(&'static str, usize, u64)> {
         let shared = &*self.0;
         let mut out = Vec::new();
@@ -44,7 +44,8 @@ impl RocksEngine {
         out
     }
 
-    /// Bytes of the write-ahead log's files: what a start has to read, bounded by `max_total_wal_bytes`.
+    /// Returns the size of the write-ahead log in bytes. A start must replay it, and `max_total_wal_bytes`
+    /// bounds it.
     pub fn wal_bytes(&self) -> u64 {
         let Ok(entries) = std::fs::read_dir(self.0.db.path()) else { return 0 };
         entries
@@ -55,7 +56,7 @@ impl RocksEngine {
             .sum()
     }
 
-    /// RocksDB's own report by family, for engineers.
+    /// Returns RocksDB's own statistics report for each family, for diagnostics.
     pub fn report(&self) -> String {
         let shared = &*self.0;
         let mut text = String::new();

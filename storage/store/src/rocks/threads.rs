@@ -1,15 +1,15 @@
-//! A lower priority for RocksDB's compaction threads.
+//! Lowers the priority of RocksDB's compaction threads.
 //!
-//! All members write the same, so their compactions start at the same moments. On a machine with few processors this
-//! held up every write for a second and more. Flushes keep their priority, because writes wait for them.
+//! All members write the same data, so they compact at the same time. On hosts with few cores, that can stall
+//! every write for a second or more. Flushes keep their priority, because writes wait for them.
 
 use crate::priority;
 use std::path::Path;
 
-/// Names of RocksDB's compaction threads begin so.
+/// The name prefix of RocksDB's compaction threads.
 const COMPACTIONS: &str = "rocksdb:low";
 
-/// Lowers the priority of this process's compaction threads; returns for how many that worked.
+/// Lowers the priority of this process's compaction threads, and returns how many were lowered.
 pub fn stand_back() -> usize {
     let Ok(tasks) = std::fs::read_dir("/proc/self/task") else { return 0 };
     let compacts = |task: &Path| {
