@@ -1,27 +1,30 @@
-//! Series and numbers of identity documents, in which letters and digits are taken for each other.
+//! Normalises the series and numbers of identity documents, in which people confuse look-alike letters and
+//! digits.
 
 use super::{latin_look_alike, look_alike, separated};
 
-/// A series as its document has it, by the document's kind.
+/// Normalises a document's series according to the document's kind.
 pub fn series(kind: &str, text: &str) -> String {
     let text = separated(text);
     let certificate = if kind == "birth_certificate" { certificate(&text) } else { None };
     certificate.unwrap_or(text)
 }
 
-/// The number by which somebody looks for an applicant, in the form in which it was taken in.
+/// Normalises an identifier typed to search for an applicant, in the same way as when it was stored.
 pub fn applicant_number(text: &str) -> String {
     let text = separated(text);
     let number = text.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == ' ').len();
     let (before, number) = text.split_at(number);
-    // Foreign passports begin with Latin letters, too.
+    // Foreign passport numbers also start with Latin letters, so those alone do not indicate a birth
+    // certificate.
     let is_certificate = before.contains('-') || before.contains(super::is_russian);
     let series = if is_certificate { certificate(before) } else { None };
     series.map_or_else(|| text.clone(), |series| format!("{series} {}", number.trim()))
 }
 
-/// The same number in every form in which it may have been taken in, the likeliest first: letters of a foreign passport are
-/// typed in either alphabet, and what was kept before series were tidied has what was typed then.
+/// Returns every form in which an identifier may have been stored, the likeliest first. A foreign passport's
+/// letters are typed in either alphabet, and records from before series were normalised hold the text as
+/// typed.
 pub fn applicant_numbers(text: &str) -> Vec<String> {
     let typed = separated(text);
     let upper: Vec<char> = typed.chars().flat_map(char::to_uppercase).collect();
@@ -36,7 +39,8 @@ pub fn applicant_numbers(text: &str) -> Vec<String> {
     forms
 }
 
-/// The series of a birth certificate is a Roman numeral and two Russian letters; either is typed with whatever looks like it.
+/// Normalises a birth certificate's series, a Roman numeral and two Russian letters, accepting look-alikes
+/// for both.
 fn certificate(text: &str) -> Option<String> {
     let all: Vec<char> =
         text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect();

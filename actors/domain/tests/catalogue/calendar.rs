@@ -1,4 +1,4 @@
-//! Working-day arithmetic on the shipped calendars.
+//! Tests working-day arithmetic on the shipped calendars.
 
 use crate::catalogue::support::{date, shipped, shipped_load, shipped_with};
 use jiff::{ToSpan, civil::Date};
@@ -21,13 +21,13 @@ fn a_term_starts_the_day_after_the_event() {
     // Thursday 12 March 2026.
     assert_eq!(last_day(Term::working(1), "2026-03-12"), "2026-03-13");
     assert_eq!(last_day(Term::calendar(1), "2026-03-12"), "2026-03-13");
-    // An event on a Saturday: Monday is the first working day.
+    // For an event on a Saturday, Monday is the first working day.
     assert_eq!(last_day(Term::working(1), "2026-03-14"), "2026-03-16");
 }
 
 #[test]
 fn a_last_day_off_moves_to_the_next_working_day() {
-    // 10 May 2026 is a Sunday, 11 May off for Victory Day on a Saturday.
+    // 10 May 2026 is a Sunday, and 11 May is off because Victory Day falls on a Saturday.
     assert_eq!(last_day(Term::calendar(30), "2026-04-10"), "2026-05-12");
     // Days off inside a calendar term count.
     assert_eq!(last_day(Term::calendar(30), "2026-04-12"), "2026-05-12");
@@ -52,13 +52,13 @@ fn a_working_term_crosses_the_year_end() {
 
 #[test]
 fn moved_days_count_as_the_decrees_say() {
-    // Saturday 1 November 2025 works for Monday the 3rd; the 4th is a holiday.
+    // Saturday 1 November 2025 is worked instead of Monday the 3rd. The 4th is a holiday.
     assert_eq!(last_day(Term::working(1), "2025-10-31"), "2025-11-01");
     assert_eq!(last_day(Term::working(2), "2025-10-31"), "2025-11-05");
     assert_eq!(SHIPPED.day_type(date("2025-11-01"), ""), Ok(DayType::Short));
-    // Saturday 20 February 2027 works for Monday the 22nd; the 23rd is a holiday.
+    // Saturday 20 February 2027 is worked instead of Monday the 22nd. The 23rd is a holiday.
     assert_eq!(last_day(Term::working(2), "2027-02-19"), "2027-02-24");
-    // A holiday on a weekend, moved elsewhere, stays a holiday.
+    // A weekend holiday stays a holiday even if its day off is transferred.
     assert_eq!(SHIPPED.day_type(date("2026-01-03"), ""), Ok(DayType::Off));
     assert_eq!(SHIPPED.day_type(date("2026-12-31"), ""), Ok(DayType::Off));
 }
@@ -71,7 +71,7 @@ fn a_missing_year_is_refused_not_guessed() {
         Ok(date("2027-12-30"))
     );
     assert_eq!(SHIPPED.deadline(&Term::working(2), date("2027-12-29"), ""), missing(2028, ""));
-    // The last day itself lies in a year with a calendar, but is off and would have to move.
+    // The last day is in a year with a calendar, but it is a day off and would move into the next year.
     assert_eq!(SHIPPED.deadline(&Term::calendar(2), date("2027-12-29"), ""), missing(2028, ""));
     assert_eq!(SHIPPED.deadline(&Term::working(1), date("2024-06-03"), ""), missing(2024, ""));
     assert_eq!(
@@ -121,7 +121,7 @@ fn a_deadline_carries_the_mark_of_a_provisional_calendar() {
     assert_eq!(across.date, date("2028-01-10"));
     let mark = "постановление о переносе выходных дней на 2028 год не издано";
     assert_eq!(across.provisional.as_deref(), Some(mark));
-    // Both deadlines of a service: delivery within the provisional year marks the second only.
+    // If only the delivery falls in the provisional year, only the second deadline is provisional.
     let service = catalogue.service("rosreestr.rights").expect("shipped");
     let deadlines = catalogue.service_deadlines(service, date("2027-12-21"), "").expect("loaded");
     assert_eq!((deadlines.execution.date, deadlines.execution.provisional), (date("2027-12-30"), None));
@@ -129,7 +129,7 @@ fn a_deadline_carries_the_mark_of_a_provisional_calendar() {
         (deadlines.ready.date, deadlines.ready.provisional.as_deref()),
         (date("2028-01-11"), Some(mark))
     );
-    // A provisional execution marks the delivery, too.
+    // A provisional execution deadline makes the delivery deadline provisional too.
     let later = catalogue.service_deadlines(service, date("2027-12-29"), "").expect("loaded");
     assert_eq!(
         (later.execution.provisional.as_deref(), later.ready.provisional.as_deref()),
@@ -146,7 +146,7 @@ fn a_provisional_execution_marks_a_final_delivery() {
     }
     let catalogue = Catalogue::of(&load).expect("checked");
     let mut service = catalogue.service("rosreestr.rights").expect("shipped").clone();
-    // Only the last day of a calendar term is looked up: here one of 2027, whose calendar is final.
+    // Only the last day of a calendar term is looked up. Here it is in 2027, whose calendar is final.
     service.delivery = Term::calendar(30);
     let deadlines = catalogue.service_deadlines(&service, date("2026-12-01"), "").expect("loaded");
     assert_eq!((deadlines.execution.date, deadlines.ready.date), (date("2026-12-10"), date("2027-01-11")));
@@ -171,10 +171,10 @@ fn a_region_adds_its_own_holidays() {
     assert_eq!(last("16"), Ok(date("2026-09-01")));
     assert_eq!(last("77"), Ok(date("2026-08-31")));
     assert_eq!(last(""), Ok(date("2026-08-31")));
-    // The region goes before the country, for which 30 April is a short day.
+    // The regional calendar overrides the national one, in which 30 April is a short day.
     assert_eq!(catalogue.day_type(date("2026-04-30"), "16"), Ok(DayType::Off));
     assert_eq!(catalogue.day_type(date("2026-04-30"), ""), Ok(DayType::Short));
-    // What the region does not change is as in the country.
+    // Days that the region does not list follow the national calendar.
     assert_eq!(catalogue.day_type(date("2026-05-11"), "16"), Ok(DayType::Off));
     // A region with calendars of its own needs one for every year.
     let missing = CatalogueError::YearMissing { year: 2027, region: "16".to_owned() };
@@ -187,22 +187,23 @@ fn a_suspension_stops_the_term() {
     let catalogue = &*SHIPPED;
     let service = catalogue.service("rosreestr.rights").expect("shipped");
     assert_eq!((service.execution, service.delivery), (Term::working(7), Term::working(2)));
-    // Monday 2 March 2026: execution by Thursday 12 (the 9th is off), the result back by Monday 16.
+    // For acceptance on Monday 2 March 2026, execution is due on Thursday 12 (the 9th is off) and the result
+    // on Monday 16.
     let before = catalogue.service_deadlines(service, date("2026-03-02"), "").expect("loaded");
     assert_eq!((before.execution.date, before.ready.date), (date("2026-03-12"), date("2026-03-16")));
-    // Suspended on the 4th, five days are left; resumed on Friday 20.
+    // The case is suspended on the 4th with five days left, and resumed on Friday 20.
     let after = catalogue
         .resumed_deadlines(service, &before, date("2026-03-04"), date("2026-03-20"), "")
         .expect("loaded");
     assert_eq!((after.execution.date, after.ready.date), (date("2026-03-27"), date("2026-03-31")));
-    // Resumed the same day: nothing changes. A term already over stays over.
+    // Resuming on the same day changes nothing, and neither does suspending after the term has ended.
     let same = catalogue.resumed_deadlines(service, &before, date("2026-03-04"), date("2026-03-04"), "");
     assert_eq!(same.as_ref(), Ok(&before));
     let over = catalogue.resumed_deadlines(service, &before, date("2026-03-13"), date("2026-04-01"), "");
     assert_eq!(over.as_ref(), Ok(&before));
 }
 
-/// The end that the bare term gives moves with the pauses; days off are passed over once, after them.
+/// Pauses move the term's unadjusted end, and days off are skipped once, after all pauses.
 #[test]
 fn pauses_move_the_end_of_the_bare_term() {
     let due = |terms: ServiceTerms, start, pauses: &[(&str, &str)]| {
@@ -216,19 +217,20 @@ fn pauses_move_the_end_of_the_bare_term() {
     let only = |execution| ServiceTerms { execution, delivery: Term::calendar(0) };
     let dates = |one: &str, other: &str| (one.to_owned(), other.to_owned());
     let ten = only(Term::calendar(10));
-    // Wednesday 4 March 2026 and ten days: Saturday 14, so Monday 16.
+    // Ten days from Wednesday 4 March 2026 is Saturday 14, which moves to Monday 16.
     assert_eq!(due(ten, "2026-03-04", &[]).0, "2026-03-16");
-    // Six days of pause: Friday 20. From the Monday it would be Sunday 22, and so Monday 23.
+    // A six-day pause gives Friday 20. Counting from the Monday would wrongly give Sunday 22, and so Monday 23.
     assert_eq!(due(ten, "2026-03-04", &[("2026-03-05", "2026-03-11")]).0, "2026-03-20");
     assert_eq!(
         due(ten, "2026-03-04", &[("2026-03-05", "2026-03-08"), ("2026-03-09", "2026-03-12")]).0,
         "2026-03-20"
     );
-    // Suspended on the Monday, after the bare end: nothing is left, and the day it goes on is the last.
+    // Suspended on the Monday, after the unadjusted end, no days are left, so the day of resumption is the
+    // last.
     assert_eq!(due(ten, "2026-03-04", &[("2026-03-16", "2026-03-26")]).0, "2026-03-26");
-    // Too late: it was over.
+    // The term had already ended when the pause began.
     assert_eq!(due(ten, "2026-03-04", &[("2026-03-17", "2026-03-26")]).0, "2026-03-16");
-    // Working days: five from Monday 2 March, two of them before the pause.
+    // The term is five working days from Monday 2 March, two of them before the pause.
     let five = ServiceTerms { execution: Term::working(5), delivery: Term::working(1) };
     assert_eq!(due(five, "2026-03-02", &[]), dates("2026-03-10", "2026-03-11"));
     assert_eq!(due(five, "2026-03-02", &[("2026-03-04", "2026-03-12")]), dates("2026-03-17", "2026-03-18"));
@@ -304,7 +306,8 @@ proptest! {
         prop_assert_eq!(whole, SHIPPED.deadline(&Term::working(first + second), start, "").expect("loaded").date);
     }
 
-    /// Counting back finds the days of the term: for working days exactly, for calendar days up to the last move.
+    /// Counting the days up to a deadline gives the term's length: exactly for working days, and plus the
+    /// final move to a working day for calendar days.
     #[test]
     fn the_days_between_are_the_days_of_the_term(start in starts(), term in terms().prop_filter("a day", |t| t.days > 0)) {
         let last = SHIPPED.deadline(&term, start, "").expect("loaded").date;

@@ -1,4 +1,4 @@
-//! The catalogue as an entity: versions, refusals, and the laws every entity keeps.
+//! Tests the catalogue entity: versions, refusals, and the invariants common to all entities.
 
 use crate::catalogue::support::{date, shipped_load};
 use okno_domain::{
@@ -177,7 +177,7 @@ fn catalogues_made_without_a_cluster_are_the_same() {
     assert!(Catalogue::of(&Load { services: LOAD.services.clone(), ..Load::default() }).is_err());
 }
 
-/// The stored part stands as it is in the bytes of its event, so that a commit holds it once.
+/// A stored part's bytes are contained in its event's bytes, so a commit stores them once.
 #[test]
 fn an_event_holds_the_bytes_of_its_part() {
     let catalogue = Catalogue::default();
@@ -191,7 +191,7 @@ fn an_event_holds_the_bytes_of_its_part() {
     }
 }
 
-/// Loads made of the shipped records, some of them changed.
+/// Generates loads of the shipped records, some of them modified.
 fn loads() -> impl Strategy<Value = Vec<Load>> {
     let one = (
         prop::collection::vec((0..LOAD.services.len(), 0..3_u16), 0..6),
@@ -224,8 +224,8 @@ fn loads() -> impl Strategy<Value = Vec<Load>> {
 }
 
 proptest! {
-    /// What storage would hold (the root and each touched part of every commit) loads to what the events fold to,
-    /// and an event changes no part it does not name.
+    /// Loading the stored root and touched parts gives the same state as folding the events, and an event
+    /// changes only the parts that it lists.
     #[test]
     fn load_is_fold(loads in loads()) {
         let mut folded = Catalogue::empty("region");

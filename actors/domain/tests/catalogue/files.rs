@@ -1,4 +1,5 @@
-//! What is wrong with a file is told by file, line and key, with what was expected; nothing of the load is taken.
+//! Tests that errors in catalogue files are reported with file, line, key and expected value, and that they
+//! refuse the whole load.
 
 use crate::catalogue::support::{shipped, shipped_files, told};
 use okno_domain::catalogue::{Catalogue, Problem, SourceFile, check, files};
@@ -6,7 +7,7 @@ use okno_domain::catalogue::{Catalogue, Problem, SourceFile, check, files};
 const SOURCE: &str =
     r#"{ act = "Проба", clause = "1", checked = 2026-11-21, against = "проба", verified = true }"#;
 
-/// A service that has nothing wrong; each test spoils one line.
+/// Returns a valid service file with the replacements in `spoil` applied. Each test breaks one line.
 fn service(spoil: &[(&str, &str)]) -> String {
     let mut text = format!(
         r#"format = 1
@@ -66,7 +67,7 @@ fn problems(texts: &[&str]) -> Vec<Problem> {
     }
 }
 
-/// The one problem, as (line, key); `expected` must contain the words.
+/// Returns the (line, key) of the text's only problem, asserting that its message contains `expected`.
 fn problem(text: &str, expected: &str) -> (usize, String) {
     let problems = problems(&[text]);
     let [problem] = problems.as_slice() else { panic!("not one problem:\n{}", told(&problems)) };
@@ -150,7 +151,8 @@ fn a_calendar_must_make_sense() {
     let text = calendar(&[("date = 2029-05-01", "date = 2029-01-01")]);
     assert_eq!(problem(&text, "named once"), at(8, "calendar[0].holidays[1].date"));
     let text = calendar(&[("year = 2029\n", "year = 2029\nworking_days = 247\n")]);
-    // 261 weekdays, two holidays on them, one day moved and its Saturday worked.
+    // The year has 261 weekdays, two of them holidays. One day off is transferred, and its Saturday is
+    // worked.
     assert_eq!(problem(&text, "259, as the days listed give"), at(5, "calendar[0].working_days"));
     let text = calendar(&[("year = 2029\n", "year = 2026\nregion = \"16\"\nworking_days = 247\n")])
         .replace("2029-", "2026-");

@@ -1,5 +1,5 @@
-//! Files of modules (R-I4): the documented one is good, faults are told with their place, and what modules add to services
-//! is checked against the catalogue and each other.
+//! Tests module files (R-I4): the documented example is valid, errors are reported with their location, and
+//! processes are validated against the catalogue and each other.
 
 use crate::catalogue::{
     entity::{as_principal, meta},
@@ -91,7 +91,7 @@ fn process(module: &str, service: &str, code: &str, kind: &str) -> Arc<Process> 
     Arc::new(Process { module: module.into(), service: service.into(), asks: vec![ask], claimed: Vec::new() })
 }
 
-/// Decides and folds; how many records changed.
+/// Decides and folds a command. Returns the number of records changed.
 fn run(catalogue: &mut Catalogue, command: &Command) -> Result<u32, Refusal> {
     let decision = as_principal("admin", |context| catalogue.decide(command, context))?;
     decision.events.iter().for_each(|event| catalogue.evolve(event, &meta(7)));
@@ -112,7 +112,8 @@ fn processes_name_services_and_do_not_meet() {
     assert_eq!(told(&[process("one", &service, "facts", "extract")]), [""; 0]);
     assert_eq!(told(&[process("one", "nowhere", "facts", "extract")]), ["process[0].service"]);
     assert_eq!(told(&[process("Один", &service, "", "?")]).len(), 3);
-    // Each refusal of one after the other leads to the next request by itself: a chain has its bound.
+    // In a sequential group, each refusal automatically triggers the next request, so the chain's length is
+    // limited.
     let in_turn = |count: usize, wait| {
         let mut process = process("one", &service, "facts", "extract").as_ref().clone();
         let ask = &mut process.asks[0];
@@ -128,8 +129,8 @@ fn processes_name_services_and_do_not_meet() {
     assert_eq!(told(&[one.clone(), one]), ["process[1].service"]);
 }
 
-/// Between the parts of an installation the catalogue may change. What was claimed before the first of them is not refused
-/// after it, whoever comes in between; and a claim that is refused has changed nothing.
+/// The catalogue may change between the steps of an installation. Processes claimed before the first step can
+/// still be loaded afterwards, whatever is installed in between. A refused claim changes nothing.
 #[test]
 fn what_is_claimed_can_be_loaded_whatever_comes_in_between() {
     let mut catalogue = shipped();
@@ -150,10 +151,10 @@ fn what_is_claimed_can_be_loaded_whatever_comes_in_between() {
     }
     assert_eq!(run(&mut catalogue, &Command::LoadProcesses(vec![one.clone()])), Ok(1));
     assert_eq!(asks(&catalogue), fact("a"));
-    // Nothing new: nothing to claim, nothing to put.
+    // An unchanged process needs neither a claim nor a write.
     assert_eq!(run(&mut catalogue, &Command::ClaimProcesses(vec![one.clone()])), Ok(0));
     assert_eq!(run(&mut catalogue, &Command::LoadProcesses(vec![one])), Ok(0));
-    // Another version: until it is loaded what was there holds, and both are taken.
+    // Until a new version is loaded, the old one stays in force and the codes of both are reserved.
     let newer = process("one", &service, "papers", "c");
     assert_eq!(run(&mut catalogue, &Command::ClaimProcesses(vec![newer.clone()])), Ok(1));
     assert_eq!(asks(&catalogue), fact("a"));

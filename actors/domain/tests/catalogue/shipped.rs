@@ -1,4 +1,4 @@
-//! The data in `ops/catalogue`: it loads, it fits, and its calendars are those published.
+//! Tests that the data in `ops/catalogue` loads, fits in a commit, and matches the published calendars.
 
 use crate::catalogue::support::{date, shipped, shipped_files, shipped_load, told};
 use okno_domain::{
@@ -8,7 +8,7 @@ use okno_domain::{
 };
 use std::{collections::BTreeSet, sync::Arc};
 
-/// Half of what one commit (256 KiB) holds: room for a region to add as much again in one load.
+/// Half of a commit's 256 KiB, which leaves room for a region to add as much again in one load.
 const LOAD_BYTES_MAX: usize = 128 << 10;
 
 #[test]
@@ -87,8 +87,8 @@ fn documents_missing_are_those_required_and_absent() {
     assert_eq!(rights.interagency_documents().map(|d| d.code.as_str()).collect::<Vec<_>>(), ["fee"]);
 }
 
-/// The figures of a five-day week of 40 hours as published, and as `holidays` 0.109 (PyPI) and `holidays-ru` 0.2.2
-/// (crates.io) give them: working days, short days, days off, hours.
+/// The counts of working days, short days, days off and hours for a five-day, 40-hour week match the
+/// published ones, and those of `holidays` 0.109 (PyPI) and `holidays-ru` 0.2.2 (crates.io).
 #[test]
 fn calendars_have_the_published_counts() {
     let catalogue = shipped();
@@ -105,7 +105,7 @@ fn calendars_have_the_published_counts() {
     assert_eq!(catalogue.calendars().count(), 3);
 }
 
-/// Days off that fall on Monday to Friday, and the weekend days that work, as `holidays-ru` 0.2.2 lists them.
+/// The weekdays that are off and the weekend days that are worked match those listed by `holidays-ru` 0.2.2.
 #[test]
 fn calendars_agree_day_by_day_with_another_collection() {
     let catalogue = shipped();
@@ -159,7 +159,7 @@ fn no_service_has_the_letter_of_a_purpose() {
         let text = passport.text.replace("group = \"М\"", &format!("group = \"{letter}\""));
         [SourceFile::new("passport.toml", text)]
     };
-    // Latin letters are those they look like.
+    // Latin look-alikes are treated as the Russian letters.
     for letter in ["Р", "P", "p", "C", "У"] {
         let problems = files::read(&with(letter), &catalogue).expect_err(letter);
         assert!(told(&problems).contains("another letter than У, С, Р, П"), "{letter}: {}", told(&problems));
@@ -167,7 +167,7 @@ fn no_service_has_the_letter_of_a_purpose() {
     let load = files::read(&with("h"), &catalogue).expect("free");
     assert_eq!(load.services[0].group, "Н");
 
-    // What the release took may be loaded again.
+    // A service that an earlier release accepted may be loaded again.
     let mut before = catalogue.clone();
     let mut service = catalogue.service("mvd.passport").expect("shipped").clone();
     service.group = "П".into();

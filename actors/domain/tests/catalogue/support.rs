@@ -1,4 +1,4 @@
-//! The shipped files, and short ways to make dates and catalogues.
+//! Test helpers for reading the shipped files and building dates and catalogues.
 
 use jiff::civil::Date;
 use okno_domain::catalogue::{Catalogue, Load, Problem, SourceFile, files};
@@ -12,7 +12,7 @@ fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../ops/catalogue")
 }
 
-/// Every shipped file, in the order of the paths.
+/// Returns all shipped files, ordered by path.
 pub fn shipped_files() -> Vec<SourceFile> {
     let mut files = Vec::new();
     for part in ["calendars", "services"] {
@@ -40,7 +40,7 @@ pub fn shipped() -> Catalogue {
     Catalogue::of(&shipped_load()).expect("a load that was checked")
 }
 
-/// The shipped catalogue with more files on top.
+/// Returns the shipped catalogue with additional files loaded on top.
 pub fn shipped_with(more: &[&str]) -> Catalogue {
     let mut all = shipped_files();
     all.extend(more.iter().enumerate().map(|(n, text)| SourceFile::new(format!("more{n}.toml"), *text)));

@@ -1,4 +1,4 @@
-//! When offices are open by the shipped calendars.
+//! Tests offices' opening hours under the shipped calendars.
 
 use crate::catalogue::support::{date, shipped};
 use jiff::civil::Date;
@@ -9,7 +9,8 @@ use okno_domain::{
     level,
 };
 
-/// An office at UTC, open on weekdays from nine to six, on Thursdays to eight.
+/// Returns a directory with one office at UTC, open on these weekdays from 9:00 to 18:00, and until 20:00 on
+/// Thursdays.
 fn directory(weekdays: std::ops::RangeInclusive<u8>) -> Directory {
     let hours = |weekday| DayHours {
         weekday,
@@ -47,7 +48,7 @@ fn directory(weekdays: std::ops::RangeInclusive<u8>) -> Directory {
     directory
 }
 
-/// Hours of a day, or none.
+/// Returns a day's opening and closing hour, or `None` if the office is closed.
 fn hours(timetable: &Timetable<'_>, day: &str) -> Option<(i64, i64)> {
     let day: Date = date(day);
     match timetable.opening(day) {
@@ -65,16 +66,16 @@ fn offices_keep_the_production_calendar() {
     let timetable = directory.timetable("one", &catalogue, level::CALENDARS);
     for (day, expected) in [
         ("2027-01-01", None),
-        // A Friday off for a holiday that fell on a Sunday.
+        // This Friday is off for a holiday that fell on a Sunday.
         ("2027-12-31", None),
         ("2027-01-11", Some((9, 18))),
-        // A weekend like any other.
+        // This is an ordinary weekend.
         ("2027-01-16", None),
-        // A Saturday that works for Monday the 22nd, an hour shorter.
+        // This Saturday is worked instead of Monday the 22nd, and is an hour shorter.
         ("2027-02-20", Some((9, 17))),
         ("2027-02-22", None),
         ("2027-02-18", Some((9, 20))),
-        // No calendar is loaded for 2028: the law's own holidays are known all the same.
+        // No calendar is loaded for 2028, but the statutory holidays still apply.
         ("2028-01-07", None),
         ("2028-05-09", None),
         ("2028-05-10", Some((9, 18))),

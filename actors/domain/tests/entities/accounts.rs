@@ -1,5 +1,5 @@
-//! Accounts and drafts: what follows from passwords, codes and texts, whatever happened before. The world checks the laws of
-//! entities at every commit; here are the histories.
+//! Tests accounts and drafts under various histories of passwords, codes and texts. The test world checks the
+//! common entity invariants at every commit.
 
 use crate::entities::world::{World, moment, origin};
 use okno_domain::{
@@ -19,7 +19,7 @@ fn record(text: &str) -> Content {
     Content(text.as_bytes().to_vec())
 }
 
-/// A sign-in with the right password of this record.
+/// Returns a sign-in with the correct password for this credential record.
 fn sign_in(record: u64, session: &str) -> SignIn {
     SignIn {
         record,
@@ -31,7 +31,7 @@ fn sign_in(record: u64, session: &str) -> SignIn {
     }
 }
 
-/// Gives a command as whoever gives such commands.
+/// Issues a command as the kind of caller that normally issues it.
 fn give(world: &mut World, id: &str, command: &Command) -> Result<Reply, Refusal> {
     let (kind, name) = id.split_once(':').expect("an account's id");
     world.origin = match command {
@@ -62,7 +62,7 @@ fn sessions(world: &World, id: &str) -> Vec<String> {
     world.accounts[id].state.sessions().map(|session| session.id.clone()).collect()
 }
 
-/// A cluster in which this account has its first record, number 1.
+/// Returns a world in which this account has its first credential record, number 1.
 fn with_account(id: &str) -> World {
     let mut world = World::with_office();
     world.level = 4;
@@ -97,7 +97,7 @@ fn a_link_to_esia_lets_its_person_in_and_takes_the_sessions_with_it() {
     assert_eq!(by_esia(&mut world, 8, "a", false), wrong());
     enter(&mut world, ANNA, sign_in(1, "password")).expect("beside the password");
 
-    // Guessing neither keeps the holder out, nor is it forgiven when she comes.
+    // A password lockout does not block the holder's ESIA sign-in, and that sign-in does not lift it.
     for _ in 0..4 {
         give(&mut world, ANNA, &Command::Fail { record: 1 }).expect("counted");
     }
@@ -159,7 +159,7 @@ fn whoever_guesses_waits_longer_each_time() {
         let until_ms = world.accounts[ANNA].state.head().locked_until_ms;
         waits.push((until_ms - world.now_ms) / 1_000);
         if until_ms > world.now_ms {
-            // Many guesses at once cost no more than one, and find nothing.
+            // Guesses during a lockout neither extend it nor succeed.
             let before = world.accounts[ANNA].state.clone();
             give(&mut world, ANNA, &fail).expect("nodes may");
             assert_eq!(world.accounts[ANNA].state, before);
@@ -171,7 +171,7 @@ fn whoever_guesses_waits_longer_each_time() {
     assert_eq!(enter(&mut world, ANNA, sign_in(1, "a")), Ok(()), "the right one, in time");
     assert_eq!(world.accounts[ANNA].state.head().failures, 0);
 
-    // A guess against a password that was replaced meanwhile says nothing about the new one.
+    // A wrong guess against a password that has since been replaced does not count.
     give(&mut world, ANNA, &Command::Put { record: record("second") }).expect("a good record");
     give(&mut world, ANNA, &fail).expect("nodes may");
     assert_eq!(world.accounts[ANNA].state.head().failures, 0);
@@ -208,11 +208,11 @@ fn codes_count_once() {
     assert_eq!(enter(&mut world, ANNA, recovery(0, "d")), Ok(()));
     assert_eq!(enter(&mut world, ANNA, recovery(200, "e")), wrong(), "there is no such code");
 
-    // A new password keeps the second factor; the codes that were used are left out of its record.
+    // A new password retains the second factor. Its record omits the used recovery codes.
     give(&mut world, ANNA, &change(2, true, None)).expect("proved");
     assert_eq!(enter(&mut world, ANNA, SignIn { record: 3, ..code(101, "b") }), wrong());
     assert_eq!(enter(&mut world, ANNA, SignIn { record: 3, ..recovery(9, "c") }), Ok(()));
-    // An administrator's new first password takes it away, with all sessions. No code that was used is good again.
+    // An administrator's reset removes the second factor and all sessions. Used codes stay used.
     give(&mut world, ANNA, &Command::Put { record: record("reset") }).expect("a good record");
     assert_eq!(sessions(&world, ANNA), Vec::<String>::new());
     assert_eq!(enter(&mut world, ANNA, SignIn { record: 4, ..code(101, "b") }), wrong());
@@ -233,7 +233,7 @@ fn the_session_that_was_used_least_makes_room() {
     let open = sessions(&world, ANNA);
     assert_eq!(open.len(), SESSIONS_MAX);
     assert!(open.contains(&"s0".into()) && !open.contains(&"s1".into()), "{open:?}");
-    // Those that are over make room first, all of them.
+    // All expired sessions are removed first.
     world.now_ms += 2 * HOUR_MS;
     assert_eq!(enter(&mut world, ANNA, sign_in(1, "later")), Ok(()));
     assert_eq!(sessions(&world, ANNA), ["later"]);
@@ -253,7 +253,7 @@ fn a_device_signs_in_once_with_its_code_and_stays() {
         world.accounts[KIOSK].state.session("a", world.now_ms).is_some(),
         "nobody signs a kiosk in each day"
     );
-    // It goes on with the old session until somebody has typed the new code at the new device.
+    // The old session continues until the new code is entered on the new device.
     give(&mut world, KIOSK, &Command::Put { record: record("third") }).expect("a good record");
     assert_eq!(sessions(&world, KIOSK), ["a"]);
     assert_eq!(enter(&mut world, KIOSK, sign_in(3, "b")), Ok(()));
@@ -268,7 +268,7 @@ fn a_closed_account_is_as_if_there_were_none() {
     let state = &world.accounts[ANNA].state;
     assert!(!state.is_open() && state.sessions().count() == 0);
     assert_eq!(bodies(&world, Kind::Account, ANNA), []);
-    // The same answer as for a name that never was.
+    // A closed account gets the same answer as one that never existed.
     assert_eq!(enter(&mut world, ANNA, sign_in(1, "a")), wrong());
     assert_eq!(enter(&mut world, "operator:boris", sign_in(1, "a")), wrong());
     assert_eq!(give(&mut world, ANNA, &Command::Fail { record: 1 }).unwrap_err().reason, "ACCOUNT_UNKNOWN");
@@ -418,7 +418,7 @@ fn a_draft_is_not_written_over_and_goes_when_nobody_needs_it() {
     assert_eq!(bodies(&world, Kind::Draft, &id), [(2, b"two".to_vec())], "only the last text lies there");
     assert_eq!(world.drafts[&id].state.head().changed_by, "anna");
 
-    // Kept for thirty days from the last change.
+    // A draft is retained for thirty days from its last change.
     let day_ms = 24 * HOUR_MS;
     world.advance_to(world.now_ms + 20 * day_ms);
     assert_eq!(world.give::<Draft>(&id, &put("four", 2)), Ok(draft::Reply::Revision(3)));

@@ -1,5 +1,5 @@
-//! Full channels: what one call among many messages looks at and writes. A commit is bounded (256 KiB) whatever is said in it,
-//! however long its texts are and however many messages move.
+//! Tests channels at their limits. A commit must stay within 256 KiB regardless of the verdicts in a call,
+//! the length of its texts, or the number of messages that change.
 
 use crate::entities::{
     channel_laws::settings,
@@ -16,7 +16,7 @@ use okno_domain::{
 };
 use std::sync::Arc;
 
-/// A channel with messages that wait, made by folding events.
+/// A channel with a backlog, built by folding events directly.
 struct Full {
     world: World,
     channel: Channel,
@@ -67,7 +67,7 @@ impl Full {
         (*exchanged, bytes)
     }
 
-    /// Decides and folds; gives what it comes to, and the bytes of everything a commit would hold of it.
+    /// Decides and folds a command. Returns the reply and the size that its commit would have.
     fn decide(&mut self, request: u128, command: &Command) -> (Reply, usize) {
         let this = EntityRef { kind: Kind::Channel, id: "egrn".into() };
         let context = Context {
@@ -97,7 +97,7 @@ impl Full {
         (decision.reply, bytes)
     }
 
-    /// Messages with the longest texts there are, eight answered requests of their own among them, in this state.
+    /// Adds messages in the given state, each with maximum-length texts and eight answered subrequests.
     fn fill(&mut self, count: u64, state: impl Fn(u64) -> MessageState) {
         let (line, word) = ("🀄".repeat(300), "🀄".repeat(64));
         (1..=count).for_each(|n| self.add(n, &word, &line));
@@ -126,19 +126,20 @@ impl Full {
     }
 }
 
-/// A call among fifty thousand looks at few: it takes what is first, and the index is what the messages say.
+/// With fifty thousand messages waiting, calls take the first ones in order, and the index matches the
+/// messages.
 #[test]
 fn fifty_thousand_wait_in_their_order() {
     let mut full = Full::new(Settings { order: Order::Key, parallel: 1_024, depth: 100_000, ..settings(0) });
     for n in 1..=50_000_u64 {
-        // Half of them crowd one key, the others have none.
+        // Half of the messages share one key, and the others have none.
         full.add(n, if n % 2 == 0 { "crowd" } else { "" }, "");
     }
     let mut handed = Vec::new();
     for request in 0..40 {
         handed.extend(full.exchange(request, Vec::new(), 64).0.handed.iter().map(|message| message.sequence));
     }
-    // One of the crowd, and those without a key until the slots are full.
+    // Expect one message of the shared key, and those without a key until the slots are full.
     let mut expected: Vec<u64> = (1..).step_by(2).take(1_023).collect();
     expected.push(2);
     expected.sort_unstable();
@@ -147,10 +148,10 @@ fn fifty_thousand_wait_in_their_order() {
     assert!(full.channel.rows(None).is_empty());
 }
 
-/// Whatever one call says, and however long its texts are, its commit stays below 256 KiB: what does not fit is told.
+/// A call's commit stays below 256 KiB whatever its verdicts and texts. Verdicts that do not fit are refused.
 #[test]
 fn no_call_makes_more_than_a_commit_holds() {
-    // The longest texts there are: four bytes a character.
+    // Use the longest possible texts, with four bytes per character.
     let (line, text) = ("🀄".repeat(300), "🀄".repeat(2_000));
     let mut full = Full::new(Settings { parallel: 1_024, depth: 100_000, ..settings(0) });
     (1..=2_000).for_each(|n| full.add(n, &"🀄".repeat(64), &line));
@@ -201,8 +202,8 @@ fn no_call_makes_more_than_a_commit_holds() {
     assert!(told > 0, "nothing was ever too much");
 }
 
-/// Messages that carry the answers of others are the largest there are. However many are handed out, lapse or are given up
-/// at once, a commit holds them, and the rest moves with the next.
+/// Messages with answered subrequests are the largest. However many are dispatched, expire or are discarded
+/// at once, the commit stays within its limit, and the next one handles the rest.
 #[test]
 fn answers_of_others_fit_a_commit_however_many_move() {
     let token = |n| Token { generation: 1, term: 1, sequence: n };
@@ -265,7 +266,7 @@ fn answers_of_others_fit_a_commit_however_many_move() {
     assert!(request > 256 / 64, "all of it fitted");
 }
 
-/// Reports are bounded for each delivery: one that comes again may be reported on again.
+/// The limit on progress reports applies per delivery, so a redelivered message may be reported on again.
 #[test]
 fn each_delivery_has_its_reports() {
     let mut full = Full::new(settings(0));
@@ -287,7 +288,8 @@ fn each_delivery_has_its_reports() {
     }
 }
 
-/// The age of the oldest is known however many dead letters lie before it, and goes by when it came, not by its place.
+/// The oldest message's age is correct behind any number of dead letters, and is based on acceptance time
+/// rather than sequence.
 #[test]
 fn the_oldest_is_known_behind_any_number_of_dead_letters() {
     let mut full = Full::new(Settings { depth: 100_000, ..settings(0) });
@@ -310,8 +312,8 @@ fn the_oldest_is_known_behind_any_number_of_dead_letters() {
     assert_eq!(oldest(&full), Some(began), "other settings change nothing of it");
 }
 
-/// Of what comes with failed attempts every message keeps so many different bodies and no more: the first ones and the newest.
-/// The same bytes are kept once, and what gives way to the newest is told, so that its hash stays in the journal.
+/// A message retains a bounded number of distinct failure responses: the first ones and the newest. Identical
+/// bytes are stored once. A replaced body is recorded in an event, so its hash stays in the journal.
 #[test]
 fn what_came_with_failed_attempts_is_bounded() {
     let mut full = Full::new(Settings {

@@ -1,5 +1,5 @@
-//! A channel to an outside system that answers later: outside ids, waiting without a slot, answers that are early, late, repeated
-//! or unasked, the files that they name, and the right to poll.
+//! Tests a channel to an external system that answers asynchronously: external ids, waiting without a slot,
+//! early, late, duplicate and unsolicited answers, their files, and the polling lease.
 
 use crate::entities::{
     laws::person,
@@ -45,7 +45,7 @@ fn leaves(message: &Outgoing, outside_id: &str, file: Option<FileId>) -> Note {
 }
 
 impl Run {
-    /// One slot, two attempts, five days.
+    /// Sets up a channel with one slot and two attempts, whose requests expire after five days.
     fn new() -> Self {
         let mut world = World::with_office();
         (world.origin, world.level) = (origin("admin", "root", ""), level::STATE);
@@ -71,7 +71,7 @@ impl Run {
         Self { world }
     }
 
-    /// A new case asks, and its message is handed out.
+    /// Opens a case, sends its request, and returns the dispatched message.
     fn ask(&mut self) -> Arc<Outgoing> {
         self.world.origin = origin("operator", "anna", "ws-1");
         let (id, opened) = self.world.open(&case::Opening::new("tikhaya", "paper", [person()]).into());
@@ -153,7 +153,7 @@ fn what_was_sent_waits_without_a_slot_and_any_connector_brings_its_answer_once()
     assert_eq!(bodies.collect::<Vec<_>>(), [&b"<a2/>"[..], b"<a/>", b"<a1/>"]);
     assert_eq!((exchange.state.name(), run.holds(envelope), run.holds(attachment)), ("answered", 1, 1));
 
-    // Too late, and for nobody.
+    // One answer arrives too late, and another belongs to no request.
     run.world.advance_to(run.world.now_ms + 6 * DAY_MS);
     assert_eq!(run.exchange(&second).state.name(), "expired");
     let (late, stray) = (FileId([3; 32]), FileId([4; 32]));
@@ -169,7 +169,7 @@ fn what_was_sent_waits_without_a_slot_and_any_connector_brings_its_answer_once()
         (&second.case, "ANSWER_UNASKED", 1, 1)
     );
 
-    // Files go with the bodies that name them.
+    // Files are released with the bodies that refer to them.
     run.world.origin = origin("operator", "anna", "ws-1");
     for message in [&first, &second] {
         let step = Step::Withdraw { reason: "передумал".into() };
@@ -181,7 +181,7 @@ fn what_was_sent_waits_without_a_slot_and_any_connector_brings_its_answer_once()
     assert_eq!([envelope, attachment, late, stray].map(|file| run.holds(file)), [0; 4]);
     assert!(run.world.bodies.is_empty(), "{:?}", run.world.bodies.keys());
 
-    // The next message that ends takes the place of the old ones.
+    // The next message that ends evicts the old records.
     run.sent("d", None);
     run.note("one", &[answer("d", "d1", Effect::Reject, &[])]);
     let find = |id: &str| Note::Find { outside_id: id.into(), answer_id: "new".into() };
@@ -216,7 +216,8 @@ fn a_message_that_is_postponed_keeps_its_outside_id_and_never_dies_of_it() {
     message = run.take();
     assert_eq!(message.outside.current(), None);
 
-    // A refusal of the spent id ends nothing; an answer to it does, also before the connector has settled.
+    // A rejection for a retired id does not end the message, but an answer does, even before the connector
+    // has settled.
     run.note("one", &[leaves(&message, "b", None), answer("a", "a1", Effect::Reject, &[])]);
     assert_eq!(run.exchange(&message).state.name(), "sent");
     run.note("two", &[answer("a", "a2", Effect::Complete, &[])]);
@@ -225,7 +226,7 @@ fn a_message_that_is_postponed_keeps_its_outside_id_and_never_dies_of_it() {
         ("answered", "MESSAGE_UNKNOWN")
     );
 
-    // What the other side gives back is a failed attempt, and those are counted.
+    // A message that the external system returns counts as a failed attempt.
     run.note("one", &[answer("taken", "t1", Effect::Again, &[])]);
     let again = run.take();
     assert_eq!((&again.id, again.outside.current()), (&other.id, None));

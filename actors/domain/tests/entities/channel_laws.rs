@@ -1,11 +1,12 @@
-//! Channels under random connectors that lie, die, repeat and answer late. The world checks the laws of entities at every
-//! commit; here is what must hold for messages whatever happened:
+//! Property tests of channels with random connectors that send false verdicts, die, repeat themselves and
+//! answer late. The test world checks the common entity invariants at every commit. These tests also check
+//! that:
 //!
-//! - a message that a channel took is in its backlog or was answered, once, and never both;
-//! - a verdict counts exactly when it has the token of the newest delivery and comes from who got it;
-//! - of a lane only the first is handed out, never more than the slots, the pace and the breaker allow;
-//! - attempts and back-off stay within the settings; a leader that changes loses nothing;
-//! - in the end, with connectors that are honest, everything is answered, and every body proves its hash.
+//! - An accepted message is either in the backlog or was answered exactly once, never both.
+//! - A verdict is accepted exactly when it has the latest delivery's token and comes from its connector.
+//! - Only the head of a lane is dispatched, within the limits of slots, rate and circuit breaker.
+//! - Attempts and back-off stay within the settings, and a change of leader loses nothing.
+//! - Once connectors behave correctly, every request is answered and every body matches its hash.
 
 use crate::entities::{
     laws::person,
@@ -27,10 +28,10 @@ use std::{collections::BTreeMap, sync::Arc};
 const CHANNELS: [&str; 2] = ["egrn", "zags"];
 const CONNECTORS: [&str; 2] = ["one", "two"];
 const KEYS: [&str; 3] = ["", "k", "m"];
-/// Cases a history opens at most.
+/// The maximum number of cases that a history opens.
 const CASES_MAX: usize = 5;
 
-/// A delivery as a connector remembers it, for ever.
+/// A past delivery, which the test connector remembers forever.
 #[derive(Debug, Clone)]
 struct Delivered {
     channel: &'static str,
@@ -43,10 +44,10 @@ struct Run {
     world: World,
     cases: Vec<String>,
     delivered: Vec<Delivered>,
-    /// The newest delivery of each message that is still open.
+    /// The latest delivery of each message that is still in flight.
     open: BTreeMap<(&'static str, String), (Token, &'static str)>,
     settings: BTreeMap<&'static str, Settings>,
-    /// Since the settings' pace holds: when, and how many left.
+    /// For each channel, when its current rate limit took effect and how many messages were dispatched since.
     paced: BTreeMap<&'static str, (i64, u64)>,
     last_token: BTreeMap<&'static str, u64>,
 }
@@ -65,7 +66,7 @@ fn ask(code: &str, wait: Wait, order: AskOrder, blocking: bool) -> Ask {
     }
 }
 
-/// An ask of each kind.
+/// Returns a process with one request group for each combination of wait and order.
 pub fn process() -> Process {
     let asks = vec![
         ask("all", Wait::All, AskOrder::Parallel, true),
@@ -148,7 +149,7 @@ impl Run {
         self.exchange(channel, connector, Vec::new(), take).map_or(0, |exchanged| exchanged.handed.len())
     }
 
-    /// One call, with everything that must hold for what it hands out.
+    /// Makes one connector call and checks the invariants of what it dispatches.
     fn exchange(
         &mut self,
         channel: &'static str,
@@ -210,7 +211,8 @@ impl Run {
             if let (Some(breaker), Breaker::Open { until_ms, .. }) =
                 (&settings.breaker, before.head().account.breaker)
             {
-                // A verdict of the same call may have closed a half-open one; an open one waits its time.
+                // A verdict in the same call may have closed a half-open breaker, but an open one must wait
+                // for its timeout.
                 assert!(self.world.now_ms >= until_ms && out <= usize::from(breaker.probes));
             }
         }
@@ -246,12 +248,13 @@ impl Run {
         }
     }
 
-    /// A verdict on some delivery, old ones too; sometimes by another connector, or about another message.
+    /// Sends a verdict on a random delivery, possibly an old one. It sometimes uses the wrong connector or
+    /// message.
     fn settle(&mut self, x: usize, y: usize) {
         if self.delivered.is_empty() {
             return;
         }
-        // Mostly the newest.
+        // Usually pick one of the latest deliveries.
         let back =
             if y.is_multiple_of(3) { x % self.delivered.len() } else { x % self.delivered.len().min(4) };
         let Delivered { channel, mut id, token, connector } =
@@ -286,7 +289,7 @@ impl Run {
         }
         let connector = if x.is_multiple_of(7) { CONNECTORS[y % 2] } else { connector };
         let verdict = Verdict { id, token, said };
-        // The same twice in one call, now and then.
+        // Occasionally send the same verdict twice in one call.
         let verdicts = if y.is_multiple_of(5) { vec![verdict.clone(), verdict] } else { vec![verdict] };
         if verdicts.len() == 2 {
             return self.settle_twice(channel, connector, verdicts);
@@ -295,7 +298,7 @@ impl Run {
         self.exchange(channel, connector, verdicts, Take { messages, bytes: u32::MAX });
     }
 
-    /// Of two verdicts on one delivery at most the first ends it.
+    /// Sends two verdicts on one delivery, and checks that at most the first ends it.
     fn settle_twice(&mut self, channel: &'static str, connector: &'static str, verdicts: Vec<Verdict>) {
         let (key, ends) = ((channel, verdicts[0].id.clone()), verdicts[0].said.name() != "progress");
         let holds = self.open.get(&key) == Some(&(verdicts[0].token, connector));
@@ -361,7 +364,7 @@ impl Run {
         }
     }
 
-    /// What holds after every step.
+    /// Checks the invariants that must hold after every step.
     fn check(&self) {
         for channel in CHANNELS {
             let this = EntityRef { kind: Kind::Channel, id: channel.into() };
@@ -408,7 +411,7 @@ impl Run {
         }
     }
 
-    /// Honest connectors, and all the time in the world.
+    /// Empties the channels, using correct connectors and unlimited time.
     fn drain(&mut self) {
         for channel in CHANNELS {
             let order = self.settings[channel].order;
@@ -420,7 +423,7 @@ impl Run {
         }
         for round in 0_i64.. {
             assert!(round < 2_000, "it never ends");
-            // What was out when the connectors changed their ways.
+            // Expire the deliveries that were in flight before draining began.
             for n in 0..self.delivered.len() {
                 self.lapse(n, 1);
             }
@@ -456,7 +459,7 @@ impl Run {
         }
     }
 
-    /// Nothing is open any more, and what was kept is what was sent.
+    /// Checks that nothing is open any more, and that the stored bodies match what was sent.
     fn check_end(&self) {
         for id in &self.cases {
             let case = &self.world.cases[id].state;
@@ -486,7 +489,7 @@ impl With for Settings {
     }
 }
 
-/// Do two messages stand in one lane, with neither dead?
+/// Returns true if both messages are in the same lane and neither is a dead letter.
 fn same_lane(order: Order, one: &Outgoing, other: &Outgoing) -> bool {
     let dead = |message: &Outgoing| matches!(message.state, MessageState::Dead { .. });
     match order {

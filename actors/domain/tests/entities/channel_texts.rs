@@ -1,5 +1,5 @@
-//! Texts that go to other systems — kinds, ordering keys, subjects, outside ids — are one line each, whoever says them: a
-//! control character in one is refused where it comes in, and nothing of the call happens.
+//! Tests that texts sent to other systems (kinds, ordering keys, subjects and external ids) must be single
+//! lines, whoever supplies them. A control character is refused on input, and the call has no effect.
 
 use crate::entities::{
     channel_laws::{process, settings},
@@ -41,7 +41,7 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
     opened.expect("a good case");
     world.case(&id, &case::Command::Advance { step: Step::Accept }).expect("accepted");
 
-    // An officer: a request's subject and ordering key.
+    // An officer supplies a request's subject and ordering key.
     let ask = |subject: &str, key: &str| {
         let body =
             |_| AskBody { subject: subject.into(), key: key.into(), body: Content(b"who owns it".to_vec()) };
@@ -57,7 +57,7 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
     assert_eq!(world.cases[&id].state.exchanges().count(), 0, "nothing of it happened");
     world.case(&id, &ask("о чём-то", "k")).expect("one line each");
 
-    // A connector: a request within a request.
+    // A connector supplies the texts of a subrequest.
     world.origin = origin("connector", "one", "");
     let take = Command::Exchange { verdicts: Vec::new(), take: Take { messages: 1, bytes: u32::MAX } };
     let Reply::Exchanged(exchanged) = world.channel("egrn", &take).expect("it may") else { panic!() };
@@ -80,7 +80,7 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
         }],
         take: Take::default(),
     };
-    // And a letter.
+    // A connector also supplies the texts of an inbound message.
     let letter = |outside_id: &str, about: &str, kind: &str, subject: &str| Command::Receive {
         letters: vec![NewLetter {
             outside_id: outside_id.into(),

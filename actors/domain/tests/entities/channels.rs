@@ -1,16 +1,23 @@
-//! The commands of golden scripts that speak to channels, and to cases about them.
+//! The golden script commands for channels and for cases' requests to them.
 //!
-//! - `channel CODE order= parallel= depth= attempts= base= max= rate=N/MS/BURST breaker=FAILURES/MS/MAX/PROBES expires=
-//!   connectors=a,b letters= remember= ack= work=`: settings; without `breaker` there is none
-//! - `process MODULE ask= requests=CHANNEL:KIND,… wait= order= blocking=no mandatory=yes expires=MS`: of service `paper`
-//! - `ask CASE CODE bodies=a,b keys=k,l`, `give-up CASE N`: cases
-//! - `take CHANNEL N bytes=`, `settle CHANNEL VERDICT… take=N`: connectors. A verdict is `SAID:MESSAGE:TEXT:MORE` with the
-//!   token of the message's newest delivery, or, after `@G.T.S`, another: `complete:c.1:текст:body`, `fail:c.1:why:5000:body`,
-//!   `reject:c.1:why`, `progress:c.1:text`, `sub:c.1:CHANNEL/KIND:body`
-//! - `lapse CHANNEL MESSAGE unheard|overdue|gone [term=N]`: the leader's clock, or that of the leader of another term
-//! - `letter CHANNEL OUTSIDE about= body=`, `assign CHANNEL N CASE`, `drop CHANNEL N reason=`: letters
-//! - `steer CHANNEL MODE reason=`, `redrive CHANNEL MESSAGE… oldest=`, `discard CHANNEL MESSAGE… reason=`: operators
-//! - `backlog CHANNEL`, `bodies`: what there is; `after MS`: the clock moves on; `term N`: another leader
+//! - `channel CODE order= parallel= depth= attempts= base= max= rate=N/MS/BURST
+//!   breaker=FAILURES/MS/MAX/PROBES expires= connectors=a,b letters= remember= ack= work=` configures a
+//!   channel. Without `breaker`, it has none.
+//! - `process MODULE ask= requests=CHANNEL:KIND,… wait= order= blocking=no mandatory=yes expires=MS` adds a
+//!   process to the service `paper`.
+//! - `ask CASE CODE bodies=a,b keys=k,l` and `give-up CASE N` send and abandon a request group.
+//! - `take CHANNEL N bytes=` and `settle CHANNEL VERDICT… take=N` act as a connector. A verdict is
+//!   `SAID:MESSAGE:TEXT:MORE`, e.g. `complete:c.1:текст:body`, `fail:c.1:why:5000:body`, `reject:c.1:why`,
+//!   `progress:c.1:text` or `sub:c.1:CHANNEL/KIND:body`. It uses the latest delivery's token unless `@G.T.S`
+//!   gives another.
+//! - `lapse CHANNEL MESSAGE unheard|overdue|gone [term=N]` reports an expired lease, as the leader of the
+//!   current or given term.
+//! - `letter CHANNEL OUTSIDE about= body=`, `assign CHANNEL N CASE` and `drop CHANNEL N reason=` handle
+//!   inbound messages.
+//! - `steer CHANNEL MODE reason=`, `redrive CHANNEL MESSAGE… oldest=` and `discard CHANNEL MESSAGE… reason=`
+//!   act as an operator.
+//! - `backlog CHANNEL` and `bodies` print the state. `after MS` advances the clock, and `term N` changes the
+//!   leader.
 
 use crate::entities::{
     script::{Args, refused, show_reply},
@@ -223,7 +230,7 @@ fn process(args: &mut Args<'_>) -> Result<Arc<Process>, Box<dyn Error>> {
     }))
 }
 
-/// `c.1` is the first request of the case that the script calls `c`.
+/// Resolves a script's message name, e.g. `c.1` for the first request of the case called `c`.
 fn message_id(names: &Names, text: &str) -> String {
     let case = text.split('.').next().unwrap_or_default();
     match names.get(case) {
@@ -329,7 +336,7 @@ fn show_message(world: &World, message: &Outgoing) -> String {
         | MessageState::Dead { .. }
         | MessageState::Awaiting { .. } => message.state.name().to_owned(),
         MessageState::Delayed { until_ms } => {
-            // How long exactly is chance's: the bounds are a property.
+            // The exact delay is random, so omit it. A property test checks its bounds.
             format!("delayed {}", if *until_ms > world.now_ms { "yet" } else { "no longer" })
         }
         MessageState::Out { token, connector, .. } => format!("out {token} to {connector}"),
@@ -397,7 +404,7 @@ fn show_channel(world: &World, channel: &Channel) -> String {
     text
 }
 
-/// Asks, exchanges and letters of a case.
+/// Appends a case's request groups, exchanges and inbound messages to a transcript.
 pub fn show_dealings(case: &Case, text: &mut String) {
     for asking in case.askings() {
         text.push_str(&format!(

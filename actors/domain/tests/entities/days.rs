@@ -1,5 +1,5 @@
-//! Whatever happened to a case and whichever days turn out to be off, its days are those of the calendar of now once it was
-//! told, and telling it again changes nothing.
+//! Property test: for any case history and any days off, a recount makes the case's dates match the current
+//! calendar, and a second recount changes nothing.
 
 use crate::entities::{
     laws::person,
@@ -15,7 +15,7 @@ use okno_domain::{
 };
 use proptest::prelude::*;
 
-/// Nothing is loaded for the year after the next: within this time no term gets there.
+/// The span of days used by the test. It is short enough that no term reaches a year without a calendar.
 const DAYS: i32 = 200;
 
 fn steps() -> impl Strategy<Value = Step> {
@@ -51,7 +51,7 @@ proptest! {
         opened.unwrap();
         world.case(&id, &Command::Advance { step: Step::Accept }).unwrap();
         for (step, days) in history {
-            // What is impossible now is refused, and changes nothing.
+            // A step that is not allowed now is refused and changes nothing.
             let _ = world.case(&id, &Command::Advance { step });
             prop_assert!(!world.is_miscounted(&id), "no other calendar was loaded");
             world.advance_to(world.now_ms + days * DAY_MS);

@@ -1,4 +1,4 @@
-//! Entries of the directory that several people change at once: nobody writes over what they have not seen.
+//! Tests concurrent changes to directory entries: nobody can overwrite a change that they have not seen.
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -27,7 +27,7 @@ fn a_change_is_refused_when_the_entry_is_not_what_its_giver_has_seen() {
     let again = world.directory(&resting(seen.clone(), put("Первая")));
     assert_eq!(again, Ok(Reply::Version(5)), "the same save, sent again, changes nothing");
 
-    // An entry that was not there, and one that is removed.
+    // Conditional changes also cover creating and removing an entry.
     let office = Command::PutOffice(Office { code: "new".into(), ..first.clone() });
     assert_eq!(world.directory(&resting(Seen::As(Vec::new()), office)), Ok(Reply::Version(6)));
     let other =

@@ -1,4 +1,5 @@
-//! Feeds, by the shipped modules: what is told of halls and cases, in which order, and whatever the channel does (R-I9, R-I12).
+//! Tests feeds with the shipped modules: what they report about halls and cases, in which order, and how they
+//! handle channel failures (R-I9, R-I12).
 
 use crate::entities::{
     laws::person,
@@ -110,7 +111,8 @@ impl Scene {
         self.give(source, batch)
     }
 
-    /// A connector says this to all that it can get, the newest first. Gives the bodies.
+    /// Acts as a connector that gives this verdict on every available message, newest first. Returns their
+    /// bodies.
     fn work(&mut self, said: &Said) -> Vec<Value> {
         let mut bodies = Vec::new();
         loop {
@@ -200,7 +202,8 @@ fn to_the_end() -> [Step; 4] {
     ]
 }
 
-/// Each fact as its type, the details that say how, and the type of the one before it, which must have come earlier.
+/// Formats each fact as its type, its key details, and the type of the previous fact, which must have come
+/// earlier.
 fn story(facts: &[Value]) -> Vec<String> {
     let line = |(place, fact): (usize, &Value)| {
         let how = ["came", "how", "way", "outcome", "cause", "late"]
@@ -234,7 +237,7 @@ fn a_visit_and_its_case_are_told_in_order_each_fact_linked_to_the_one_before() {
         service,
         note: "Образцов".into(),
     });
-    // The rest comes in another batch, as after a change of leader.
+    // The remaining facts go in another batch, as after a change of leader.
     assert!(scene.follow(Source::Facts));
     let case = scene.open(person(), Some(&ticket));
     scene.steps(&case, [Step::Accept]);
@@ -268,7 +271,7 @@ fn a_visit_and_its_case_are_told_in_order_each_fact_linked_to_the_one_before() {
     let all = Value::from(facts).to_string();
     assert!(!all.contains("Образцов") && !all.contains(&case) && !all.contains("anna"), "{all}");
 
-    // Nothing stays of them.
+    // Nothing is retained after the facts are delivered.
     scene.world.advance_to(scene.world.now_ms + 2 * MINUTE_MS);
     assert_eq!(scene.world.bodies.keys().collect::<Vec<_>>(), Vec::<&_>::new());
     assert_eq!(
@@ -296,7 +299,7 @@ fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
     scene.finish(&early, VisitOutcome::NoShow);
     assert_eq!(story(&scene.told(Source::Facts)), ["called", "attendance false < called"]);
 
-    // Sent on, received again, and forgotten at the window when the day ends.
+    // The visitor is redirected, served again, and still at the window when the day ends.
     let ticket = scene.ticket();
     scene.receive(&ticket);
     scene.hall(queue::Command::Redirect {
@@ -317,7 +320,7 @@ fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
         ]
     );
 
-    // A draft that is withdrawn never began; a case without a ticket gets none.
+    // A withdrawn draft never started, and a case without a ticket has no visit.
     let (draft, withdraw) =
         (scene.open(person(), None), || Step::Withdraw { reason: "передумал".into() });
     scene.steps(&draft, [withdraw()]);
@@ -362,7 +365,7 @@ fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
     assert_eq!(story(&facts), ["request-sent electronic", "request-sent electronic < request-sent"]);
     assert_eq!([&facts[0]["details"]["kind"], &facts[1]["details"]["kind"]], ["fns.egrul", "fns.egrip"]);
 
-    // A set that is taken has gone once; one that is refused goes again, by courier.
+    // An accepted set is reported once. A rejected one is sent again by courier.
     let requests = vec![AskRequest { channel: "smev".into(), kind: case::handover::SET_KIND.into() }];
     let asks = vec![Ask { code: "set".into(), requests, blocking: false, ..ask }];
     let process = Process { module: "smev".into(), service: "paper".into(), asks, claimed: Vec::new() };
@@ -400,7 +403,7 @@ fn the_portal_is_told_each_state_once_and_the_applicant_only_with_the_first() {
     let (new, unknown) = (scene.open(person(), None), scene.open(Applicant::Person(unknown), None));
     scene.steps(&unknown, [Step::Accept]);
     scene.steps(&new, [Step::Accept]);
-    // While it is off nothing leaves, and nothing is lost.
+    // While the feed is disabled, nothing is sent and nothing is lost.
     scene.install(STATUSES, false);
     scene.steps(&new, to_the_end().into_iter().chain([Step::Archive]));
     assert_eq!(scene.told(Source::Statuses), Vec::<Value>::new());
@@ -440,7 +443,7 @@ fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
         scene.receive(&ticket);
         scene.finish(&ticket, VisitOutcome::Served);
     }
-    // A batch counts once, whoever gives it again.
+    // A batch is accepted only once, even if it is submitted again.
     let batch = scene.batch(Source::Facts);
     assert!(scene.give(Source::Facts, batch.clone()) && !scene.give(Source::Facts, batch));
     scene.steer(&channel::Command::Steer { mode: Mode::Draining, reason: "замена".into() });
@@ -455,7 +458,7 @@ fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
     assert_eq!(story(&facts).iter().filter(|line| line.contains('<')).count(), 25);
     assert_eq!((facts.len(), scene.root(Source::Facts).delivered), (30, 30));
 
-    // What the other side will never take is counted, and holds nothing up.
+    // Messages that the external system rejects are counted and block nothing.
     scene.ticket();
     scene.follow(Source::Facts);
     assert_eq!(scene.work(&Said::Reject { reason: "нет".into(), body: None }).len(), 2);

@@ -1,4 +1,4 @@
-//! The versions of a template, and what a case keeps of what was printed.
+//! Tests the versions of form templates and a case's records of printed forms.
 
 use crate::entities::{
     laws::person,
