@@ -1,4 +1,5 @@
-//! Kinds of data by the shipped modules: what is proposed, filled in, checked and sent (R-C5, R-I4, R-I7).
+//! Tests data kinds with the shipped modules: how requests are proposed, prefilled, validated and sent (R-C5,
+//! R-I4, R-I7).
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -61,7 +62,7 @@ fn company() -> Applicant {
     })
 }
 
-/// A draft, on 2 March 2026.
+/// A test fixture with a draft case, on 2 March 2026.
 struct Scene {
     world: World,
     id: String,
@@ -123,7 +124,7 @@ impl Scene {
         self.world.catalogue.data_kind(code).unwrap().1.request(&typed, &self.filling())
     }
 
-    /// The body of a request, or `field: fault` of each that is wrong.
+    /// Returns a request's body or, if it is invalid, `field: message` for each error.
     fn sent(&self, code: &str, typed: &[(&str, &str)]) -> Value {
         match self.request(code, typed) {
             Ok(request) => {
@@ -168,7 +169,8 @@ fn what_is_proposed_follows_service_applicant_and_documents() {
     );
     let offers = scene.filling().offers();
     let of = |code: &str| offers.iter().filter(|offer| offer.kind.code == code).count();
-    // Once for a kind that takes nothing from applicants; no account for a company; nothing that only the system sends.
+    // A kind without applicant data is offered once, a company is offered no ESIA account, and system-only
+    // kinds are not offered.
     assert_eq!([of("gmp.charges-by-uin"), of("esia.register"), of("epgu.status")], [1, 1, 0]);
     assert!(kinds::ungiven(scene.case(), &scene.world.catalogue, &offers).is_empty());
     scene.bring("fee");
@@ -247,7 +249,7 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
     );
     let both = [("inn", "9900000017"), ("ogrn", "1159900000028")];
     assert_eq!(scene.sent("fns.egrul", &both), json!(["inn: укажите что-то одно: ОГРН или ИНН"]));
-    // A company's numbers are not a trader's.
+    // A company's identifiers do not prefill a sole trader's request.
     assert_eq!(scene.sent("fns.egrip", &[]), json!(["ogrn: укажите что-то одно: ОГРНИП или ИНН"]));
 
     let scene = Scene::of("paper", [person()]);
@@ -264,7 +266,7 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
     let colleagues = by("11223344595").unwrap();
     assert_eq!(kind.written(&colleagues)["operator_snils"].replace(['-', ' '], ""), "11223344595");
     assert!(kind.asks_the_same(&first(), &colleagues) && by("").is_err());
-    // A draft has no number, and nobody can type one.
+    // A draft has no case number, and the field cannot be typed.
     let result = [("to", "MFC99"), ("outcome", "Отказ"), ("text", "нет"), ("number", "1"), ("document", "1")];
     let faults = ["number: в деле этого пока нет", "document: выберите документ дела, у которого есть файлы"];
     assert_eq!(scene.sent("mfc.result", &result), json!(faults));
@@ -294,7 +296,7 @@ fn requests_leave_at_once_or_in_order_and_never_twice() {
     }
     assert_eq!(scene.ask(&[], AskOrder::Parallel).unwrap_err().reason, "FIELD_INVALID");
 
-    // What is under way does not hinder the acceptance; a kind that blocks holds an accepted case.
+    // Open requests do not prevent acceptance, but a blocking kind blocks an accepted case.
     scene.install(&module("own", &kind("own.proof", "blocking = true\nexpires_ms = 60000"))).unwrap();
     scene.bring("application");
     scene.bring("passport");

@@ -1,5 +1,5 @@
-//! The laws of entities under random histories. The world checks them at every commit; here are the histories,
-//! and what must hold whatever happened.
+//! Property tests of entities under random histories. The test world checks the common entity invariants at
+//! every commit, and these tests add kind-specific ones.
 
 use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
@@ -15,7 +15,7 @@ use okno_domain::{
 };
 use proptest::prelude::*;
 
-/// Bytes of a root that every commit of a case writes again.
+/// The size limit for a case's root, which every commit rewrites.
 const CASE_ROOT_BYTES_MAX: usize = 1_024;
 
 pub fn person() -> Applicant {
@@ -78,7 +78,7 @@ fn case_commands() -> impl Strategy<Value = case::Command> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 192, ..ProptestConfig::default() })]
 
-    /// A case goes only where the table leads; its timers and rows are those of its state.
+    /// A case follows only the transition table, and its timers and rows match its state.
     #[test]
     fn cases_keep_the_laws(history in proptest::collection::vec((case_commands(), 0_i64..20), 1..40)) {
         let mut world = World::with_office();
@@ -109,7 +109,7 @@ proptest! {
             let later = world.now_ms + days * 86_400_000;
             world.advance_to(later);
             let case = &world.cases[&id].state;
-            // Whoever looks after a deadline finds it marked.
+            // A case is marked overdue exactly when its deadline has passed.
             if let (true, Some(due)) = (case.state().term_runs(), &case.head().due) {
                 let today = okno_domain::time::local_date(world.now_ms, OFFSET_MINUTES);
                 prop_assert_eq!(case.head().marks.deadline_passed_ms.is_some(), today > due.deadlines.ready.date);
@@ -162,7 +162,7 @@ proptest! {
     }
 }
 
-/// What adding a document may cost: no index row, no timer, no message, a small root.
+/// Adding a document causes no index row, timer or message, and the root stays small.
 #[test]
 fn a_document_changes_no_index_row() {
     let mut world = World::with_office();
@@ -185,7 +185,7 @@ fn documents_are_bounded() {
     let (id, opened) = world.open(&open(None));
     opened.unwrap();
     let mut case: Case = world.cases[&id].state.clone();
-    // Folding one document with the highest number is as good as five hundred commands.
+    // Folding one document with the highest number is equivalent to five hundred commands.
     let meta = EventMeta { time_ms: world.now_ms, origin: origin("operator", "anna", "") };
     case.evolve(&Event::DocumentAdded(std::sync::Arc::new(highest_document())), &meta);
     world.cases.get_mut(&id).unwrap().state = case;
@@ -206,8 +206,8 @@ fn highest_document() -> case::Document {
     }
 }
 
-/// Calling among thousands walks over groups, not over visitors. The tickets are of the old form, in which whoever had
-/// priority was before everybody.
+/// Calling among thousands iterates over groups, not visitors. The tickets are in the legacy format, in which
+/// priority tickets go before all others.
 #[test]
 fn calling_among_five_thousand_goes_by_turn() {
     let mut world = World::with_office();
@@ -281,7 +281,7 @@ fn requests_have_answers() {
     }
 }
 
-/// The states that are ends for the visitor keep no timer behind.
+/// A case that has ended for the visitor leaves no timer behind.
 #[test]
 fn ended_cases_have_no_timers() {
     for end in ["issue", "withdraw"] {
@@ -306,8 +306,8 @@ fn ended_cases_have_no_timers() {
     }
 }
 
-/// A hundred thousand idle cases are to fit 300 MB with their actors: what one holds on the stack of its box and
-/// on the heap. Encoded bytes stand for the contents of texts.
+/// A hundred thousand idle cases must fit in 300 MB with their actors, so this bounds one case's inline and
+/// heap size. Encoded sizes approximate the size of texts.
 #[test]
 fn a_resident_case_is_small() {
     let mut world = World::with_office();
@@ -318,7 +318,7 @@ fn a_resident_case_is_small() {
     assert!(fixed + texts <= 1_800, "{fixed} bytes and {texts} of texts");
 }
 
-/// Details of a refusal may be the caller's own text.
+/// A refusal's details are truncated, because they may be the caller's own text.
 #[test]
 fn refusals_stay_small() {
     let mut world = World::with_office();
@@ -331,7 +331,7 @@ fn refusals_stay_small() {
     );
 }
 
-/// Notes by which a build for tests is made to panic mean nothing in any other build.
+/// The document notes that make a `test-faults` build panic have no effect in other builds.
 #[test]
 fn only_a_build_for_tests_panics_on_purpose() {
     let mut world = World::with_office();

@@ -1,4 +1,5 @@
-//! Quality marks: who may give one, what it becomes on its way to the monitoring system, and the region's table (R-I11).
+//! Tests quality ratings (R-I11): who may give one, how it is forwarded to the monitoring system, and the
+//! region's mapping of answers.
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -17,7 +18,7 @@ const SHIPPED: &str = include_str!("../../../../ops/marks/rules.toml");
 const CHANNEL: &str = "format = 1\n[channel]\ncode = 'smev'\ntitle = { ru = 'СМЭВ', en = 'SMEV' }\n\
     connectors = ['smev-1']\norder = 'key'\ndepth = 1";
 
-/// The shipped file with all that it shows in comments.
+/// Returns the shipped rules file with its commented-out examples enabled.
 fn rules() -> String {
     let lines = SHIPPED
         .lines()
@@ -50,7 +51,7 @@ fn give(about: About, marks: [u8; 5], phone: &str) -> Command {
     Command::Give { about: Box::new(about), marks, phone: phone.into() }
 }
 
-/// The reason of the refusal; empty: it is given.
+/// Gives a rating as this caller. Returns the reason code if it is refused, or else an empty string.
 fn by(world: &mut World, (kind, id): (&str, &str), case: &str, command: &Command) -> String {
     world.origin = origin(kind, id, "");
     let reason = world.give::<Mark>(case, command).err().map(|refusal| refusal.reason);
@@ -64,7 +65,7 @@ fn install(world: &mut World) {
     world.channel("smev", &channel::Command::Configure { settings: Box::new(module.settings) }).unwrap();
 }
 
-/// The connector takes the next message and completes it. Gives its kind and its body.
+/// Acts as a connector that takes and completes the next message. Returns its kind and body.
 fn work(world: &mut World) -> Option<(String, Value)> {
     world.origin = origin("connector", "smev-1", "one");
     let take = channel::Command::Exchange { verdicts: Vec::new(), take: Take { messages: 1, bytes: 65_536 } };
@@ -120,7 +121,7 @@ fn a_missing_office_and_a_missing_or_full_channel_lose_no_mark() {
     world.advance_to(world.now_ms + 40 * DAY_MS);
     assert_eq!(listed(&mut world, "a").1, Standing::Waiting);
 
-    // It has room for one of the two.
+    // The channel has room for only one of the two parcels.
     install(&mut world);
     world.advance_to(world.now_ms + DAY_MS);
     let (kind, rates) = work(&mut world).unwrap();

@@ -1,4 +1,5 @@
-//! Word to the applicant, by the shipped rules and channels: what is told, when, and what becomes of it (R-C18).
+//! Tests notices to applicants with the shipped rules and channels: what is sent, when, and with what outcome
+//! (R-C18).
 
 use crate::entities::{
     laws::person,
@@ -27,7 +28,7 @@ const CHANNELS: [&str; 2] = [
 const EMAIL: &str = "anna@example.test";
 const PHONE: &str = "8 900 000-00-01";
 
-/// A draft, at 10:00 on Monday 2 March 2026.
+/// A test fixture with a draft case, at 10:00 on Monday 2 March 2026.
 struct Scene {
     world: World,
     case: String,
@@ -106,7 +107,8 @@ impl Scene {
         self.exchange(code, vec![Verdict { id: message.id.clone(), token, said }], 0);
     }
 
-    /// A connector takes the next message and says this. Gives its id and its order.
+    /// Acts as a connector that takes the next message and gives this verdict. Returns the message's id and
+    /// order.
     fn work(&mut self, code: &str, said: Said) -> Option<(String, Value)> {
         let message = self.exchange(code, Vec::new(), 1).pop()?;
         let order = serde_json::from_slice(self.world.body(&message.body).expect("kept")).expect("JSON");
@@ -175,7 +177,7 @@ fn nothing_is_sent_without_the_choice_and_a_text_message_knows_no_name() {
     assert_eq!(facts.len(), 5, "{facts:?}");
     assert!(facts.iter().all(|fact| !["name", "service", "reason", "refusal"].contains(&fact.as_str())));
 
-    // Steps that are no news, and the same choice again, say nothing twice. A refusal is told by mail alone.
+    // Steps without an occasion and a repeated choice send no duplicates. A refusal is sent only by e-mail.
     scene.step(Step::SendToAuthority { register_number: String::new() });
     scene.choose(EMAIL, PHONE);
     scene.step(Step::ReceiveRefusal { reason: "нет права".into(), reference: String::new() });
@@ -204,7 +206,7 @@ fn a_notice_waits_for_the_offices_morning_and_is_dropped_if_it_became_untrue() {
     let (_, order) = scene.work("sms", sent()).expect("in the morning");
     assert_eq!((&order["occasion"], &order["facts"]["until"]), (&"ready".into(), &"02.04.2026".into()));
 
-    // Nobody comes: one reminder, five days before the last.
+    // Nobody collects the result, so one reminder is sent five days before the last day.
     scene.at("2026-03-28T09:59");
     assert_eq!(scene.fates().len(), 4);
     scene.at("2026-03-28T10:00");
@@ -233,7 +235,7 @@ fn a_failing_gateway_is_tried_by_day_only_and_the_case_says_why() {
     scene.at("2026-03-05T10:00");
     assert_eq!(scene.fates(), ["accepted sms failed expired HTTP 503"]);
 
-    // Chosen again, it is tried again; a number that will never do is not.
+    // Choosing the address again retries the notice, but a permanent rejection is not retried.
     scene.choose("", PHONE);
     scene.work("sms", Said::Reject { reason: "bad_number".into(), body: None }).expect("an attempt");
     scene.step(Step::SendToAuthority { register_number: String::new() });
@@ -260,7 +262,7 @@ fn what_became_needless_is_called_back_from_the_channel() {
     assert_eq!(scene.fates(), fates, "the letter had left; no reminder follows the handing out");
     assert_eq!(scene.work("sms", sent()), None);
 
-    // Orders and answers stay for the year after the end, in rows of their own.
+    // Orders and answers are retained as bodies for a year after the case ends.
     scene.at("2027-03-02T23:59");
     assert_eq!(scene.world.bodies.len(), 5);
     scene.at("2027-03-03T00:00");
@@ -327,7 +329,7 @@ fn who_applied_through_a_portal_hears_what_the_inbox_says() {
     let facts = &scene.work("mail", sent()).expect("a letter").1["facts"];
     assert_eq!([&facts["reason"], &facts["until"], &facts["number"]], ["паспорт", "10.03.2026", ""]);
 
-    // Asked for once more in the evening, and brought before the morning.
+    // Documents are requested again in the evening, and arrive before the morning.
     scene.at("2026-03-02T21:30");
     scene.give(&ask("справка")).expect("asked");
     scene.at("2026-03-02T22:00");

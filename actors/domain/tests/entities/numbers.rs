@@ -1,4 +1,4 @@
-//! Case numbers over whole regions: several offices, many blocks, restores.
+//! Tests case numbers across a region, with several offices, many blocks and restores.
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 const OFFICES: [&str; 2] = ["tikhaya", "shumnaya"];
 
-/// Opens cases in turn; each must have a number that no other case ever had.
+/// Opens cases in each office in turn, and checks that each gets a number that no other case ever had.
 fn open(world: &mut World, cases: u64, given: &mut BTreeMap<CaseNumber, String>) {
     let applicant = Applicant::Person(Person::default());
     for (_, office) in (0..cases).zip(OFFICES.into_iter().cycle()) {
@@ -36,7 +36,7 @@ fn no_number_is_given_twice_by_any_office_or_after_any_restore() {
     for generation in 2..=3 {
         world = backup.clone();
         world.generation = generation;
-        // Requests after a restore are others, and so are the ids of the cases that they open.
+        // Requests after a restore have new ids, and so do the cases that they open.
         world.forget_requests(generation);
         open(&mut world, 50, &mut given);
     }

@@ -1,4 +1,5 @@
-//! An office's outpost by itself: generations, the cursor, case numbers, tasks. Its messages are looked at, not delivered.
+//! Tests the office sync entity in isolation: generations, the cursor, case numbers and tasks. Its messages
+//! are inspected rather than delivered.
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -19,7 +20,7 @@ use uuid::Uuid;
 struct Bench {
     world: World,
     outpost: Outpost,
-    /// What the last decision sent.
+    /// The messages that the latest decision sent.
     sent: Vec<Message>,
 }
 
@@ -32,7 +33,7 @@ fn claim(code: u8, generation: u64) -> Command {
 }
 
 impl Bench {
-    /// With generation 1 in charge.
+    /// Creates a fixture in which server generation 1 is in charge.
     fn new() -> Self {
         let mut bench =
             Self { world: World::with_office(), outpost: Outpost::empty("tikhaya"), sent: Vec::new() };
@@ -94,7 +95,7 @@ impl Bench {
         Telling { pass: pass(1, 1, 1), entries, oldest: false, numbers_below: (0, 0), last: false }
     }
 
-    /// The sequences that were passed on.
+    /// Syncs a batch. Returns the sequences of the entries that were forwarded.
     fn tell(&mut self, telling: Telling) -> Result<Vec<u64>, String> {
         self.give("office", &Command::Tell(Box::new(telling)))?;
         Ok(self

@@ -1,5 +1,5 @@
-//! What the catalogue changes for queues after visits were booked, and catalogues from before services were refused the letters
-//! of purposes.
+//! Tests how queues handle catalogue changes after visits were booked, and older catalogues whose services
+//! use a prefix reserved for a purpose.
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -62,7 +62,7 @@ fn a_calendar_or_catalogue_that_comes_later_marks_what_was_booked() {
     assert_eq!(hindrances(&world), [Hindrance::ServiceEnded]);
 }
 
-/// The release took services with the letter of tickets for results.
+/// An earlier release accepted services with the prefix reserved for collecting results.
 #[test]
 fn a_window_for_results_calls_who_comes_for_results() {
     let mut world = World::with_office();
@@ -92,7 +92,7 @@ fn a_window_for_results_calls_who_comes_for_results() {
     assert_eq!(ticket(world.queue(OFFICE, &call("1")).expect("somebody waits")), collects);
     assert_eq!(ticket(world.queue(OFFICE, &call("2")).expect("somebody waits")), applies);
 
-    // Where no window serves those who name no service, the old letter is the only way to be called.
+    // If no window serves visitors without a service, the old prefix is the only way to be called.
     put_window(&mut world, window("2", &['Б']));
     assert_eq!(ticket(world.queue(OFFICE, &take(Purpose::Apply)).expect("open")), "Р002");
 }

@@ -1,6 +1,6 @@
-//! Random days of an office (the world checks `load == fold` at every commit). A ledger that is kept from the events
-//! alone says what must hold: no ticket is lost or served twice, numbers are given once, nobody is overtaken by
-//! more than the fairness bound, the board has no gaps, and statistics are what the events add up to.
+//! Property tests of random days in an office. The test world checks `load == fold` at every commit. A ledger
+//! built from the events alone checks that no ticket is lost or served twice, numbers are unique, nobody is
+//! overtaken by more than the fairness bound, the board has no gaps, and the statistics match the events.
 
 use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
@@ -41,7 +41,7 @@ fn settings(by_load: bool) -> QueueSettings {
     }
 }
 
-/// An office with three windows, of which the third serves one group, and two officers.
+/// Returns a world with two officers and three windows, of which the third serves only one group.
 fn world(by_load: bool) -> World {
     let mut world = World::with_office();
     world.origin = origin("admin", "root", "");
@@ -71,7 +71,7 @@ struct Op {
     what: u8,
     which: usize,
     window: u8,
-    /// Seconds until the next one.
+    /// The seconds until the next operation.
     pause_s: i64,
 }
 
@@ -86,7 +86,7 @@ fn ops() -> impl Strategy<Value = Vec<Op>> {
     proptest::collection::vec(op, 1..90)
 }
 
-/// What the events say, without the queue's own code.
+/// A model of the queue built from its events, independent of the queue's own code.
 #[derive(Default)]
 struct Ledger {
     read: usize,
@@ -97,9 +97,9 @@ struct Ledger {
     ends: Vec<End>,
 }
 
-/// How a visit ended.
+/// The ledger's record of how a visit ended.
 struct End {
-    /// Local hour of the taking.
+    /// The local hour at which the ticket was issued.
     hour: i64,
     wait_ms: Option<i64>,
     service_ms: Option<i64>,
@@ -170,7 +170,8 @@ impl Ledger {
 
     fn check(&self, world: &World) {
         let Some(queue) = world.queues.get(OFFICE).map(|stored| &stored.state) else { return };
-        // Board: no gaps, the tail is the last of what there was, and what is shown is who is at a window.
+        // The board has no gaps, its tail holds the latest entries, and it displays exactly the tickets at
+        // windows.
         let sequences: Vec<u64> = self.board.iter().map(|(sequence, ..)| *sequence).collect();
         assert_eq!(sequences, (1..).take(sequences.len()).collect::<Vec<_>>());
         assert_eq!(queue.board_sequence(), sequences.len() as u64);
@@ -187,7 +188,7 @@ impl Ledger {
         let shown: BTreeSet<_> = queue.board().1.iter().map(|entry| entry.ticket.clone()).collect();
         let at_windows = self.tickets.values().filter(|ticket| ticket.state.occupies().is_some());
         assert_eq!(shown, at_windows.map(|ticket| ticket.ticket.clone()).collect());
-        // What is due has a timer, at its time or before.
+        // Every due item has a timer set no later than its due time.
         let due = |name: &str| {
             let timers = world.timers();
             timers
@@ -210,7 +211,7 @@ impl Ledger {
         }
     }
 
-    /// Statistics are what the events add up to.
+    /// Checks that the statistics match the totals of the events.
     fn check_statistics(&self, queue: &Queue) {
         let (from, to) = ("2026-03-01".parse().expect("a date"), "2026-04-30".parse().expect("a date"));
         let found = queue.statistics(from, to).expect("a good period");
@@ -249,7 +250,8 @@ impl Ledger {
     }
 }
 
-/// Whom a window could have called just before, by the settings above and not by the queue's own code.
+/// Returns the tickets that a window could call now, derived from the test's settings rather than the queue's
+/// own code.
 fn could_call(world: &World, window: &str) -> Vec<Ticket> {
     let Some(queue) = world.queues.get(OFFICE).map(|stored| &stored.state) else { return Vec::new() };
     let today = local_date(world.now_ms, OFFSET_MINUTES);
@@ -296,7 +298,7 @@ fn play(world: &mut World, op: &Op) {
                                 other.ticket
                             );
                             assert!(!other.at_head, "the head of the queue was passed over");
-                            // Of two of the same weight the earlier one.
+                            // Of two tickets with the same weight, the earlier one must be called first.
                             let start = |ticket: &Ticket| ticket.wait_from_ms - ticket.rank_ms;
                             if start(other) == start(was) {
                                 assert!(
@@ -379,7 +381,8 @@ fn play(world: &mut World, op: &Op) {
             }
         }),
         40..=41 => {
-            // Before the visit's end or after it: an officer may be slow to enter the case.
+            // The case may be opened before or after the visit ends, since an officer may be slow to enter
+            // it.
             if let Some(ticket) = ticket {
                 let opening = case::Opening::new(OFFICE, "paper", [crate::entities::laws::person()]);
                 let opening = case::Opening { ticket: Some(ticket.clone()), ..opening };
@@ -439,7 +442,7 @@ fn play(world: &mut World, op: &Op) {
     world.advance_to(later);
 }
 
-/// What is loaded for a question answers it as the whole would, and is no more than the question needs.
+/// Checks that each subset of parts answers its queries like the whole queue, and loads no unneeded parts.
 fn check_shares(world: &World) {
     let Some(stored) = world.queues.get(OFFICE) else { return };
     let whole = &stored.state;
@@ -487,13 +490,13 @@ fn check_shares(world: &World) {
     assert_eq!(other, None, "of one day's statistics");
 }
 
-/// Past the next two nights.
+/// Advances the clock past the next two nights.
 fn night_after(world: &mut World) {
     let day = plus_days(local_date(world.now_ms, OFFSET_MINUTES), 2);
     world.advance_to(local_hour_ms(day, 4, OFFSET_MINUTES));
 }
 
-/// At night everything open gets its end, and leaves.
+/// Checks that the nightly sweep closes and removes all remaining tickets.
 fn end(world: &mut World, ledger: &mut Ledger) {
     night_after(world);
     ledger.read(world);
@@ -522,8 +525,8 @@ proptest! {
         end(&mut world, &mut ledger);
     }
 
-    /// A queue that was stopped with tickets of the old form: stored or in the journal they read alike, and its day
-    /// goes on to its end in the new one.
+    /// A queue that was stopped with legacy tickets reads the same from storage and from the journal, and
+    /// finishes its day in the current format.
     #[test]
     fn a_day_goes_on_from_the_old_form(old in old_tickets(), after in ops()) {
         let mut world = World::with_office();
@@ -554,7 +557,7 @@ proptest! {
     }
 }
 
-/// Tickets of the old form, the first two at windows.
+/// Generates legacy tickets, of which the first two are at windows.
 fn old_tickets() -> impl Strategy<Value = Vec<Arc<TicketV1>>> {
     let ticket = (any::<bool>(), any::<bool>());
     proptest::collection::vec(ticket, 1..20).prop_map(|all| {
@@ -589,7 +592,7 @@ fn old_tickets() -> impl Strategy<Value = Vec<Arc<TicketV1>>> {
     })
 }
 
-/// A few commands whose outcome is not looked at.
+/// Issues one of a few commands and ignores its outcome.
 fn play_loosely(world: &mut World, op: &Op) {
     let window = op.window.to_string();
     let queue = world.queues.get(OFFICE).map(|stored| stored.state.clone());

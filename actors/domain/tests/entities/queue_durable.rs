@@ -1,7 +1,8 @@
-//! Golden bytes of what queues, cases and the directory write, as the runtime encodes it: one record a line, its name and its
-//! bytes. A file for each feature level holds what grew with it. What is there never changes and decodes for ever;
-//! `UPDATE_GOLDENFILES=1` adds what is missing.
-//! Others, and the old form of tickets, are among the runtime's goldens.
+//! Golden bytes of the records that queues, cases and the directory write, in the runtime's encoding. Each
+//! feature level has a file with the records it added or extended, one per line as name and bytes. Existing
+//! entries never change and must always decode. `UPDATE_GOLDENFILES=1` adds missing ones.
+//!
+//! Other records, including legacy tickets, are in the runtime's golden files.
 
 use crate::entities::world::origin;
 use bincode::Options;
@@ -29,7 +30,7 @@ fn options() -> impl Options {
     bincode::DefaultOptions::new().with_varint_encoding()
 }
 
-/// Records as they are written at a feature level.
+/// Sample records as encoded at one feature level.
 struct Samples {
     level: u32,
     all: BTreeMap<String, String>,
@@ -281,7 +282,7 @@ fn samples(level: u32) -> Samples {
     all
 }
 
-/// What came with case numbers.
+/// Adds the records introduced with case numbers.
 fn add_numbers(all: &mut Samples) {
     let number = CaseNumber::of(2, 10_007).expect("within bounds");
     all.add("case event number", &case::Event::NumberGiven(number));
@@ -303,7 +304,7 @@ fn add_numbers(all: &mut Samples) {
     }
 }
 
-/// What came with search by name and with corrections.
+/// Adds the records introduced with search by name and with corrections.
 fn add_lists(all: &mut Samples) {
     let officer = Arc::new(case::Assignment { officer: "anna".into(), since_ms: AT_MS, by_load: false });
     all.add("case event listed", &case::Event::Listed { applicants: 2, officer: Some(Arc::clone(&officer)) });
@@ -326,7 +327,7 @@ fn add_lists(all: &mut Samples) {
     all.add("case reply corrected", &case::Reply::Corrected { warnings: vec!["x".into()] });
 }
 
-/// What came with deadlines that are worked out anew.
+/// Adds the records introduced with the recalculation of deadlines.
 fn add_days(all: &mut Samples) {
     let day = |text: &str| text.parse::<jiff::civil::Date>().expect("a date");
     let terms = ServiceTerms { execution: Term::working(5), delivery: Term::calendar(1) };
@@ -358,7 +359,7 @@ fn add_consultations(all: &mut Samples) {
     all.add("queue event consulted", &queue::Event::Consulted { consultation, tallies });
 }
 
-/// What came with the production calendar.
+/// Adds the records introduced with offices' special days.
 fn add_special_days(all: &mut Samples) {
     let day = directory::SpecialDay { day: name().day, opens_minute: 600, closes_minute: 900 };
     let special = Arc::new(directory::SpecialDays { office: "tikhaya".into(), days: vec![day] });

@@ -1,4 +1,4 @@
-//! What a queue may cost, how statistics keep times, how numbers are spoken.
+//! Tests the size of a queue's commits, its statistics, and its spoken announcements.
 
 use crate::entities::world::{World, moment, origin};
 use bincode::Options;
@@ -17,11 +17,11 @@ use okno_domain::{
 use proptest::prelude::*;
 use std::sync::Arc;
 
-/// A call among 5,000 waiting writes at most this.
+/// The size limit for the commit of a call with 5,000 tickets waiting.
 const CALL_BYTES_MAX: usize = 8 * 1_024;
-/// The end of a visit also writes five tallies.
+/// The size limit for the commit that ends a visit, which also writes five tallies.
 const FINISH_BYTES_MAX: usize = 16 * 1_024;
-/// What the frame of a commit, its timers and its request add, at most.
+/// An upper bound on what a commit's framing, timers and request add.
 const FRAME_BYTES: usize = 1_024;
 
 fn encoded(value: &impl serde::Serialize) -> usize {
@@ -29,8 +29,8 @@ fn encoded(value: &impl serde::Serialize) -> usize {
     usize::try_from(options.serialized_size(value).expect("small")).expect("small")
 }
 
-/// What a commit of the decision holds: events, reply, root, and every part it changes. Bodies that stand in events
-/// are counted twice.
+/// Returns the size of a decision's commit (events, reply, root and changed parts) and the resulting queue.
+/// Bytes shared between events and parts are counted twice.
 fn bytes(before: &Queue, decision: &Decision<Queue>, meta: &EventMeta) -> (usize, Queue) {
     let mut after = before.clone();
     let mut parts = std::collections::BTreeSet::new();
@@ -59,7 +59,7 @@ fn ticket(n: u64, at_ms: i64) -> Ticket {
     }
 }
 
-/// A call among thousands touches the ticket, the board and the root; it goes by turn.
+/// A call among thousands takes tickets in order and writes only the ticket, the board and the root.
 #[test]
 fn a_call_among_five_thousand_writes_little() {
     let world = World::with_office();
@@ -113,7 +113,7 @@ fn a_call_among_five_thousand_writes_little() {
     assert!(ends_max <= FINISH_BYTES_MAX, "the end of a visit writes {ends_max} bytes");
 }
 
-/// What was cancelled uses nothing of the bound up, and the bound holds.
+/// The limit on bookings is enforced, but cancelled bookings do not count towards it.
 #[test]
 fn a_full_book_takes_one_more_for_the_oldest_cancelled() {
     let mut world = World::with_office();
@@ -164,7 +164,7 @@ fn a_full_book_takes_one_more_for_the_oldest_cancelled() {
     };
     let refused = full(&[]).decide(&command, &context).expect_err("all of them are open");
     assert_eq!(refused.reason, "BOOKINGS_LIMIT");
-    // The later number was cancelled first.
+    // The booking with the higher code was cancelled first.
     let mut queue = full(&[900, 20]);
     let decision = queue.decide(&command, &context).expect("there is room");
     let meta = EventMeta { time_ms: world.now_ms, origin: world.origin.clone() };
@@ -175,7 +175,7 @@ fn a_full_book_takes_one_more_for_the_oldest_cancelled() {
     assert!(queue.slot_taken("paper", moment("2026-03-03T12:00")));
 }
 
-/// The day's close and the night's sweep go in pieces, each far below what a commit may hold.
+/// Closing the day and the nightly sweep work in batches, each far below the commit size limit.
 #[test]
 fn a_full_hall_is_closed_in_pieces() {
     let mut world = World::with_office();
@@ -209,7 +209,7 @@ fn a_full_hall_is_closed_in_pieces() {
     assert_eq!(world.queues["tikhaya"].state.all_tickets().count(), 0);
 }
 
-/// Days become part of their months, months leave; what a period says does not change by it.
+/// Daily tallies are folded into months without changing a period's totals, and old months are removed.
 #[test]
 fn statistics_outlive_their_days() {
     let mut world = World::with_office();
@@ -237,13 +237,13 @@ fn statistics_outlive_their_days() {
     assert_eq!((march.all.visits, march.all.served), (30, 30));
     assert_eq!(march.officers["anna"].visits, 30);
     assert_eq!(period(&world, "2026-03-10", "2026-03-10").unwrap().all.visits, 1);
-    // The last day of March and some: it is folded now, April is not.
+    // By now March has been folded, but April has not.
     world.advance_to(start + (31 + i64::from(DAYS_KEPT) + 30) * DAY_MS);
     assert_eq!(period(&world, "2026-03-01", "2026-03-31").unwrap(), march);
     assert_eq!(period(&world, "2026-03-10", "2026-03-10").unwrap_err().reason, "PERIOD_UNAVAILABLE");
     assert_eq!(period(&world, "2026-02-01", "2026-04-30").unwrap().all.visits, 40);
     assert_eq!(period(&world, "2026-03-31", "2026-03-01").unwrap_err().reason, "FIELD_INVALID");
-    // Until nothing is left, and no timer with it.
+    // Eventually no statistics and no timers remain.
     world.advance_to(start + i64::from(MONTHS_KEPT + 4) * 31 * DAY_MS);
     assert_eq!(period(&world, "2026-01-01", "2028-12-31").unwrap().all.visits, 0);
     assert!(world.timers().is_empty(), "{:?}", world.timers());
@@ -251,7 +251,7 @@ fn statistics_outlive_their_days() {
 }
 
 proptest! {
-    /// A duration lies in its bucket, and the buckets are in order.
+    /// Every duration is within the bounds of its bucket, and the buckets are in order.
     #[test]
     fn buckets_hold_their_durations(duration_ms in 0_i64..10 * HOUR_MS) {
         let own = bucket(duration_ms);
@@ -287,8 +287,8 @@ fn numbers_are_spoken_in_russian() {
     assert_eq!(spoken::numeral(2_026), "два ноль два шесть");
 }
 
-/// Each is a part of its own: the last of a full day writes as little as the first. They go when the days of the statistics
-/// become part of their month, which keeps their number.
+/// Each consultation is a separate part, so the last of a full day writes as little as the first. They are
+/// removed when the daily statistics are folded into months, which retain their counts.
 #[test]
 fn consultations_cost_little_and_stay_as_long_as_days_are_told_apart() {
     let mut world = World::with_office();

@@ -1,4 +1,4 @@
-//! What was given out after the moment a cluster is restored to is not given to somebody else.
+//! Tests that tickets, codes and sequences issued after a cluster's restore point are not issued again.
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
@@ -25,7 +25,7 @@ fn world() -> World {
     world
 }
 
-/// The cluster as it was, under the next generation, an hour after the loss.
+/// Returns the backup restored under the next generation, an hour after the loss.
 fn restore(backup: &World, lost: &World) -> World {
     let mut world = backup.clone();
     world.generation = lost.generation + 1;
@@ -64,7 +64,8 @@ fn numbers_on_paper_are_given_to_nobody_else_that_day() {
     let mut given: BTreeSet<String> =
         (0..40).map(|_| take(&mut world, Purpose::Apply).ticket.number.clone()).collect();
     given.extend((0..40).map(|_| take(&mut world, Purpose::Other).ticket.number.clone()));
-    // Restored twice from the same backup: what the first restored cluster gave out is on paper as well.
+    // Restore twice from the same backup. Visitors also hold the tickets that the first restored cluster
+    // issued.
     let mut lost = world;
     for _ in 0..2 {
         let mut restored = restore(&backup, &lost);
@@ -81,7 +82,7 @@ fn numbers_on_paper_are_given_to_nobody_else_that_day() {
         lost = restored;
     }
     assert_eq!(take(&mut lost, Purpose::AskStatus).ticket.number, "С626");
-    // The next day begins as every day.
+    // Numbering starts normally on the next day.
     lost.now_ms += 24 * HOUR_MS;
     assert_eq!(take(&mut lost, Purpose::Apply).ticket.number, "У001");
 }
@@ -112,7 +113,8 @@ fn a_board_that_comes_back_after_a_restore_is_shown_the_whole_picture() {
     (0..2).for_each(|_| drop(call(&mut world)));
     let seen = world.queues[OFFICE].state.board_sequence();
     let mut restored = restore(&backup, &world);
-    // More calls than were lost: by its number alone the board would miss the first ones.
+    // Make more calls than were lost. Without the gap, a board resuming by sequence would miss the first
+    // ones.
     (0..4).for_each(|_| drop(call(&mut restored)));
     let queue = &restored.queues[OFFICE].state;
     for after in [seen, shown_then] {

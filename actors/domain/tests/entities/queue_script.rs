@@ -1,13 +1,17 @@
-//! What scripts say to queues, and how they show them.
+//! The golden script commands for queues, and the formatting of their output.
 //!
-//! - `settings OFFICE key=value …`: what governs a queue; what is not named has its default, and special days stay
-//! - `ticket OFFICE …`, `call`, `number`, `recall`, `begin`, `finish`, `put-off`, `redirect`, `bind`, `return`, `leave`
-//! - `open-window`, `close-window`, `break`, `unattended`, `attended`, `close-day`
-//! - `consult OFFICE [window=] [ticket=] [service=] text=…`, `consultations OFFICE DAY`
-//! - `book NAME OFFICE slot=TIME …`, `cancel NAME OFFICE`, `check-in NAME OFFICE`, `slots OFFICE DAY service=…`
-//! - `outside OFFICE id=… ticket=… what=…`: an event of an outside queue system
-//! - `queue OFFICE`, `order`, `windows`, `bookings`, `hindered`, `board OFFICE [since=N]`, `statistics OFFICE from to`, `spoken`,
-//!   `told OFFICE`: what an outside system is told since the last time
+//! - `settings OFFICE key=value …` sets the queue settings. Omitted ones get their defaults, and special days
+//!   are unchanged.
+//! - Tickets: `ticket OFFICE …`, `call`, `number`, `recall`, `begin`, `finish`, `put-off`, `redirect`,
+//!   `bind`, `return`, `leave`.
+//! - Windows: `open-window`, `close-window`, `break`, `unattended`, `attended`, `close-day`.
+//! - Consultations: `consult OFFICE [window=] [ticket=] [service=] text=…`, `consultations OFFICE DAY`.
+//! - Bookings: `book NAME OFFICE slot=TIME …`, `cancel NAME OFFICE`, `check-in NAME OFFICE`, `slots OFFICE
+//!   DAY service=…`.
+//! - `outside OFFICE id=… ticket=… what=…` submits an event of an external queue system.
+//! - Output: `queue OFFICE`, `order`, `windows`, `bookings`, `hindered`, `board OFFICE [since=N]`,
+//!   `statistics OFFICE from to`, `spoken`.
+//! - `told OFFICE` prints the events reported to external systems since its last use.
 
 use crate::entities::{
     script::{Args, Runner, refused, ticket},
@@ -134,7 +138,7 @@ impl Runner {
         Ok(slots.iter().map(|slot_ms| format!("{}\n", local(*slot_ms))).collect())
     }
 
-    /// As somebody sees the office's queue now.
+    /// Calls `see` with a context for reading the office's queue now.
     fn looking<T>(&self, office: &str, see: impl FnOnce(&Context<'_>) -> T) -> T {
         let this = EntityRef { kind: Kind::Queue, id: office.into() };
         see(&Context {
@@ -195,7 +199,7 @@ impl Runner {
         let categories = pairs(args.list("categories"))
             .into_iter()
             .map(|(code, weight)| PriorityCategory { code, weight: weight.parse().unwrap_or(0) });
-        // `1-5:540-1080` is Monday to Friday, nine to six.
+        // `1-5:540-1080` means Monday to Friday, 9:00 to 18:00.
         let hours = pairs(args.list("hours")).into_iter().flat_map(|(days, minutes)| {
             let range = |text: &str| {
                 let (from, to) = text.split_once('-').unwrap_or((text, text));
@@ -227,7 +231,7 @@ impl Runner {
             close_after_minutes: number(args, "close-after", usual.close_after_minutes),
             kiosk_pause_seconds: number(args, "kiosk-pause", usual.kiosk_pause_seconds),
             auto_call: args.take("by-load") == "yes",
-            // `eq:one+two`: connectors that speak for a system.
+            // `eq:one+two` lists the connectors that may act for the system `eq`.
             outside: pairs(args.list("outside"))
                 .into_iter()
                 .map(|(system, connectors)| OutsideSystem {
@@ -247,7 +251,7 @@ impl Runner {
                 cancel_minutes: number(args, "cancel", usual.booking.cancel_minutes),
             },
         };
-        // `2026-03-09:600-900`: days with hours of their own; `none`: there are none any more.
+        // `2026-03-09:600-900` sets a special day, and `none` removes them all.
         let command = match args.take("special") {
             "" => directory::Command::PutQueueSettings(Box::new(settings)),
             days => directory::Command::PutTimetable {
@@ -289,7 +293,7 @@ fn purpose(args: &mut Args<'_>) -> Purpose {
     }
 }
 
-/// A command to a queue; `None`: not one. `leader`: the term that rules.
+/// Parses a queue command, or returns `None` if `name` is not one. `leader` is the current leader's term.
 fn command(name: &str, args: &mut Args<'_>, leader: u64) -> Result<Option<Command>, Box<dyn Error>> {
     let outcome = |text: &str| {
         if text == "no-show" { VisitOutcome::NoShow } else { VisitOutcome::Served }

@@ -1,4 +1,4 @@
-//! Registers and their entries, complaints, requests by letter and telephone, and guides.
+//! Tests registers and their entries, complaints, requests by post and telephone, and guides.
 
 use crate::entities::{
     laws::person,
@@ -37,7 +37,7 @@ fn world() -> World {
     world
 }
 
-/// Reason and first detail of a refusal.
+/// Returns a refusal's reason code and first detail key.
 fn why<T: std::fmt::Debug>(result: Result<T, Refusal>) -> String {
     let refusal = result.unwrap_err();
     format!("{} {}", refusal.reason, refusal.details.keys().next().map_or("", String::as_str))
@@ -78,7 +78,7 @@ fn accepted(world: &mut World) -> String {
     case
 }
 
-/// A case that ends at the authority with this step.
+/// Returns a case that was sent to the authority and then took the step `last`.
 fn decided(world: &mut World, last: Step) -> String {
     let case = accepted(world);
     for step in [Step::SendToAuthority { register_number: String::new() }, last] {
@@ -135,7 +135,8 @@ fn personal_data_are_published_only_where_a_column_says_so() {
     assert!(published(&mut world).is_empty());
     let mut public = Definition { public: true, ..permits() };
     assert_eq!(why(world.register(public.clone())), "FIELD_INVALID columns[1].publish_personal");
-    // Calling the column something harmless uncovers nothing, nor does putting the name right afterwards.
+    // Changing the column to a non-personal source does not publish the stored name, even after it is
+    // corrected.
     public.columns[1].source = Source::Hand;
     world.register(public.clone()).unwrap();
     let correct =
@@ -144,7 +145,7 @@ fn personal_data_are_published_only_where_a_column_says_so() {
         };
     world.give::<Entry>(&id, &correct).unwrap();
     assert_eq!(published(&mut world), ["day", "what"]);
-    // Nor does leave to publish something else there.
+    // Permission to publish another kind of personal data in that column does not publish it either.
     public.columns[1].publish_personal = true;
     public.columns[1].source = Source::ApplicantInn;
     world.register(public.clone()).unwrap();
@@ -206,7 +207,8 @@ fn entries_are_written_corrected_and_struck_out_with_a_reason() {
     assert!(Asked::parse("01.03.2026 1234,5").finds(texts(entry)), "as pages show them");
     assert!(Asked::parse("11223344595").finds(["112-233-445 95"]));
 
-    // More words than an entry is found by, and then fewer: the world checks that every row that changes was named.
+    // Use more words than are indexed, then fewer. The test world checks that every changed row belongs to a
+    // touched part.
     let correct = |what: &str, reason: &str, revision| Command::Correct {
         values: values(&[("what", what)]),
         reason: reason.into(),
@@ -253,7 +255,7 @@ fn record(ground: Ground, on: Option<&str>) -> complaint::Command {
     complaint::Command::Record { lodged: Box::new(lodged), on: on.map(|day| day.parse().unwrap()) }
 }
 
-/// Number, deadline and whether it is overdue.
+/// Formats a complaint's number, deadline and whether it is overdue.
 fn standing(world: &mut World, id: &str) -> String {
     let complaint = world.held::<Complaint>(id).state.clone();
     let standing = complaint.standing(&world.catalogue, &world.directory.state, world.now_ms);
@@ -263,7 +265,7 @@ fn standing(world: &mut World, id: &str) -> String {
 
 #[test]
 fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
-    // Monday 2 March 2026; Monday the 9th is a day off.
+    // Today is Monday 2 March 2026, and Monday the 9th is a day off.
     let mut world = world();
     for (id, ground) in
         [("a", Ground::ServiceLate), ("b", Ground::DocumentsRefused), ("c", Ground::CorrectionRefused)]
@@ -279,7 +281,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
         why(world.give::<Complaint>("d", &record(Ground::Other, Some("2026-03-03")))),
         "FIELD_INVALID registered_on"
     );
-    // The calendar of 2025 is not there: nobody is sent away for that.
+    // The calendar of 2025 is missing, but the complaint is still recorded.
     world.give::<Complaint>("d", &record(Ground::Other, Some("2025-12-29"))).unwrap();
     assert_eq!(standing(&mut world, "d"), "1/2025 - false");
 
@@ -305,7 +307,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
     assert_eq!(standing(&mut world, "c"), "3/2026 2026-03-10 true");
     world.give::<Complaint>("c", &end(Outcome::Forwarded { to: "Бюро".into() })).unwrap();
 
-    // Decided in time, and written down later.
+    // This complaint is decided in time but recorded later.
     world.give::<Complaint>("e", &record(Ground::DocumentsRefused, Some("2026-03-02"))).unwrap();
     for day in ["2026-03-01", "2026-03-12"] {
         assert_eq!(
@@ -316,7 +318,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
     world.give::<Complaint>("e", &end_on(Outcome::Upheld, Some("2026-03-10"))).unwrap();
     assert_eq!(standing(&mut world, "e"), "4/2026 2026-03-10 false");
 
-    // Another calendar moves the open one alone.
+    // A new calendar moves only the open complaint's deadline.
     world.calendar(2026, |calendar| calendar.moved.retain(|moved| moved.to.month() != 3)).unwrap();
     assert_eq!(
         all(&mut world),

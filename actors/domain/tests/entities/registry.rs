@@ -1,4 +1,5 @@
-//! What is stable: numbers of kinds, tables and states, ids, the transition table, and the published lists.
+//! Tests what must stay stable: the numbers of kinds, tables and states, derived ids, the transition table,
+//! and the published lists.
 
 use okno_domain::{
     case::{
@@ -65,7 +66,7 @@ fn ids_follow_from_the_request_alone() {
     let id = ids::case_id(&principal("operator", "anna"), request);
     assert_eq!(id, "1dda53ae-6c04-8f6c-90f3-706c968e1c59", "an id once given stays");
     assert_ne!(id, ids::case_id(&principal("operator", "boris"), request));
-    // Kind and id do not run into each other.
+    // The boundary between kind and id is part of the hash.
     assert_ne!(ids::case_id(&principal("a", "bc"), request), ids::case_id(&principal("ab", "c"), request));
 }
 
@@ -139,7 +140,7 @@ fn local_dates_turn_at_local_midnight() {
     }
 }
 
-/// From every state but the last there is a way on, and every state can be reached.
+/// Every state is reachable, and every state except `archived` allows a further step.
 #[test]
 fn no_state_is_a_trap() {
     let mut reached = BTreeSet::from([State::Draft]);
@@ -174,7 +175,7 @@ fn reasons_are_named_once() {
     }
 }
 
-/// The published pages hold what the code says; `UPDATE_GOLDENFILES=1` writes them anew.
+/// The published pages match the code. `UPDATE_GOLDENFILES=1` regenerates them.
 #[test]
 fn published_lists_are_complete() {
     published("docs/client-developer/reasons.md", "reasons of the domain", &refusal::markdown());

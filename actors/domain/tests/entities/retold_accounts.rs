@@ -1,4 +1,4 @@
-//! Sessions and drafts of an office that worked alone, once its line is back.
+//! Tests the replay of sessions and drafts after an office was offline.
 
 use crate::entities::{
     retold_cases::ADMIN,

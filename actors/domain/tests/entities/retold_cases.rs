@@ -1,4 +1,5 @@
-//! What cases make of the journal of an office that worked alone: nothing accepted is lost or doubled, and no receipt becomes untrue.
+//! Tests the replay of an offline office's journal on cases. No accepted case may be lost or duplicated, and
+//! every receipt must stay true.
 
 use crate::entities::{
     laws::person,
@@ -36,7 +37,7 @@ pub fn document(reference: &str) -> Command {
     Command::AddDocument { kind, form: DocumentForm::Copy, sheets: 1, reference, note }
 }
 
-/// A file that is stored.
+/// Stores a file and returns a reference to it.
 pub fn file(world: &mut World, byte: u8, media: Media) -> FileRef {
     let id = FileId([byte; 32]);
     let facts = Facts { size: 1_000, media, pages: 1, holders: vec![1, 2] };
@@ -109,7 +110,7 @@ fn change_service(world: &mut World, change: impl FnOnce(&mut Service)) {
     world.load(catalogue::Command::Load(load)).unwrap();
 }
 
-/// What stands on a receipt is the same on both sides.
+/// Asserts that the case number and deadlines on the receipt are the same in the office and the cluster.
 #[track_caller]
 fn assert_receipt(apart: &Apart, id: &str) {
     let [here, there] = [&apart.cluster, &apart.office].map(|world| case(world, id).head());
@@ -209,7 +210,7 @@ fn a_receipt_stands_whatever_catalogue_and_directory_say_now() {
         let mut whys = apart.whys();
         whys.dedup();
         assert_eq!(whys, [(why, true)]);
-        // A later count of days goes by the terms that it was accepted for.
+        // A later recount uses the terms that the case was accepted under.
         apart.cluster.by(("node", "1"), |world| world.case(&id, &Command::Recount)).unwrap();
         assert_receipt(&apart, &id);
     }
@@ -224,7 +225,7 @@ fn documents_and_prints_are_found_under_their_new_numbers() {
     let mut apart = Apart::of(world);
     apart.cluster.by(PORTAL, |world| world.case(&id, &document("portal"))).unwrap();
     apart.cluster.case(&id, &receipt(&theirs)).unwrap();
-    // Its time differs between the sides; the two that follow differ in nothing, not even in their time.
+    // This document's time differs between the two sides. The next two are identical, even in their time.
     apart.cross(|world| world.case(&id, &document("crossed")).unwrap());
     let signed = Command::AttachSigned { print: 1, scan: Box::new(signed) };
     for command in [

@@ -1,5 +1,6 @@
-//! What a case did in an office that worked alone and that concerns others: requests to channels, registers, transfers, signatures.
-//! Each is told to a case that has stayed as it was, and to one that has moved on.
+//! Tests the replay of offline case actions that involve other entities: channel requests, registers,
+//! transfers and signatures. Each is replayed on a case that is unchanged in the cluster, and on one that has
+//! changed.
 
 use crate::entities::{
     laws::person,
@@ -27,7 +28,8 @@ use okno_domain::{
 };
 use std::sync::Arc;
 
-/// The line breaks; with `moved`, the cluster's case gets a document that the office does not know.
+/// Takes the office offline. With `moved`, the cluster's case also gets a document that the office does not
+/// know about.
 fn part(world: World, id: &str, moved: bool) -> Apart {
     let mut apart = Apart::of(world);
     if moved {

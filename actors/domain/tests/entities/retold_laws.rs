@@ -1,5 +1,6 @@
-//! Random work on an office's copy and random work in the cluster, and then the reunion. The world checks the laws of entities at
-//! every commit; here is what must hold of papers, halls and statistics whatever happened.
+//! Property tests with random work on both an office's replica and the cluster, followed by a sync. The test
+//! world checks the common entity invariants at every commit, and these tests add those for receipts, halls
+//! and statistics.
 
 use crate::entities::{
     laws::{person, steps},
@@ -21,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone)]
 enum Work {
     Step(Step),
-    /// The step that usually comes next.
+    /// Takes the step that usually comes next.
     Onward,
     Document(u8),
     Remove(u32),
@@ -66,7 +67,7 @@ fn taken(case: &Case, kind: StepKind) -> usize {
     case.steps().filter(|record| record.step.kind() == kind).count()
 }
 
-/// What is done in a hall, to what, at which window, and the seconds until the next.
+/// An operation in a hall: (action, target, window, seconds until the next operation).
 type Op = (u8, usize, u8, i64);
 
 fn ops(most: usize) -> impl Strategy<Value = Vec<Op>> {
@@ -117,7 +118,7 @@ fn play(world: &mut World, op: &Op) {
     }
 }
 
-/// Reads the cluster's events as a board, an outside system and a report do.
+/// Checks the cluster's events from the viewpoint of a board, an external system and a report.
 fn check_events(world: &World) {
     let (mut tickets, mut board, mut sequences) = (BTreeMap::new(), 0, BTreeSet::new());
     let (mut ended, mut shown) = (BTreeSet::new(), BTreeSet::new());
@@ -230,7 +231,7 @@ proptest! {
         for (request, command) in again.iter().rev() {
             let _refused = apart.repeat(*request, |world| world.queue("tikhaya", command));
         }
-        // A cluster that learns of it late goes on by its timers.
+        // A cluster that learns of the outage late keeps firing its timers.
         if !slow {
             apart.cluster.say_alone(true);
         }
@@ -257,7 +258,7 @@ proptest! {
             prop_assert!(told.state.name() != "came" || own.state.name() == "came");
         }
         prop_assert!(!undisturbed || counted(&apart.cluster) == counted(&apart.office));
-        // Its timers are set again: two nights later everything has ended and gone.
+        // The queue's timers are set again, so two nights later everything has ended and been removed.
         apart.wait(3 * DAY_MS);
         check_events(&apart.cluster);
         prop_assert_eq!((queue(&apart.cluster).all_tickets().count(), queue(&apart.cluster).bookings().count()), (0, 0));

@@ -1,4 +1,4 @@
-//! The cluster's queue while its office works alone, and what it makes of the office's hall afterwards.
+//! Tests the cluster's queue while its office is offline, and the replay of the office's hall afterwards.
 
 use crate::entities::{
     retold_cases::PORTAL,
@@ -18,7 +18,7 @@ use std::sync::Arc;
 const OFFICE: &str = "tikhaya";
 const NODE: (&str, &str) = ("node", "1");
 
-/// Open from eight to eight.
+/// Returns a world whose office is open from 8:00 to 20:00.
 pub fn hall(auto_call: bool) -> World {
     let mut world = World::with_machine();
     let hours =
@@ -149,7 +149,7 @@ fn days_that_are_told_late_are_counted_each_on_its_own_and_the_numbers_go_on() {
     assert_eq!(apart.whys(), []);
     apart.wait(MINUTE_MS);
     assert_eq!(queue(&apart.cluster), &{
-        // All but the case numbers, which each side has of its own.
+        // Compare everything except the case numbers, of which each side has its own.
         let mut there = queue(&apart.office).clone();
         let meta = okno_domain::entity::EventMeta { time_ms: 0, origin: apart.office.origin.clone() };
         okno_domain::entity::Entity::evolve(&mut there, &Event::NumbersChanged(Arc::default()), &meta);
@@ -274,7 +274,7 @@ fn once_the_cluster_knows_of_the_break_its_codes_are_not_the_offices() {
     apart.cluster.say_alone(true);
     let (mut theirs, mut ours) = (Vec::new(), Vec::new());
     for hour in 10..18 {
-        // The same request ids: the same random numbers.
+        // The same request ids give the same random numbers.
         let request = apart.lose(|_| ());
         theirs.push(apart.cluster.by(PORTAL, |world| book(world, &format!("2026-03-03T{hour}:00"))).code);
         ours.push(apart.repeat(request, |world| book(world, &format!("2026-03-04T{hour}:00"))).code);
@@ -286,7 +286,7 @@ fn once_the_cluster_knows_of_the_break_its_codes_are_not_the_offices() {
 #[test]
 fn a_booking_that_both_sides_made_stands_under_the_code_that_the_visitor_has() {
     let mut apart = Apart::of(hall(false));
-    // A recovery of the cluster: its codes are others from now on.
+    // Simulate a recovery of the cluster, after which it issues different codes.
     apart.cluster.generation = 2;
     let ours = apart.cross(|world| book(world, "2026-03-03T12:00"));
     assert_eq!(apart.whys(), []);
@@ -298,7 +298,7 @@ fn a_booking_that_both_sides_made_stands_under_the_code_that_the_visitor_has() {
 #[test]
 fn a_code_that_was_given_twice_keeps_both_slots() {
     let mut apart = Apart::of(hall(false));
-    // Codes follow from request ids.
+    // Booking codes are derived from request ids.
     let request = apart.lose(|_| ());
     let theirs = apart.cluster.by(PORTAL, |world| book(world, "2026-03-03T12:00"));
     assert_eq!(apart.repeat(request, |world| book(world, "2026-03-03T15:00")), theirs);
