@@ -1,4 +1,4 @@
-//! The scans of a case, and the days of the files that they name.
+//! Tests a case's scans and the retention of the files that they refer to.
 
 use crate::entities::{
     laws::person,
@@ -22,7 +22,7 @@ struct Desk {
 }
 
 impl Desk {
-    /// A draft with one document.
+    /// Creates a fixture with a draft case that has one document.
     fn new() -> Self {
         let mut world = World::with_office();
         world.level = level::PAPERS;
@@ -108,7 +108,7 @@ fn pages_are_turned_moved_and_scanned_again_until_acceptance() {
     desk.world.case(&desk.case, &Command::Advance { step: Step::Accept }).unwrap();
     assert_eq!(desk.act(arrange(&[], &[])), Err("SCAN_FIXED".into()));
     assert_eq!(desk.act(Act::Add(vec![blurred.clone()])), Err("SCAN_FIXED".into()));
-    // What comes later has its own time.
+    // A scan added after the step can be changed until the next one.
     desk.add_document();
     desk.act_on(2, Act::Add(vec![tiff.clone()])).unwrap();
     desk.act_on(2, arrange(&[], &[])).unwrap();

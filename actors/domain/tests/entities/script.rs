@@ -64,13 +64,13 @@ fn the_directory_goes_as_its_scripts_say() {
 
 pub struct Runner {
     pub world: World,
-    /// Script name → case id.
+    /// Maps a case's name in the script to its id.
     names: BTreeMap<String, String>,
-    /// Script name → booking.
+    /// Maps a booking's name in the script to its reference.
     pub bookings: BTreeMap<String, BookingRef>,
 }
 
-/// Arguments by key, with what is left positional.
+/// A script command's keyed and positional arguments.
 pub struct Args<'a> {
     keys: BTreeMap<&'a str, &'a str>,
     positions: std::vec::IntoIter<&'a str>,
@@ -228,7 +228,7 @@ impl Runner {
         Ok(format!("version {version}{behind}\n"))
     }
 
-    /// The rows by which a case is found besides its number, state and applicants' numbers.
+    /// Formats a case's index rows by name, telephone and officer.
     fn found(&self, name: &str) -> Result<String, Box<dyn Error>> {
         let id = self.names.get(name).ok_or("no such case")?;
         let rows = self.world.cases[id].rows().into_values().flatten();
@@ -324,7 +324,7 @@ pub fn ticket(args: &mut Args<'_>) -> Result<Option<TicketRef>, Box<dyn Error>> 
     Ok(if number.is_empty() { None } else { Some(TicketRef { day: day.parse()?, number: number.into() }) })
 }
 
-/// One applicant of the kind asked for, or nobody; `for=represented` puts a representative before a person.
+/// Builds one applicant of the requested kind, or none. `for=represented` gives a representative of a person.
 fn applicants(args: &mut Args<'_>) -> Result<Vec<Applicant>, Box<dyn Error>> {
     let text = |given: &str, usual: &str| if given.is_empty() { usual.to_owned() } else { given.to_owned() };
     let (last, phone) = (text(args.take("last"), "Образцов"), args.take("phone").to_owned());

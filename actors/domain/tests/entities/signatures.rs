@@ -1,4 +1,4 @@
-//! Who may sign what in a case, and who may say what is known of a signature.
+//! Tests who may sign what in a case, and who may report a signature's verification result.
 
 use crate::entities::{
     laws::person,

@@ -1,4 +1,4 @@
-//! The way of cases to authorities: transfer registers, sets through channels, and the inbox before it.
+//! Tests the inbox and the delivery of cases to authorities, by transfer register or through a channel.
 
 use crate::entities::{
     laws::person,
@@ -97,7 +97,8 @@ impl Desk {
         self.give(id, Command::Open { authority: "bureau".into(), purpose }).unwrap();
     }
 
-    /// A command about one case, refused by the register or declined by the case.
+    /// Issues a register command about one case. Returns an error if the register refuses it or the case
+    /// declines it.
     fn about(&mut self, id: &str, case: &str, command: Command) -> Result<(), String> {
         self.give(id, command)?;
         let line = self.register(id).line(case).unwrap();
@@ -172,7 +173,7 @@ fn cases_go_out_on_a_register_and_are_checked_off_against_it() {
     assert_eq!(desk.check_off(&cases[0], None, true), no("CASE_CHECKED_OFF"));
     desk.check_off(&cases[1], Some("нет оснований"), false).unwrap();
     assert_eq!(desk.case(&cases[1]).state(), State::Refused);
-    // A result that comes past the register is back all the same; a withdrawn case's papers are not.
+    // A result that bypasses the register still counts as back, but a withdrawn case's documents do not.
     desk.step(&cases[2], Step::ReceiveResult { reference: String::new(), note: String::new() });
     desk.step(&cases[3], Step::Withdraw { reason: String::new() });
     desk.step(&cases[4], Step::Suspend { reason: "more-papers".into(), term: None });
@@ -227,7 +228,7 @@ fn a_case_is_on_one_register_at_most_and_a_sheet_is_outdated_when_one_leaves() {
     desk.add(ONE, &moves, "").unwrap();
 }
 
-/// The world delivers at once, so the two messages that cross are carried by hand.
+/// The test world delivers messages at once, so this test delivers the two crossing messages by hand.
 #[test]
 fn a_case_that_leaves_in_the_moment_of_the_hand_over_stays_on_the_sheet_as_astray() {
     let mut desk = Desk::new();
@@ -340,7 +341,7 @@ fn the_catalogue_says_what_a_set_must_hold() {
     assert_eq!(gaps(&desk, Way::Paper), []);
     assert_eq!(gaps(&desk, Way::Channel), [lacks("fee", Lack::Scan)]);
 
-    // A page that was taken out leaves the office in no file.
+    // A file that contains a removed page must not be sent.
     desk.scan(&case, 4, Act::Arrange { pages: vec![(scan.id, 2, 0)], more: Vec::new(), without: Vec::new() });
     assert_eq!(gaps(&desk, Way::Paper), [lacks("application", Lack::Scan)]);
     desk.scan(&case, 4, Act::Composed(file(2, Media::Pdf, 1)));
@@ -361,7 +362,7 @@ fn unclaimed_results_go_back_and_their_cases_into_the_archive() {
     desk.world.advance_to(desk.world.now_ms + 40 * DAY_MS);
     desk.step(&cases[0], Step::MarkUnclaimed);
     cases.iter().for_each(|case| desk.add(ONE, case, "").unwrap());
-    // The applicant came after all.
+    // The applicant collects the result after all.
     desk.step(&cases[2], Step::Issue { received_by: "Образцов Пётр".into(), paper_copy: false });
     desk.print(ONE).unwrap();
     desk.hand_over(ONE).unwrap();
@@ -443,7 +444,7 @@ fn a_set_goes_through_a_channel_and_its_answer_moves_the_case() {
     answer(&mut desk, 2, taken());
     assert_eq!(desk.case(&case).state(), State::AtAuthority);
 
-    // Taken while the case rests, it does not go a second time.
+    // A set that the authority accepts during a suspension is not sent a second time.
     paused.step(&case, Step::Suspend { reason: "more-papers".into(), term: None });
     answer(&mut paused, 2, taken());
     paused.step(&case, Step::Resume { note: String::new() });
@@ -476,7 +477,7 @@ fn applications_wait_in_the_inbox_for_an_officer() {
     desk.world.origin = portal.clone();
     desk.document(&mended, "passport", DocumentForm::Copy);
     assert!(desk.case(&mended).papers_came());
-    // Asked again, it sends a scan of what it has.
+    // After a second request, the portal sends a scan of an existing document.
     desk.world.origin = officer.clone();
     desk.review(&mended, ask("2026-03-12")).unwrap();
     assert!(!desk.case(&mended).papers_came());

@@ -1,4 +1,4 @@
-//! Check digits against reference values and against the way they are made.
+//! Tests the check digit validators against reference values and against their defining properties.
 
 use okno_domain::validators::{
     self, Check, bik, code, country, email, fias, inn_of_entity, inn_of_person, kbk, kpp, ogrn, ogrnip,
@@ -34,7 +34,7 @@ fn numbers_with_check_digits() {
         &["9900000017"],
         &["9900000018", "990000001", "99000000171", "0000000000", "99000000 17"],
     );
-    // The official sample of GIS GMP breaks its own check digit.
+    // The official sample of GIS GMP fails its own check digit.
     check(inn_of_entity, &[], &["7705401341"]);
     check(
         inn_of_person,
@@ -43,7 +43,8 @@ fn numbers_with_check_digits() {
     );
     check(ogrn, &["1999900000000"], &["1999900000001", "199990000000", "0000000000000"]);
     check(ogrnip, &["399990000000002"], &["399990000000003", "39999000000000", "000000000000000"]);
-    // Sum 1; sum 10 and with shifted weights 4; sum 10 both times.
+    // The first three cover a sum of 1, a sum of 10 that becomes 4 with shifted weights, and a sum of 10 both
+    // times.
     check(
         uin,
         &[
@@ -105,14 +106,14 @@ fn lengths_count_characters() {
     for good in ["А", "Ё", "Я"] {
         assert!(validators::expect_one_letter("f", good).is_ok());
     }
-    // The last one looks the same and is Latin.
+    // The last one is a Latin look-alike.
     for bad in ["", "АБ", "а", "A"] {
         assert!(validators::expect_one_letter("f", bad).is_err());
     }
 }
 
 proptest! {
-    /// Exactly one pair of check digits suits a number.
+    /// Exactly one pair of check digits is valid for a СНИЛС.
     #[test]
     fn one_snils_of_a_hundred(number in 1_001_999_u32..1_000_000_000) {
         let good = (0..100).filter(|check| snils(&format!("{number:09}{check:02}")).is_ok()).count();
@@ -125,8 +126,8 @@ proptest! {
         prop_assert_eq!(good, 1);
     }
 
-    /// Two neighbours swapped, the slip made most often, are found out by weights that differ. Sums of 0 and 100
-    /// share the digits 00: there alone a slip can hide.
+    /// The differing weights detect a swap of adjacent digits, the most common typo. The only exception is
+    /// that sums of 0 and 100 share the check digits 00.
     #[test]
     fn swapped_digits_of_a_snils_are_found(number in 1_001_999_u32..1_000_000_000, at in 0_usize..8) {
         let text = (0..100).map(|check| format!("{number:09}{check:02}")).find(|text| snils(text).is_ok());
@@ -138,7 +139,7 @@ proptest! {
         prop_assert!(snils(&swapped).is_err());
     }
 
-    /// Whatever arrives, a validator answers.
+    /// No input makes a validator panic.
     #[test]
     fn nothing_panics(text in "\\PC{0,40}") {
         for validator in [snils, inn_of_entity, inn_of_person, ogrn, ogrnip, kpp, uin, passport_series, fias, phone, email] {

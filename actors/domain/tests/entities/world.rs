@@ -1,12 +1,12 @@
-//! A region in memory: entities with their stored rows, an outbox that delivers at once, timers that fire when the
-//! clock passes them. Every commit is checked against the laws of `okno_domain::entity`:
+//! The test world: an in-memory region with stored entities, an outbox that delivers at once, and timers that
+//! fire as the clock passes them. Every commit is checked against the invariants of `okno_domain::entity`:
 //!
-//! - what is loaded from the stored root and parts is what was folded;
-//! - an event changes no part it does not name, and rows only of the root and the parts it names;
-//! - the bytes of the parts of documents, tickets and messages stand within the bytes of their events;
-//! - no two parts of an entity have the same row, which would go with the first of them;
-//! - a body is written once under a number never given before, and is what the references to it say;
-//! - retrying a decision gives the same decision.
+//! - Loading the stored root and parts gives the same state as folding the events.
+//! - An event changes only the parts that it lists, and only their rows and the root's.
+//! - The bytes of document, ticket and message parts are contained in their events' bytes.
+//! - No two parts of an entity share a row, which would be deleted with the first of them.
+//! - A body is written once, under a new number, and matches the references to it.
+//! - Retrying a decision gives the same decision.
 
 mod alone;
 
@@ -35,12 +35,12 @@ use std::{
 };
 use uuid::Uuid;
 
-/// The offices' offset to UTC in these tests: UTC+7.
+/// The offices' UTC offset in these tests: UTC+7.
 pub const OFFSET_MINUTES: i32 = 420;
-/// Deliveries one command may cause; more is a loop.
+/// The maximum number of deliveries that one command may cause. More indicates a loop.
 const DELIVERIES_MAX: usize = 512;
 
-/// An entity with what is stored of it, encoded.
+/// An entity's state together with its encoded root and parts.
 #[derive(Debug, Clone)]
 pub struct Stored<E: Entity> {
     pub state: E,
@@ -55,13 +55,13 @@ impl<E: Entity> Stored<E> {
         Self { root: encode(&state.root()), state, parts: BTreeMap::new(), events: 0 }
     }
 
-    /// What another program left: an entity in this state, with parts of these names.
+    /// Stores an entity with these parts, as if an older binary had written it.
     fn found(state: E, parts: impl Iterator<Item = String>) -> Self {
         let part = |name: String| state.part(&name).map(|part| (name, encode(&part)));
         Self { root: encode(&state.root()), parts: parts.filter_map(part).collect(), state, events: 0 }
     }
 
-    /// Folds and stores a decision's events, and checks the laws.
+    /// Folds and stores a decision's events, and checks the invariants.
     fn commit(&mut self, id: &str, events: &[E::Event], meta: &EventMeta) {
         let before_rows = self.rows();
         let mut touched = Vec::new();
@@ -85,7 +85,7 @@ impl<E: Entity> Stored<E> {
             };
             let shared =
                 name.starts_with("document:") || (name.starts_with("ticket:") && E::KIND == Kind::Queue);
-            // A redriven message is no first variant, and is written twice.
+            // A redrive does not use the first event variant, so its message is stored twice.
             let moved = encoded.iter().any(|event| event.starts_with(&[0; 4]));
             let shared = shared || (name.starts_with("message:") && moved);
             if let Some(bytes) = self.parts.get(name).filter(|_| shared) {
@@ -103,7 +103,7 @@ impl<E: Entity> Stored<E> {
         }
         let mut distinct = BTreeSet::new();
         for (part, rows) in self.rows() {
-            // Only cases are listed by what their parts may have in common.
+            // Only cases are indexed by values that their parts may have in common.
             let twice = rows.iter().find(|row| E::KIND == Kind::Case && !distinct.insert((*row).clone()));
             assert_eq!(twice, None, "{part:?} has a row of another part");
             assert!(rows.len() <= 9, "{part:?} has more rows than it may");
@@ -118,7 +118,7 @@ impl<E: Entity> Stored<E> {
         parts.chain([(None, self.state.rows(None))]).collect()
     }
 
-    /// Loaded from the parts whose names are in these stretches; and these names.
+    /// Loads the entity from the parts in these name ranges. Also returns the parts' names.
     pub fn share(&self, id: &str, stretches: &[(String, String)]) -> (E, Vec<String>) {
         let within = |name: &String| stretches.iter().any(|(from, to)| from <= name && name < to);
         let parts: Vec<_> = self.parts.iter().filter(|(name, _)| within(name)).collect();
@@ -127,7 +127,7 @@ impl<E: Entity> Stored<E> {
         (E::load(id, decode(&self.root), parts), names)
     }
 
-    /// Encoded bytes of the root: it is written with every commit.
+    /// Returns the encoded size of the root, which is written with every commit.
     pub fn root_bytes(&self) -> usize {
         self.root.len()
     }
@@ -156,38 +156,38 @@ pub struct World {
     pub drafts: BTreeMap<String, Stored<Draft>>,
     /// The entities of all other kinds.
     others: BTreeMap<EntityRef, Box<dyn Other>>,
-    /// Bodies by their holder and number.
+    /// The stored bodies, keyed by holder and number.
     pub bodies: BTreeMap<(EntityRef, u64), Vec<u8>>,
-    /// The numbers given by each holder.
+    /// The body numbers that each holder has assigned.
     numbered: BTreeMap<EntityRef, std::collections::BTreeSet<u64>>,
-    /// Requests to channels by message id, and their answers, refusals included.
+    /// Counts the channel requests per message id. `answered` counts answers and refusals.
     pub requested: BTreeMap<String, u32>,
     pub answered: BTreeMap<String, u32>,
-    /// Of the leader.
+    /// The leader's term.
     pub term: u64,
-    /// Of the cluster: every restore raises it.
+    /// The cluster's generation, which every restore increases.
     pub generation: u64,
     timers: BTreeMap<(EntityRef, String), i64>,
     outbox: VecDeque<(EntityRef, Send)>,
     requests: u128,
-    /// Ids of cases as they were opened.
+    /// The case ids, in the order in which the cases were opened.
     opened: Vec<String>,
-    /// What happened since somebody looked.
+    /// The transcript lines produced since they were last read.
     pub log: Vec<String>,
-    /// Everything that happened in queues, with its time.
+    /// All queue events, each with its time.
     pub queue_events: Vec<(i64, queue::Event)>,
-    /// Every commit with its time, where a test wants them. An index is a place here, from 1.
+    /// Every commit with its time, if the test enables this. An entry's index is its position, from 1.
     pub journal: Option<Vec<(i64, EntityRef, Vec<AnyEvent>)>>,
-    /// `Some`: it is an office's copy, and this its journal.
+    /// The offline journal, if this world is an office's replica.
     alone: Option<Vec<okno_domain::outpost::Entry>>,
 }
 
 impl World {
-    /// A world with the catalogue of the fixtures and an empty directory, at 10:00 on Monday 2 March 2026.
+    /// Creates a world with the fixture catalogue and no offices, at 10:00 on Monday 2 March 2026.
     pub fn new() -> Self {
         let file = SourceFile::new("catalogue.toml", include_str!("../fixtures/catalogue.toml"));
         let mut load = files::read(&[file], &Catalogue::empty("region")).expect("the fixture is right");
-        // Golden bytes elsewhere hold the fixture itself.
+        // Change the load rather than the fixture file, which other golden bytes depend on.
         suspend_in_person(&mut load);
         Self {
             now_ms: 1_772_420_400_000,
@@ -218,7 +218,7 @@ impl World {
         }
     }
 
-    /// A world with office `tikhaya`, windows 1 and 2, and officer `anna`, who calls.
+    /// Creates a world with the office `tikhaya`, windows 1 and 2, and officer `anna` as the caller.
     pub fn with_office() -> Self {
         let mut world = Self::new();
         world.put_office("tikhaya", &["veterans"]);
@@ -256,13 +256,13 @@ impl World {
         self.directory(&directory::Command::PutOffice(office)).expect("a good office");
     }
 
-    /// The next request id: the same in every run.
+    /// Returns the next request id. The sequence is the same in every run.
     fn request(&mut self) -> Uuid {
         self.requests += 1;
         Uuid::from_u128(self.requests)
     }
 
-    /// Callers never use a request id again, also when the cluster has forgotten it.
+    /// Skips to unused request ids, as callers never reuse one even after a restore.
     pub fn forget_requests(&mut self, generation: u64) {
         self.requests += u128::from(generation) << 64;
     }
@@ -275,7 +275,7 @@ impl World {
         Ok(self.commit(&this, decision, &Input::Command(command)))
     }
 
-    /// Opens a case under the id that follows from the request.
+    /// Opens a case under the id derived from the request.
     pub fn open(
         &mut self,
         command: &okno_domain::case::Command,
@@ -321,7 +321,7 @@ impl World {
         Ok(reply)
     }
 
-    /// A command to an entity of any kind.
+    /// Issues a command to an entity of any kind.
     pub fn give<E: Registered>(&mut self, id: &str, command: &E::Command) -> Result<E::Reply, Refusal> {
         let request = self.request();
         let this = EntityRef { kind: E::KIND, id: id.into() };
@@ -332,7 +332,7 @@ impl World {
         Ok(reply)
     }
 
-    /// An entity as it is stored; an empty one if there is none yet.
+    /// Returns a stored entity, creating an empty one if needed.
     pub fn held<E: Registered>(&mut self, id: &str) -> &mut Stored<E> {
         fn of<'a, E: Entity>(all: &'a mut BTreeMap<String, Stored<E>>, id: &str) -> &'a mut dyn Any {
             all.entry(id.to_owned()).or_insert_with(|| Stored::new(id))
@@ -352,12 +352,12 @@ impl World {
         stored.downcast_mut().expect("an entity of its kind")
     }
 
-    /// Puts processes on the catalogue, as an administrator's load does.
+    /// Loads processes into the catalogue, as an administrator would.
     pub fn processes(&mut self, processes: &[std::sync::Arc<catalogue::Process>]) -> Result<(), Refusal> {
         self.load(catalogue::Command::LoadProcesses(processes.to_vec()))
     }
 
-    /// Defines a register, as an administrator does.
+    /// Defines a register, as an administrator would.
     pub fn register(&mut self, definition: okno_domain::register::Definition) -> Result<(), Refusal> {
         self.load(catalogue::Command::PutRegister(std::sync::Arc::new(definition)))
     }
@@ -374,7 +374,7 @@ impl World {
         self.load(catalogue::Command::Load(catalogue::Load { calendars, ..catalogue::Load::default() }))
     }
 
-    /// Would a node have the days of this case counted anew?
+    /// Returns true if a node would have this case recalculate its dates.
     pub fn is_miscounted(&self, case: &str) -> bool {
         let this = EntityRef { kind: Kind::Case, id: case.into() };
         let timer = |name: &str| self.timers.get(&(this.clone(), name.to_owned())).copied();
@@ -391,7 +391,7 @@ impl World {
         Ok(())
     }
 
-    /// A kept body, proven by its reference.
+    /// Returns a stored body after verifying it against its reference.
     pub fn body(&self, body: &BodyRef) -> Option<&[u8]> {
         let bytes = self.bodies.get(&(body.holder.clone(), body.number))?;
         body.prove(bytes).expect("what was kept is what was sent");
@@ -413,7 +413,7 @@ impl World {
         Ok(reply)
     }
 
-    /// Moves the clock on; timers fire on the way, each at its time.
+    /// Advances the clock, firing each timer at its due time.
     pub fn advance_to(&mut self, at_ms: i64) {
         loop {
             let next =
@@ -433,7 +433,7 @@ impl World {
         self.now_ms = self.now_ms.max(at_ms);
     }
 
-    /// The timers set now, soonest first.
+    /// Returns the timers that are set, earliest first.
     pub fn timers(&self) -> Vec<(i64, EntityRef, String)> {
         let mut timers: Vec<_> =
             self.timers.iter().map(|((entity, name), due)| (*due, entity.clone(), name.clone())).collect();
@@ -441,7 +441,7 @@ impl World {
         timers
     }
 
-    /// Delivers everything in the outbox, and what that sends, in order.
+    /// Delivers the outbox in order, including the messages that the deliveries produce.
     fn deliver(&mut self) {
         for _ in 0..DELIVERIES_MAX {
             let Some((source, Send { target, message })) = self.outbox.pop_front() else { return };
@@ -509,13 +509,13 @@ impl World {
         panic!("messages go round in circles");
     }
 
-    /// As a queue would decide now.
+    /// Calls `ask` with the context in which an office's queue would decide now.
     pub fn in_queue<T>(&self, office: &str, ask: impl FnOnce(&Context<'_>) -> T) -> T {
         let this = EntityRef { kind: Kind::Queue, id: office.to_owned() };
         ask(&self.context(&this, Uuid::nil(), &self.directory.state))
     }
 
-    /// Goes on with a queue that another program left, with its parts and one timer.
+    /// Installs a queue with its parts and one timer, as if an older binary had written it.
     pub fn take_up(&mut self, queue: Queue, parts: impl Iterator<Item = String>, timer: (&str, i64)) {
         let this = EntityRef { kind: Kind::Queue, id: queue.office().to_owned() };
         self.queues.insert(this.id.clone(), Stored::found(queue, parts));
@@ -592,14 +592,14 @@ impl World {
         decision.reply
     }
 
-    /// A message id as transcripts name it: by its case.
+    /// Formats a message id for transcripts, using its case's short name.
     pub fn show_id(&self, id: &str) -> String {
         let case = okno_domain::exchange::case_of(id);
         let shown = self.show(&EntityRef { kind: Kind::Case, id: case.to_owned() });
         format!("{shown}{}", &id[case.len()..])
     }
 
-    /// An entity as transcripts name it: cases by the order of their opening.
+    /// Formats an entity for transcripts. Cases are numbered in the order of opening.
     pub fn show(&self, entity: &EntityRef) -> String {
         match entity.kind {
             Kind::Case => {
@@ -611,7 +611,7 @@ impl World {
     }
 }
 
-/// The service that is rendered in calendar days can be suspended for ten working days.
+/// Adds a suspension reason of ten working days to the service that counts calendar days.
 fn suspend_in_person(load: &mut catalogue::Load) {
     let find = |load: &catalogue::Load, code| load.services.iter().position(|service| service.code == code);
     let (paper, quick) =
@@ -640,7 +640,7 @@ impl Clone for Box<dyn Other> {
     }
 }
 
-/// Authorises and decides, as a leader does; twice, for a retry must give the same.
+/// Authorises and decides like a leader. It decides twice, to check that a retry gives the same.
 fn decide<E: Registered>(
     state: &E,
     command: &E::Command,
@@ -666,7 +666,7 @@ pub fn origin(kind: &str, id: &str, workstation: &str) -> Origin {
     Origin { principal: Principal { kind: kind.into(), id: id.into() }, workstation: workstation.into() }
 }
 
-/// A moment as the offices' clocks show it.
+/// Formats a timestamp in the offices' local time.
 pub fn local(at_ms: i64) -> String {
     let zone = jiff::tz::TimeZone::fixed(jiff::tz::offset(
         i8::try_from(OFFSET_MINUTES / 60).expect("a small offset"),
@@ -678,7 +678,7 @@ pub fn local(at_ms: i64) -> String {
         .to_string()
 }
 
-/// The moment at which the offices' clocks show this.
+/// Parses a local time of the offices into a timestamp.
 pub fn moment(text: &str) -> i64 {
     let civil: jiff::civil::DateTime = text.parse().expect("a local time like 2026-03-02T10:00");
     let utc = jiff::tz::TimeZone::UTC.to_timestamp(civil).expect("a moment");

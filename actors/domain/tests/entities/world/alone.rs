@@ -1,5 +1,6 @@
-//! A world and an office's copy of it, each going its own way, and the reunion: the copy's decisions become entries as the office's
-//! program writes them, and the cluster's entities take them in under the laws of every commit.
+//! Simulates an offline office: a world and the office's replica of it diverge and then sync. The replica's
+//! decisions become journal entries as the office server would write them. The cluster's entities replay
+//! them, with the usual invariant checks at every commit.
 
 use super::{World, decode, encode, origin};
 use okno_domain::{
@@ -18,12 +19,13 @@ const OFFICE: &str = "tikhaya";
 pub struct Apart {
     pub cluster: World,
     pub office: World,
-    /// Requests that the cluster has carried out too.
+    /// The ids of requests that the cluster has also executed.
     repeated: BTreeSet<Uuid>,
 }
 
 impl World {
-    /// In an office's copy: writes the entry, and keeps back what waits for the line.
+    /// In an office's replica, writes the journal entry and holds back the messages that must wait for the
+    /// link.
     pub(super) fn written_down<E: Registered>(
         &mut self,
         entity: &EntityRef,
@@ -72,13 +74,14 @@ impl World {
         self.deliver();
     }
 
-    /// The outpost's word to its queue. There is no outpost here that would take the answer.
+    /// Tells the queue that the office is offline or back, as the office sync entity would. No such entity
+    /// receives the answer here.
     pub fn say_alone(&mut self, alone: bool) {
         self.tell_queue((Kind::Outpost, OFFICE), Message::Alone(alone));
         assert!(self.log.iter().any(|line| line.ends_with("alone-noted")), "{:?}", self.log);
     }
 
-    /// As a cell takes an entry in. Tells the task, if there is one.
+    /// Replays a journal entry as a cell would. Returns the warning, if there is one.
     pub fn retell(&mut self, office: &str, entry: &Entry, repeated: bool) -> Option<Doubt> {
         let this = entry.target();
         let now_ms = std::mem::replace(&mut self.now_ms, entry.at_ms);
@@ -109,7 +112,7 @@ impl World {
 }
 
 impl Apart {
-    /// The line breaks. The cluster's queue does not know it yet.
+    /// Takes the office offline. The cluster's queue does not know that yet.
     pub fn of(mut cluster: World) -> Self {
         assert_eq!(cluster.level, level::OFFICES);
         cluster.log.clear();
@@ -123,7 +126,8 @@ impl Apart {
         Self { cluster, office, repeated: BTreeSet::new() }
     }
 
-    /// A call reaches the cluster, and its answer nobody. Tells what repeats it in the office.
+    /// Makes a call that reaches the cluster but whose reply is lost. Returns the request number for
+    /// repeating it in the office.
     pub fn lose<T>(&mut self, call: impl Fn(&mut World) -> T) -> u128 {
         let (before, commits) = (self.cluster.requests, self.cluster.commits());
         call(&mut self.cluster);
@@ -133,7 +137,7 @@ impl Apart {
         before
     }
 
-    /// The call is given again in the office, under the same request id.
+    /// Repeats a call in the office under the same request id.
     pub fn repeat<T>(&mut self, request: u128, call: impl Fn(&mut World) -> T) -> T {
         let own = std::mem::replace(&mut self.office.requests, request);
         let answer = call(&mut self.office);
@@ -141,26 +145,26 @@ impl Apart {
         answer
     }
 
-    /// Both, one right after the other.
+    /// Makes a call in the cluster, loses its reply, and repeats it in the office.
     pub fn cross<T>(&mut self, call: impl Fn(&mut World) -> T) -> T {
         let request = self.lose(&call);
         self.office.now_ms += 3_000;
         self.repeat(request, call)
     }
 
-    /// Time passes on both sides.
+    /// Advances the clock on both sides.
     pub fn wait(&mut self, span_ms: i64) {
         let at_ms = self.office.now_ms.max(self.cluster.now_ms) + span_ms;
         self.cluster.advance_to(at_ms);
         self.office.advance_to(at_ms);
     }
 
-    /// What the office has not told yet.
+    /// Takes the office's unsynced journal entries.
     pub fn journal(&mut self) -> Vec<Entry> {
         self.office.alone.replace(Vec::new()).unwrap_or_default()
     }
 
-    /// The line is back. Tells the tasks.
+    /// Restores the link and replays the journal. Returns the warnings.
     pub fn reunite(&mut self) -> Vec<Doubt> {
         self.wait(0);
         self.cluster.say_alone(true);
@@ -168,14 +172,14 @@ impl Apart {
         for entry in self.journal() {
             let repeated = entry.request.as_ref().is_some_and(|request| self.repeated.contains(&request.id));
             doubts.extend(self.cluster.retell(OFFICE, &entry, repeated));
-            // Whatever is due fires between two entries.
+            // Fire any due timers between entries.
             self.cluster.advance_to(self.cluster.now_ms);
         }
         self.cluster.say_alone(false);
         doubts
     }
 
-    /// The same, with only the tasks' causes and whether the entries stand.
+    /// Syncs like `reunite`, but returns only each warning's kind and whether its entry was applied.
     pub fn whys(&mut self) -> Vec<(Why, bool)> {
         self.reunite().iter().map(|doubt| (doubt.why, doubt.stands)).collect()
     }
@@ -192,12 +196,12 @@ impl World {
         cases.chain(others).sum::<usize>() + self.queue_events.len()
     }
 
-    /// [`World::with_office`] at the level of offices.
+    /// Returns [`World::with_office`] at the feature level that supports office servers.
     pub fn with_machine() -> Self {
         Self { level: level::OFFICES, ..Self::with_office() }
     }
 
-    /// Does something in another's name.
+    /// Runs `call` as another principal.
     pub fn by<T>(&mut self, (kind, id): (&str, &str), call: impl FnOnce(&mut Self) -> T) -> T {
         let own = std::mem::replace(&mut self.origin, origin(kind, id, ""));
         let answer = call(self);
