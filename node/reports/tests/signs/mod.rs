@@ -1,6 +1,7 @@
-//! Signs of trouble on replayed days: each comes with its trouble, and quiet days raise none.
+//! Tests early warnings on simulated days: each incident causes its warning, and quiet days cause none.
 //!
-//! `OKNO_SIGNS_TIMES=20` with `--nocapture` plays twenty times as many days, and prints the figures of docs/administrator/early-warnings.md.
+//! With `OKNO_SIGNS_TIMES=20` and `--nocapture`, the tests simulate twenty times as many days and print the
+//! statistics quoted in docs/administrator/early-warnings.md.
 
 #![allow(
     clippy::unwrap_used,
@@ -22,12 +23,14 @@ fn times() -> u64 {
     std::env::var("OKNO_SIGNS_TIMES").map_or(1, |times| times.parse().expect("a number"))
 }
 
-/// Through the year, so that some weeks have the holidays of January or May in them.
+/// Returns a start date for a seed. The dates are spread over the year, so that some runs include the January
+/// or May holidays.
 fn beginning(seed: u64) -> Date {
     plus_days(date(2025, 9, 1), (seed * 37 % 365) as i32)
 }
 
-/// The first sign of a trouble that begins after quiet weeks, with the working day on which it came, from 1.
+/// Starts an incident after several quiet weeks. Returns the first warning of the given kind, with the
+/// working day (from 1) on which it appeared.
 fn first_sign(seed: u64, trouble: Trouble, kind: Kind) -> (Weeks, Option<(u32, Sign)>) {
     let mut weeks = Weeks::after_quiet_ones(seed, beginning(seed));
     let found =
@@ -37,10 +40,10 @@ fn first_sign(seed: u64, trouble: Trouble, kind: Kind) -> (Weeks, Option<(u32, S
 
 #[test]
 fn ten_quiet_days_raise_no_sign() {
-    // The ten days lie across the holidays of January.
+    // The ten days span the January holidays.
     let mut weeks = Weeks::after_quiet_ones(1, date(2025, 10, 22));
     let mut centre = Centre::new();
-    // A day on which chance alone makes somebody wait beyond the norm is no quiet one.
+    // Skip days on which a wait exceeds the target by chance, since they are not quiet.
     let halls = (0..).map(|seed| hall::play(&mut centre, seed, hall::Trouble::None));
     for hall in halls.filter(|day| day.passed.is_empty()).take(10) {
         assert_eq!(weeks.day(Trouble::None), [], "{}", weeks.today);
@@ -54,7 +57,8 @@ fn a_queue_is_told_of_before_it_passes_the_norm() {
     let mut centre = Centre::new();
     for trouble in [hall::Trouble::Rush, hall::Trouble::WindowsClose] {
         let days = (0..20 * times()).map(|seed| hall::play(&mut centre, seed, trouble));
-        // Minutes from the sign to the first wait beyond the norm, on days when the trouble made a queue.
+        // The lead time in minutes from the warning to the first excessive wait, on days when the incident
+        // caused a queue.
         let mut ahead = Vec::new();
         for day in days.filter(|day| day.passed.len() >= 5 && day.passed[0] >= hall::TROUBLE_AT) {
             if ahead.is_empty() {
@@ -173,7 +177,7 @@ fn false_signs_of_cases_are_rare() {
     assert!(wrong.len() as u64 * 50 <= days, "{wrong:?}");
 }
 
-/// By chance alone a queue forms now and then; its sign is right then.
+/// A queue sometimes forms by chance. A warning on such a day is correct and does not count as false.
 #[test]
 fn false_signs_of_queues_are_rare() {
     let days = 50 * times();
