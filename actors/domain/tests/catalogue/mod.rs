@@ -1,4 +1,5 @@
-//! The catalogue from outside: calendar arithmetic, the files people edit, the shipped data, the entity's laws.
+//! Integration tests of the catalogue: calendar arithmetic, source files, the shipped data and the entity's
+//! invariants.
 
 mod calendar;
 mod entity;

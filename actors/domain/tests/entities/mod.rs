@@ -1,4 +1,4 @@
-//! Cases, queues and the directory from outside: golden scripts, laws as properties, reference values.
+//! Integration tests of the entities: golden scripts, property tests of invariants, and reference values.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,15 +1,19 @@
-//! Golden scripts: transcripts under `tests/scripts/{case,queue,channel,directory}`, one test per folder. To accept a changed
-//! transcript, run with `UPDATE_GOLDENFILES=1` and read the difference.
+//! Runs the golden scripts in `tests/scripts/{case,queue,channel,directory}`, with one test per folder. To
+//! accept a changed transcript, run with `UPDATE_GOLDENFILES=1` and review the diff.
 //!
-//! - `now TIME` moves the clock of the offices on; `as KIND/ID [ws=ID]` changes the caller; `timers` lists timers
-//! - `office`, `window`, `person`, `remove-office`, `remove-window`, `remove-person`: the directory
-//! - `open NAME …`, `add NAME …`, `remove NAME N`, `step NAME STEP …`, `show NAME`: cases
-//! - `correct NAME … [reason=]`: the applicants as they should be · `found NAME`: by which names, telephones and officer
-//! - `calendar YEAR off=DATES work=DATES provisional=TEXT`: another calendar is loaded, with these days off and these working
-//! - `recount NAME`: the days of a case by the calendars of now, as a node has them worked out
-//! - `take-over NAME`: another officer goes on with a case · `update NAME`: it gets what a new level brings
-//! - `level N`: the replicated feature level · `generation N`: the cluster was restored · everything about queues: `crate::entities::queue_script`
-//! - channels, and what cases ask of them: `crate::entities::channels`
+//! - `now TIME` advances the offices' clock, `as KIND/ID [ws=ID]` changes the caller, and `timers` lists the
+//!   timers.
+//! - Directory: `office`, `window`, `person`, `remove-office`, `remove-window`, `remove-person`.
+//! - Cases: `open NAME …`, `add NAME …`, `remove NAME N`, `step NAME STEP …`, `show NAME`.
+//! - `correct NAME … [reason=]` corrects the applicants. `found NAME` prints the case's name, telephone and
+//!   officer index rows.
+//! - `calendar YEAR off=DATES work=DATES provisional=TEXT` loads a calendar with these days off and working
+//!   days.
+//! - `recount NAME` recalculates a case's dates under the current calendars, as a node would.
+//! - `take-over NAME` assigns a case to the caller. `update NAME` upgrades it to the current feature level.
+//! - `level N` sets the replicated feature level. `generation N` simulates a restore.
+//! - Queue commands are in `crate::entities::queue_script`, and channel commands in
+//!   `crate::entities::channels`.
 
 use crate::entities::world::{World, local, moment, origin};
 use goldenscript::Command;
