@@ -57,7 +57,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo
 	&& rm -rf $(TOOLS)/target
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
-	measure-queues measure-office lint fmt deny contracts axe record deb check-deb vectors \
+	measure-queues measure-office lint fmt deny contracts docs axe record deb check-deb vectors \
 	setup-test check e2e test-extended check-released unused python
 
 help: ## this list
@@ -181,6 +181,10 @@ contracts: $(BUF)
 	$(BUF) lint proto
 	@set -e; for release in proto/released/*.binpb; do \
 		echo "$(BUF) breaking proto --against $$release"; $(BUF) breaking proto --against "$$release"; done
+	$(BUF) build proto -o '-#format=json' | python3 scripts/api-reference.py --check
+
+docs: $(BUF) ## regenerate the API reference from the comments in proto/okno/v1
+	$(BUF) build proto -o '-#format=json' | python3 scripts/api-reference.py
 
 # Made aside and moved into place whole: an interrupted installation leaves nothing that looks finished.
 $(BUF):
