@@ -1,4 +1,4 @@
-{# A case's first status creates the order; later ones update it. Fields: docs/administrator/feeds.md. #}
+{# A case's first status creates the order; later ones update it. Fields: /usr/share/doc/okno/administrator/feeds.md. #}
 {% set what = "CreateOrdersRequest" if fields.first else "UpdateOrdersRequest" %}
 {% set who = fields.applicant %}
 {% macro name() %}

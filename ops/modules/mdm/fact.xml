@@ -1,4 +1,4 @@
-{# Fields: docs/administrator/feeds.md. #}
+{# Fields: /usr/share/doc/okno/administrator/feeds.md. #}
 <FactRequest xmlns="{{ ns }}">
   <Sender>{{ settings.sender }}</Sender>
   <Fact id="{{ fields.id }}"{% if fields.previous %} previous="{{ fields.previous }}"{% endif %}
