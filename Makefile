@@ -57,7 +57,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo
 	&& rm -rf $(TOOLS)/target
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
-	measure-queues measure-office lint fmt deny contracts docs axe record deb check-deb vectors \
+	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
 	setup-test check e2e test-extended check-released unused python
 
 help: ## this list
@@ -148,7 +148,7 @@ measure-queues: dist-measure ## queues, boards, channels and timers: 40 minutes 
 measure-office: dist-measure ## an office behind a narrow or broken line: a quarter of an hour on a quiet machine, as root
 	$(DIST)/measure office
 
-lint: setup deny unused python contracts ## formatting, clippy, licences, unused dependencies, Python files and wire contracts
+lint: setup deny unused python contracts links ## formatting, clippy, licences, unused dependencies, Python files, wire contracts and links
 	cargo fmt --all --check
 	cargo clippy $(WORKSPACE) --all-targets -- -D warnings
 
@@ -186,6 +186,11 @@ contracts: $(BUF)
 docs: $(BUF) ## regenerate the API reference from the comments in proto/okno/v1
 	$(BUF) build proto -o '-#format=json' | python3 scripts/api-reference.py
 
+links: ## find dead links and anchors in the manuals, in the checkout and as packaged
+	@sh scripts/setup.sh python
+	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
+	python3 scripts/manuals.py check
+
 # Made aside and moved into place whole: an interrupted installation leaves nothing that looks finished.
 $(BUF):
 	@sh scripts/setup.sh python
@@ -208,6 +213,7 @@ record: build $(BUF) ## keep what a release writes and answers, on its commit: m
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
 deb: dist $(DEB) ## the Debian packages of a node and of an office's machine, in <target>/debian
+	@sh scripts/setup.sh python
 	sh scripts/package.sh $(DIST) $(DEB)
 
 check-deb: deb ## install the packages in clean Debian roots and look at them (as root; needs debootstrap and a mirror)

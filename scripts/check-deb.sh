@@ -22,7 +22,7 @@ for file in /usr/bin/okno /usr/bin/oknoctl /usr/share/man/man1/okno.1.gz /usr/sh
     /usr/share/man/man1/okno-serve.1.gz /usr/share/bash-completion/completions/oknoctl \
     /usr/share/zsh/vendor-completions/_okno /usr/share/fish/vendor_completions.d/okno.fish \
     /lib/systemd/system/okno.service /lib/systemd/system/okno-poweroff.path /usr/lib/okno/okno-poweroff \
-    /usr/share/doc/okno/power.md \
+    /usr/share/doc/okno/power.md /usr/share/doc/okno/operator/power.md /usr/share/doc/okno/clerk/README.md \
     /usr/share/doc/okno/runbooks/on-battery.md /usr/share/doc/okno/prometheus/rules.yml \
     /usr/share/doc/okno/grafana/overview.json /usr/share/doc/okno/grafana/channels.json \
     /usr/bin/okno-notify /usr/share/man/man1/okno-notify.1.gz /usr/share/okno/notices/rules.toml \
@@ -33,6 +33,7 @@ for file in /usr/bin/okno /usr/bin/oknoctl /usr/share/man/man1/okno.1.gz /usr/sh
     [ -e "$root$file" ] || fail "$file is missing"
 done
 [ -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "the unit is not enabled"
+python3 "$(dirname "$0")/manuals.py" check "$root/usr/share/doc/okno" || fail "the manuals have dead links"
 # Every alert rule links a page that is there.
 sed -n 's/.*runbook_url: file:\/\///p' "$root/usr/share/doc/okno/prometheus/rules.yml" | sort -u |
     while read -r page; do [ -e "$root$page" ] || fail "$page is missing"; done

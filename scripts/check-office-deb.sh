@@ -21,6 +21,7 @@ for file in /usr/share/man/man1/okno-office.1.gz /usr/share/man/man1/okno-office
     /usr/share/doc/okno-office/clerk-alone.md /usr/share/doc/okno-office/pictures/alone.png /usr/bin/pdftoppm; do
     [ -e "$root$file" ] || fail "$file is missing"
 done
+python3 "$(dirname "$0")/manuals.py" check "$root/usr/share/doc/okno-office" || fail "the manuals have dead links"
 [ -L "$link" ] || fail "the unit is not enabled"
 inside okno-office --version
 # The settings, as packaged and as the service user reads them, are good up to their certificates.

@@ -4,6 +4,12 @@
 set -eu
 bin="$1"
 cargo_deb="$2"
+
+rm -rf "$bin/manuals"
+for package in okno okno-office; do
+    python3 scripts/manuals.py stage "$package" "$bin/manuals/$package"
+done
+
 paper="$bin/paper"
 rm -rf "$paper"
 mkdir -p "$paper/man" "$paper/completion"
