@@ -1,5 +1,5 @@
-//! Apply is a function of (state, entry) alone: against a naive model, over any split into batches, with cold
-//! caches and after crashes.
+//! Tests that apply depends only on (state, entry): it is compared with a naive model, under any split into
+//! batches, with cold caches and after crashes.
 
 use crate::common::{
     self, apply_all, asked, bare, choices, entity, entry, genesis, make_log, moving, open, request, system,
@@ -30,7 +30,7 @@ fn digest(state: &StateStore) -> [u8; 32] {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
-    /// Outcomes and rows are the model's.
+    /// Outcomes and rows match the model's.
     #[test]
     fn apply_agrees_with_the_model(choices in choices(80)) {
         let (log, expected, model) = make_log(&choices);
@@ -40,7 +40,8 @@ proptest! {
         model.compare(&state);
     }
 
-    /// Any split gives the same outcomes, chain and rows; so do caches emptied by a restart in between.
+    /// Any split into batches gives the same outcomes, hash chain and rows, even if restarts empty the
+    /// caches.
     #[test]
     fn any_split_gives_the_same_state(choices in choices(80), splits in proptest::collection::vec((1usize..20, any::<bool>()), 1..40)) {
         let (log, expected, _) = make_log(&choices);
@@ -64,8 +65,8 @@ proptest! {
         prop_assert_eq!(digest(&split), digest(&whole));
     }
 
-    /// A crash loses any unsynced suffix of log and apply together: what is left is a state the log explains, and
-    /// replaying leads to the same end.
+    /// A crash may lose any unsynced suffix of log and apply writes. The remaining state never runs ahead of
+    /// the log, and replay reaches the same final state.
     #[test]
     fn a_crash_and_replay_lead_to_the_same_state(choices in choices(60), batch in 1usize..8, sync_every in 1usize..4, lost in any::<prop::sample::Index>()) {
         let (log, ..) = make_log(&choices);
@@ -84,7 +85,7 @@ proptest! {
         let mut state = open(&crashed);
         let applied = state.mark().index;
         prop_assert!(applied <= store.last_index(), "applied state never runs ahead of the log");
-        // What was lost comes again from the leader.
+        // The leader resends the lost entries.
         let missing: Vec<LogEntry> = log[store.last_index() as usize..].to_vec();
         store.persist(missing, None, true).expect("memory does not fail");
         let again = store.entries(applied + 1, u64::MAX, usize::MAX).expect("reads");
@@ -93,7 +94,7 @@ proptest! {
         prop_assert_eq!(digest(&state), digest(&whole));
     }
 
-    /// The journal has a row for every entry, and the chain can be computed again from it.
+    /// The journal has a row for every entry, and the hash chain can be recomputed from it.
     #[test]
     fn the_chain_follows_from_the_journal(choices in choices(60)) {
         let (log, expected, _) = make_log(&choices);
@@ -129,7 +130,8 @@ fn checks_come_in_the_order_of_the_design() {
     let quarantine = SystemOp::Quarantine { entity: entity("case/a"), reason: "panics".into() };
     assert_eq!(outcome(&mut state, &system("quarantine", 2, 2, quarantine)), Outcome::Applied);
 
-    // Wrong in every respect: term, quarantine, base, message, timer. Each check hides those behind it.
+    // This commit fails every check: term, quarantine, base, message and timer. Each check takes precedence
+    // over the later ones.
     let mut bad = moving("case/a", 1, 3, CommitId { term: 9, counter: 9 }, "second");
     let missing = MessageKey {
         target: entity("case/a"),
@@ -166,7 +168,7 @@ fn checks_come_in_the_order_of_the_design() {
     assert_eq!(outcome(&mut state, &bad), Outcome::Fenced(FenceReason::Timer));
     bad.timers.clear();
     assert_eq!(outcome(&mut state, &bad), Outcome::Applied);
-    // The same id of another principal is another request.
+    // The same id from another principal is a different request.
     let other = asked(moving("case/b", 2, 9, CommitId::NONE, "x"), request(1000, 1, "w/2", 7), "other");
     assert_eq!(outcome(&mut state, &other), Outcome::Applied);
 }
@@ -285,7 +287,7 @@ fn slices_end_at_markers_and_around_configuration_entries() {
     assert_eq!((slice.first, slice.last, slice.marker), (3, 3, None));
     let slice = state.apply(&entries[3..], 5).expect("applies");
     assert_eq!((slice.first, slice.last), (4, 4));
-    // Until its configuration is known the entry is not written, and nothing goes on.
+    // Until its configuration is known, the entry is not written and apply cannot continue.
     assert_eq!(state.reader().view().mark().expect("reads").index, 3);
     assert_eq!(state.reader().applied().0, 3);
     assert!(state.apply(&entries[4..], 5).is_err());
@@ -388,13 +390,13 @@ fn a_kilobyte_command_makes_a_commit_of_little_more() {
     let commit =
         asked(commit, request(1_790_000_000_000, 5, "workstation/okno-12-3", 1), "reply of some bytes");
     let bytes = commit.encode().expect("fits").len();
-    // Bodies of root and reply are 140 bytes of it.
+    // The bodies of the root and the reply account for 140 bytes.
     assert!(bytes < 1024 + 140 + 220, "{bytes} bytes");
     assert_eq!(Commit::decode(&commit.encode().expect("fits")).expect("own"), commit);
 }
 
 proptest! {
-    /// Arbitrary bytes, and good commits with any byte changed, never panic and never pass for a commit.
+    /// Neither random bytes nor a valid commit with one byte changed may decode or cause a panic.
     #[test]
     fn damaged_commits_are_refused(noise in proptest::collection::vec(any::<u8>(), 0..300), at in any::<prop::sample::Index>(), to in any::<u8>()) {
         prop_assert!(Commit::decode(&noise.into()).is_err());
@@ -453,7 +455,7 @@ fn reads_page_without_gaps_or_repeats() {
         [19, 20]
     );
     assert_eq!(view.journal(15, 2).expect("reads").iter().map(|j| j.index).collect::<Vec<_>>(), [16, 17]);
-    // A view stays as it was.
+    // Later writes do not affect an existing view.
     apply_all(&mut state, &[entry(21, 1, &moving("case/a", 1, 21, base, "later"))]);
     assert_eq!(view.mark().expect("reads").index, 20);
     assert!(engine.stats().iter().any(|(name, value)| *name == "memory_writes" && *value >= 2));

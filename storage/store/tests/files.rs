@@ -1,4 +1,4 @@
-//! The files beside the log: what is kept comes back, what is damaged does not, and what was begun goes on.
+//! Tests the blob store: stored files are read back, corruption is detected, and partial files resume.
 
 use okno_storage::files::{FileError, Files, Id, Key, PIECE_BYTES};
 use sha2::{Digest, Sha256};
@@ -79,7 +79,7 @@ fn a_partial_goes_on_behind_what_still_proves_and_uses_no_nonce_twice() {
         files.partial(&name).unwrap().append(piece).unwrap();
     }
     assert_eq!(files.partial(&name).unwrap().size(), plain.len() as u64);
-    // Power was lost: the end is torn, and a block in the middle never reached the disk.
+    // Simulate a power failure: the end is torn, and a block in the middle never reached the disk.
     let mut before = fs::read(&path).unwrap();
     before.truncate(before.len() - 5);
     before[PIECE_BYTES + 4_096..PIECE_BYTES + 8_192].fill(0);

@@ -1,8 +1,9 @@
-//! Golden files: every form ever written decodes for ever (docs/contributor/rules.md, "frozen formats").
+//! Golden file tests: every format ever written must always decode (docs/contributor/rules.md, "frozen
+//! formats").
 //!
-//! `tests/golden/` holds a commit, an identity slot and a whole store — every key and value that applying a log
-//! and keeping it leaves — as version 1 wrote them. They are read here with today's code and compared with what
-//! was meant. A file is never changed; a new version adds one. `OKNO_WRITE_GOLDEN=1` writes those that are missing.
+//! `tests/golden/` holds a commit, an identity slot and a dump of a whole store, as version 1 wrote them. The
+//! tests decode them with the current code and compare them with the expected values. A file is never
+//! changed; a new version adds one. `OKNO_WRITE_GOLDEN=1` writes missing files.
 
 use crate::common::{
     self, apply_all, asked, bare, entity, entry, genesis, inline, members, moving, record, request, system,
@@ -25,7 +26,8 @@ use okno_storage::{
 use std::{fmt::Write, fs, ops::ControlFlow, path::PathBuf, sync::Arc};
 use uuid::Uuid;
 
-/// The file's text. When it is missing: written if asked for, else the test fails.
+/// Returns a golden file's text. A missing file is written from `today` if `OKNO_WRITE_GOLDEN` is set, and
+/// fails the test otherwise.
 fn golden(name: &str, today: &str) -> String {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name);
     if !path.exists() && std::env::var_os("OKNO_WRITE_GOLDEN").is_some() {
@@ -39,12 +41,12 @@ fn from_hex(text: &str) -> Vec<u8> {
     hex::decode(text.split_whitespace().collect::<String>()).expect("golden files hold hexadecimal digits")
 }
 
-/// Hexadecimal digits, 64 bytes a line.
+/// Encodes bytes as hex, 64 bytes per line.
 fn to_hex(bytes: &[u8]) -> String {
     bytes.chunks(64).map(|line| hex::encode(line) + "\n").collect()
 }
 
-/// A commit that uses everything a commit of an entity can hold.
+/// Builds a commit that uses every field available to a domain entity.
 fn full_commit() -> Commit {
     let before = CommitId { term: 1, counter: 1 };
     let mut c = moving("case/0192f0c4", 1, 300, before, "event body");
@@ -137,7 +139,7 @@ fn commits_of_version_1() {
     }
 }
 
-/// Notes alone are written in the second form.
+/// Only notes are written in commit format version 2.
 #[test]
 fn commits_of_version_2() {
     let note = common::note("power", 1, 400, CommitId { term: 1, counter: 1 }, "сеть пропала");
@@ -159,7 +161,7 @@ fn commits_of_version_2() {
     assert!(matches!(Commit::decode(&disguised.into()), Err(StorageError::Corrupt { .. })));
 }
 
-/// Puts the checksum right after a header was changed.
+/// Recomputes a frame's checksum after its header was changed.
 fn reseal(data: &mut [u8]) {
     let sum = crc32c::crc32c_append(crc32c::crc32c(&data[..10]), &data[14..]);
     data[10..14].copy_from_slice(&sum.to_be_bytes());
@@ -197,7 +199,7 @@ fn identity_of_version_1() {
     assert_eq!(from_hex(&text), slot, "version 1 is what this release writes");
 }
 
-/// A log that leaves every kind of row.
+/// Builds a log that produces every kind of row when applied.
 fn store_log() -> Vec<LogEntry> {
     let mut a = moving("case/a", 1, 1, CommitId::NONE, "case opened");
     a.time_ms = 1_000_000;
@@ -279,8 +281,8 @@ fn load(text: &str) -> MemoryEngine {
     engine
 }
 
-/// From level 8 on, rows with events keep their commit's own time and its request's id. The level counts from the entry behind the
-/// one that raises it, however the log is cut into batches.
+/// From level 8 on, journal rows with events store the commit's own time and its request id. The level takes
+/// effect from the entry after the one that raises it, however the log is batched.
 #[test]
 fn journal_rows_of_version_2() {
     let told = |counter, name: &str, time_ms| {
@@ -398,7 +400,7 @@ fn identity_of_version_2() {
     assert_eq!(from_hex(&text), slot, "version 2 is what this release writes");
 }
 
-/// Member changes, the table as it is stored, a snapshot's manifest.
+/// Checks version 1 of membership changes, the stored member table and the snapshot manifest.
 #[test]
 fn members_and_manifest_of_version_1() {
     let changes = [
@@ -443,7 +445,7 @@ fn members_and_manifest_of_version_1() {
     assert_eq!(text, today, "version 1 is what this release writes");
 }
 
-/// Moves of members, and the table after one as it stands in a snapshot's manifest.
+/// Checks version 2 of address changes, and of the resulting member table in a snapshot manifest.
 #[test]
 fn moves_of_version_2() {
     let addresses = [(1, "new1.example:7401".to_owned()), (3, "[2001:db8::3]:7401".to_owned())];

@@ -1,4 +1,4 @@
-//! The identity file: torn writes, rot, refusals; over memory and over a real file.
+//! Tests the identity file against torn writes, corruption and invalid use, in memory and on a real file.
 
 use okno_storage::{
     error::StorageError,
@@ -52,7 +52,8 @@ fn it_is_made_once_and_then_changed() {
 
 #[test]
 fn a_torn_write_leaves_the_record_before_it() {
-    // (A write torn behind its last changed byte is whole: the old padding stands there.)
+    // Tear only before the last changed byte. A later tear leaves a complete record, followed by the old
+    // padding.
     for keep in [0, 1, 3, 4, 17, 40, 90, 120] {
         let medium = MemoryIdentity::new();
         let mut identity = Identity::create(Box::new(medium.clone()), record()).expect("first time");
@@ -62,7 +63,7 @@ fn a_torn_write_leaves_the_record_before_it() {
         assert!(identity.update(|r| (r.term, r.vote) = (8, 3)).is_err());
         let mut found = open(&medium).expect("one slot is whole");
         assert_eq!((found.record().term, found.record().vote), (7, 1), "kept {keep}");
-        // The next write goes over the torn slot, not over the whole one.
+        // The next write must go to the torn slot, not the intact one.
         medium.tear_next_write(keep);
         assert!(found.update(|r| r.term = 9).is_err());
         assert_eq!(open(&medium).expect("still whole").record().term, 7);

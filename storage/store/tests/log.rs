@@ -1,4 +1,4 @@
-//! Raft's log: contiguity, conflicting tails, limits, restarts; with the cache and without it.
+//! Tests the raft log, with and without its cache: contiguity, conflicting tails, limits and restarts.
 
 use crate::common;
 use bytes::Bytes;
@@ -119,7 +119,8 @@ fn what_left_the_cache_is_read_from_the_engine() {
 }
 
 proptest! {
-    /// Appends and overwrites, restarts in between: always what a plain vector says, within the byte limit.
+    /// After any appends, overwrites and restarts, the log matches a plain vector and respects the byte
+    /// limit.
     #[test]
     fn the_log_is_a_vector(
         steps in proptest::collection::vec((0u64..6, 1u64..6, any::<bool>()), 1..30),
@@ -153,7 +154,7 @@ proptest! {
     }
 }
 
-/// Says in the store that so much is applied: what a cut may not pass.
+/// Applies the entries to the store, since truncation may not pass the applied index.
 fn say_applied(engine: &MemoryEngine, log: &[LogEntry]) {
     let mut state = common::open(engine);
     let from = usize::try_from(state.mark().index).expect("small");
@@ -184,7 +185,7 @@ fn a_cut_goes_no_further_than_what_is_applied() {
         log.verify().expect("all is well");
         assert!(log.persist(all[19..].to_vec(), None, true).is_err(), "what is cut is not written again");
     }
-    // To the very end, and on from there.
+    // Truncate the whole log, then append to it.
     say_applied(&engine, &all);
     let log = open(&engine);
     assert_eq!(log.cut(30).expect("cuts"), 30);
@@ -206,7 +207,7 @@ fn a_long_cut_is_made_in_steps() {
     assert_eq!(engine.len(Cf::Log), 0);
 }
 
-/// Readers that are in the middle of what is cut find that out, and never take it for damage.
+/// A reader whose range is truncated concurrently must not report corruption.
 #[test]
 fn reading_goes_on_while_the_head_is_cut() {
     let engine = MemoryEngine::new();
@@ -231,7 +232,8 @@ fn reading_goes_on_while_the_head_is_cut() {
 }
 
 proptest! {
-    /// Appends, cuts and crashes: after each start the log is a suffix of what was appended, from a cut that was made on.
+    /// After any appends, truncations and crashes, the log is a suffix of what was appended that starts at
+    /// one of the truncation points.
     #[test]
     fn a_cut_log_is_a_suffix(
         steps in proptest::collection::vec((1u64..8, 0u64..40, any::<bool>(), any::<prop::sample::Index>()), 1..25),

@@ -1,4 +1,5 @@
-//! The table of members: what may change, that it is written with its entry, and that it is replicated.
+//! Tests the member table: which changes are valid, that it is written with its log entry, and that it is
+//! replicated.
 
 use crate::common::{self, entry, members, system};
 use bytes::Bytes;
@@ -86,12 +87,13 @@ fn the_table_is_written_with_its_entry() {
     assert_eq!(state.reader().view().members().expect("reads"), expected);
     assert_ne!(state.reader().view().digest().expect("reads"), before, "it is replicated");
     assert_eq!(state.members().expect("reads").get(4).map(|m| m.role), Some(MemberRole::Learner));
-    // One batch, and on disk at once: who is taken out closes itself, and nobody may need its vote again.
+    // The change is one synced batch, because a removed member closes itself and its vote must never be
+    // needed again.
     assert_eq!(engine.unsynced(), 0);
     let kept = open(&engine.crash(0));
     assert_eq!((kept.mark().index, &kept.mark().conf_state[..]), (2, &b"conf 2"[..]));
     assert_eq!(kept.members().expect("reads"), expected);
-    // What the table refuses changes nothing.
+    // A change that the table refuses has no effect.
     let again = LogEntry { index: 3, ..change };
     state.apply(&[again], 3).expect("applies");
     assert!(state.set_configuration(Bytes::from_static(b"conf 3"), Some(&add(4))).is_err());
@@ -107,7 +109,7 @@ fn members_move_all_at_once() {
         addresses: addresses.iter().cloned().collect(),
         term: 4,
     };
-    // Two take over each other's address.
+    // Two members swap addresses.
     let swap = to(&[(1, at(2)), (2, at(1))]);
     let moved = founded.with(&swap, 20).expect("members");
     assert_eq!((moved.get(1).map(|m| &m.peer_address), moved.moved_at), (Some(&at(2)), (4, 20)));

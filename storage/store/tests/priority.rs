@@ -1,5 +1,6 @@
-//! Work that may wait stands back, and what becomes of it in a sandbox that forbids this: everything works, and the log says
-//! once what is amiss. A program of its own, because neither the sandbox nor that one line can be taken back.
+//! Tests that background work lowers its priority, and that in a sandbox which forbids this everything still
+//! works and one warning is logged. It is a separate binary, because neither the sandbox nor the one-time
+//! warning can be undone.
 
 use okno_storage::{
     priority,
@@ -36,7 +37,8 @@ impl Subscriber for Warnings {
     fn exit(&self, _: &span::Id) {}
 }
 
-/// From now on the kernel answers `EPERM` to both calls in this thread, as under systemd's `SystemCallFilter=~@resources`.
+/// Makes `setpriority` and `ioprio_set` fail with `EPERM` on this thread, as under systemd's
+/// `SystemCallFilter=~@resources`.
 #[allow(unsafe_code)]
 fn forbid_priorities() {
     let step = |code: u32, jt, jf, k| libc::sock_filter {
@@ -50,7 +52,7 @@ fn forbid_priorities() {
     let answer = libc::BPF_RET | libc::BPF_K;
     let refusal = libc::SECCOMP_RET_ERRNO | u32::try_from(libc::EPERM).expect("a small number");
     let mut steps = [
-        // The call's number stands first in what a filter sees.
+        // The system call number is the first field of the filter's input.
         step(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, 0, 0, 0),
         step(is, 1, 0, number(libc::SYS_setpriority)),
         step(is, 0, 1, number(libc::SYS_ioprio_set)),
@@ -65,7 +67,7 @@ fn forbid_priorities() {
     }
 }
 
-/// The calling thread's nice value.
+/// Returns the calling thread's nice value.
 fn nice() -> i32 {
     let stat = std::fs::read_to_string("/proc/thread-self/stat").expect("Linux");
     // proc(5): nice is field 19; the name in brackets is field 2.

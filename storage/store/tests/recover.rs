@@ -1,4 +1,4 @@
-//! A new cluster from what is left: rows, journal and chain go on, everything that says who is new.
+//! Tests recovery: the new cluster retains the rows, journal and hash chain, but has a new identity.
 #![cfg(feature = "rocksdb")]
 
 use crate::common::{self, apply_all, founded_log, genesis, identity_of, members};
@@ -25,7 +25,7 @@ fn a_log(length: u64) -> Vec<LogEntry> {
     founded_log(OLD, length, "text")
 }
 
-/// A node that died with 40 entries, of which it had applied 30.
+/// Creates the data directory of a node that synced 40 entries and applied 30. Its log has `last` entries.
 fn dead(path: &Path, last: u64) {
     let medium = FileIdentityMedium::new(path.join("identity")).expect("opens");
     Identity::create(Box::new(medium), record(2)).expect("made");
@@ -100,7 +100,7 @@ fn a_survivor_that_lost_its_own_end_recovers_nothing() {
     assert_eq!(survivor.record(), &record(2));
 }
 
-/// From a backup's copy: as many members as wanted, alike but for who they are.
+/// A backup can be converted into any number of members, which differ only in their identity.
 #[test]
 fn copies_become_members_of_one_new_cluster() {
     let log = a_log(20);

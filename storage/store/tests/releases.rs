@@ -1,7 +1,8 @@
-//! Data directories that earlier releases wrote, opened by today's code: identity, database, log, hash chain, digest.
+//! Opens data directories written by earlier releases, and checks their identity, database, log, hash chain
+//! and digest.
 //!
-//! Each stands in `tests/releases/<version>/` as its node left it after a clean stop: a cluster of one with a
-//! catalogue, an office, three cases and a ticket. Every release adds its own and none is ever changed.
+//! Each is in `tests/releases/<version>/`, as left by a clean stop of a single-node cluster with a catalogue,
+//! an office, three cases and a ticket. Every release adds its own, and none is ever changed.
 #![cfg(feature = "rocksdb")]
 
 use okno_storage::{
@@ -19,7 +20,8 @@ use tempfile::TempDir;
 struct Release {
     version: &'static str,
     applied: u64,
-    /// The hash chain and the digest of all rows there, as that release itself told them (`oknoctl digest`).
+    /// The hash chain at `applied` and the digest of all rows, as that release reported them (`oknoctl
+    /// digest`).
     chain: &'static str,
     digest: &'static str,
     level: u32,
@@ -39,7 +41,7 @@ const RELEASES: &[Release] = &[Release {
     ],
 }];
 
-/// A copy to work on: opening a database writes to it.
+/// Copies a release's directory to a temporary one, because opening a database writes to it.
 fn copy(version: &str) -> TempDir {
     let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(version);
     let to = tempfile::tempdir().expect("temporary directory");
@@ -108,7 +110,7 @@ fn what_every_release_wrote_opens_and_comes_to_the_same() {
         let looking = RocksEngine::open_read_only(&database, &options).expect("opens for looking at");
         judge(release, directory.path(), Arc::new(looking));
         assert_eq!(RocksEngine::log_tail(&database, &options).expect("reads"), LogTail::Whole);
-        // For writing twice: the second time what today's code has written is read too.
+        // Open it for writing twice, so that the second pass also reads what the current code wrote.
         for _ in 0..2 {
             let engine = Arc::new(RocksEngine::open(&database, &options).expect("opens for writing"));
             judge(release, directory.path(), engine.clone());

@@ -1,4 +1,4 @@
-//! The machine's file: joining, counting starts, and the recovery code.
+//! Tests an office server's identity file: joining, counting starts, and the recovery code.
 
 use okno_sealed::{Keys, MACHINE_NAME, Machine, STORE_NAME, SealedEngine, SealedError, Secret};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
@@ -69,7 +69,7 @@ fn the_recovery_code_is_taken_as_people_type_it_and_a_slip_is_told_from_a_wrong_
         code.chars().map(|sign| other(sign).map_or(sign, |(_, to)| to)).collect()
     };
     let mut code = first.clone();
-    // Enough codes to hold every sign.
+    // Generate enough codes to cover every character.
     for _ in 0..20 {
         code = machine.renew_code(&secret).unwrap().written().to_string();
         assert_eq!(code.split('-').map(str::len).collect::<Vec<_>>(), [5; 6]);

@@ -1,4 +1,5 @@
-//! The sealed store against the contract of engines and against power cuts; the machine's file and its recovery code.
+//! Tests the sealed store against the engine contract and power cuts, and tests the identity file and
+//! recovery code.
 
 mod machine;
 mod medium;

@@ -1,4 +1,5 @@
-//! A disk in memory that shows what a power cut would leave: all that was synced, and any of the sectors since.
+//! An in-memory disk that produces the images a power cut could leave: all synced data, plus any subset of
+//! the sectors written since.
 
 use parking_lot::Mutex;
 use redb::{BackendError, StorageBackend};
@@ -18,12 +19,12 @@ struct Disk {
     synced: Vec<u8>,
     since: Vec<Change>,
     dice: u64,
-    /// What cuts in the middle of each sync would have left; `None`: nobody asks.
+    /// The images that power cuts during each sync would have left, or `None` if they are not being recorded.
     cuts: Option<Vec<Vec<u8>>>,
 }
 
 impl Disk {
-    /// Of 16 changes, `kept` reach the disk on average.
+    /// Builds a crash image in which, on average, `kept` of every 16 unsynced changes reached the disk.
     fn left(&mut self, kept: u64) -> Vec<u8> {
         let mut image = self.synced.clone();
         for change in &self.since {
@@ -62,7 +63,7 @@ impl Medium {
         (disk.dice, disk.cuts) = (seed, Some(Vec::new()));
     }
 
-    /// What cuts during the syncs since the last call would have left, and what one now would.
+    /// Returns the crash images from the syncs since the last call, and those of a power cut now.
     pub fn cuts(&self) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
         let mut disk = self.0.lock();
         let during = disk.cuts.replace(Vec::new()).unwrap_or_default();

@@ -1,4 +1,5 @@
-//! The store: it answers as the engine in memory does, outlives power cuts, and shows nothing without its key.
+//! Tests that the sealed store behaves like the in-memory engine, survives power cuts and reveals nothing
+//! without its key.
 
 use crate::medium::Medium;
 use okno_sealed::{STORE_NAME, SealedEngine, SealedError, StoreKey};
@@ -41,7 +42,8 @@ fn some_family() -> impl Strategy<Value = Cf> {
     select(vec![Cf::Log, Cf::Entity, Cf::Meta])
 }
 
-/// Few, so that they meet; the empty one and those at a family's ends among them.
+/// Generates keys from a small set, so that they collide. It includes the empty key and keys at a family's
+/// boundaries.
 fn some_key() -> impl Strategy<Value = Vec<u8>> {
     vec(select(vec![0, 1, 0xFF]), 0..4)
 }
@@ -92,7 +94,7 @@ proptest! {
         let medium = Medium::default();
         let (sealed, model) = (SealedEngine::create_on(medium.clone(), &key())?, MemoryEngine::new());
         medium.watch(seed);
-        // The stores after the last synced batch, and after each one since.
+        // The states that a crash may leave: the one after the last synced batch, and after each later one.
         let mut allowed = vec![all(&model)];
         let mut last = Vec::new();
         for (batch, sync) in batches {
@@ -113,7 +115,7 @@ proptest! {
                 prop_assert!(allowed.contains(&found), "a cut after a write");
             }
         }
-        // The power goes again while a torn write is repaired.
+        // Cut the power again while a torn write is being repaired.
         if let Some((image, found)) = last.into_iter().nth_back(1) {
             let medium = Medium::holding(image);
             medium.watch(seed);
@@ -152,7 +154,7 @@ fn the_file_shows_neither_keys_nor_values_nor_what_repeats() {
 fn a_wrong_key_and_a_second_opener_are_refused_and_harm_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join(STORE_NAME);
-    // What a crash in the middle of the making leaves.
+    // Simulate the leftovers of a crash during creation.
     fs::write(path.with_added_extension("new"), [1; 5_000]).unwrap();
     let engine = SealedEngine::open(&path, &key()).unwrap();
     put(&engine, b"a", b"1", Sync::Yes);
@@ -184,7 +186,7 @@ fn a_damaged_or_shortened_file_is_never_taken_for_another_store() {
         let mut rotten = whole.clone();
         rotten[at] ^= 1;
         match SealedEngine::open_on(Medium::holding(rotten), &key()) {
-            // The bit lay in no page that is in use.
+            // The flipped bit was in an unused page.
             Ok(engine) => assert!(all(&engine) == held, "a bit at {at}"),
             Err(SealedError::Damaged { .. }) => refused += 1,
             Err(other) => panic!("a bit at {at}: {other}"),

@@ -1,4 +1,4 @@
-//! Where the files of a received copy are written: a directory, or a model of one in memory.
+//! The staging area for the files of an incoming snapshot: a real directory or an in-memory model.
 
 use crate::error::StorageError;
 use bytes::Bytes;
@@ -9,26 +9,27 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Files by plain name. What was appended may be lost in a crash, from its end, until it is synced.
+/// A flat directory of append-only files. A crash may lose any suffix of the data appended since the last
+/// sync.
 pub trait Place: Send {
-    /// Names of all files, ascending.
+    /// Returns the names of all files, sorted.
     fn list(&self) -> Result<Vec<String>, StorageError>;
-    /// `None`: there is no such file.
+    /// Returns a file's size, or `None` if it does not exist.
     fn size(&self, name: &str) -> Result<Option<u64>, StorageError>;
-    /// Up to `max` bytes from `offset`; empty at the end.
+    /// Reads up to `max` bytes from `offset`. Returns no bytes at the end of the file.
     fn read(&self, name: &str, offset: u64, max: usize) -> Result<Bytes, StorageError>;
-    /// Appends, making the file if it is not there; a file made last stays open for the next piece.
+    /// Appends to a file, creating it if necessary. The file stays open for the next append.
     fn append(&mut self, name: &str, data: &[u8]) -> Result<(), StorageError>;
-    /// Removes the file if it is there.
+    /// Removes the file if it exists.
     fn remove(&mut self, name: &str) -> Result<(), StorageError>;
-    /// On return the file and its name are on stable storage.
+    /// Syncs the file and its directory entry to stable storage.
     fn sync(&mut self, name: &str) -> Result<(), StorageError>;
 }
 
-/// A directory, made when it is needed.
+/// A [`Place`] backed by a directory, which is created if necessary.
 pub struct DirectoryPlace {
     path: PathBuf,
-    /// The file appended to last.
+    /// The name and handle of the file last appended to.
     open: Option<(String, File)>,
 }
 
@@ -40,11 +41,11 @@ pub(crate) fn sync_directory(path: &Path) -> Result<(), StorageError> {
     File::open(path).and_then(|dir| dir.sync_all()).map_err(io_error(path))
 }
 
-/// The names in a directory that is there.
+/// Returns the sorted names in an existing directory.
 pub(crate) fn names(path: &Path) -> Result<Vec<String>, StorageError> {
     let mut names = Vec::new();
     for entry in fs::read_dir(path).map_err(io_error(path))? {
-        // A name that is not UTF-8 is not ours: no manifest names it.
+        // Skip names that are not UTF-8, since no manifest can contain them.
         if let Ok(name) = entry.map_err(io_error(path))?.file_name().into_string() {
             names.push(name);
         }

@@ -1,4 +1,5 @@
-//! What a copy is and what it is made of: the durable record that travels before the files.
+//! The snapshot manifest: a durable record that describes a snapshot and lists its files. It is sent before
+//! them.
 
 use crate::{
     codec::{self, corrupt, kind},
@@ -14,17 +15,19 @@ use uuid::Uuid;
 
 const VERSION: u16 = 1;
 const WHAT: &str = "snapshot manifest";
-/// Files a copy has at most: tables of 64 MiB make half a terabyte of that, and the manifest stays within a record.
+/// The maximum number of files in a snapshot. With 64 MiB tables that is half a terabyte, and the manifest
+/// still fits in one record.
 pub const FILES_MAX: usize = 8_192;
-/// Length of a file's name, bytes. RocksDB's are below 30.
+/// The maximum length of a file name in bytes. RocksDB's names are shorter than 30.
 pub const FILE_NAME_BYTES_MAX: usize = 64;
 
-/// What only `identity` knows about the cluster of a copy.
+/// The cluster and node from which a snapshot comes. These values are only in `identity`, not in the
+/// database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CopyOf {
     pub cluster: Uuid,
     pub generation: u64,
-    /// Where its hash chain begins; of a restored or recovered cluster that is another cluster's.
+    /// The hash chain's initial value. In a restored or recovered cluster it comes from the original cluster.
     pub genesis: [u8; 32],
     pub node_id: u64,
 }
@@ -42,7 +45,7 @@ impl CopyOf {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManifestFile {
-    /// A plain name, without a path.
+    /// The file name, without a directory.
     pub name: String,
     pub bytes: u64,
     pub sha256: [u8; 32],
@@ -52,11 +55,11 @@ pub struct ManifestFile {
 pub struct Manifest {
     pub cluster: Uuid,
     pub generation: u64,
-    /// h₀ of the chain.
+    /// The hash chain's initial value h₀.
     pub genesis: [u8; 32],
-    /// The member that took it.
+    /// The node id of the member that took the snapshot.
     pub taken_by: u64,
-    /// S: everything up to this index is applied, and nothing after it.
+    /// The snapshot index S. Exactly the entries up to and including it are applied.
     pub index: u64,
     pub term: u64,
     /// Hash chain at S.
@@ -74,7 +77,7 @@ impl Manifest {
         self.files.iter().map(|f| f.bytes).sum()
     }
 
-    /// Names this very copy: SHA-256 of its encoding.
+    /// Returns an id unique to this snapshot: the SHA-256 of the encoded manifest.
     pub fn id(&self) -> Result<[u8; 32], StorageError> {
         Ok(Sha256::digest(self.encode()?).into())
     }
@@ -98,8 +101,8 @@ impl Manifest {
         codec::frame_own(kind::MANIFEST, VERSION, &v1)
     }
 
-    /// Reads one that came from elsewhere: names that lead out of their directory, names that stand twice and too many
-    /// files are refused.
+    /// Decodes an untrusted manifest. It rejects too many files, duplicate or unsorted names, and names that
+    /// could escape their directory.
     pub fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
         let (_version, payload) = codec::unframe_own(WHAT, bytes, kind::MANIFEST, VERSION)?;
         let v1: ManifestV1<'_> = codec::decode(WHAT, payload)?;
@@ -137,7 +140,8 @@ impl Manifest {
     }
 }
 
-/// Letters, digits, dots, dashes, underscores; not beginning with a dot, nor with the underscore of our own files.
+/// Returns true if a file name is safe. It may contain only letters, digits, dots, dashes and underscores,
+/// and must not start with a dot or with the underscore that marks our own files.
 fn plain(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= FILE_NAME_BYTES_MAX
@@ -145,11 +149,11 @@ fn plain(name: &str) -> bool {
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_'))
 }
 
-/// Name, bytes, SHA-256. Frozen.
+/// The frozen format of a manifest's file entry: name, size and SHA-256.
 #[derive(Serialize, Deserialize)]
 struct FileV1<'a>(&'a str, u64, [u8; 32]);
 
-/// [`Manifest`] as version 1 writes it. Frozen.
+/// The frozen version 1 format of [`Manifest`].
 #[derive(Serialize, Deserialize)]
 struct ManifestV1<'a> {
     cluster: [u8; 16],

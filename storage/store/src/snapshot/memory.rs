@@ -1,7 +1,7 @@
-//! Snapshots of a simulated node: a disk in memory with databases by directory name and a place for what comes in.
+//! Snapshots for simulated nodes, on an in-memory disk with named databases and a staging area.
 //!
-//! A copy is one file per column family, every row as length and bytes of key and value, so that transfers are as long,
-//! and are cut in as many places, as the state is large.
+//! A snapshot has one file per column family, in which each row is a length-prefixed key and value. Transfers
+//! therefore grow with the state and can be interrupted at as many points.
 
 use super::{Candidate, CopyOf, Home, Manifest, ManifestFile, Pace, Place, Receiver, SnapshotError, Source};
 use crate::{
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 
-/// A file coming in: its bytes, and how many of them a crash cannot take.
+/// An incoming file: its bytes, and how many of them are synced.
 #[derive(Clone, Default)]
 struct Arriving {
     bytes: Vec<u8>,
@@ -30,19 +30,19 @@ struct Disk {
     incoming: BTreeMap<String, Arriving>,
 }
 
-/// What survives a simulated process; clones are the same disk.
+/// A simulated disk that outlives a simulated process. Clones share it.
 #[derive(Clone, Default)]
 pub struct MemoryDisk(Arc<Mutex<Disk>>);
 
 impl MemoryDisk {
-    /// A disk with one database.
+    /// Creates a disk with one database.
     pub fn new(directory: &str, engine: MemoryEngine) -> Self {
         let disk = Self::default();
         disk.0.lock().databases.insert(directory.to_owned(), engine);
         disk
     }
 
-    /// The database of a directory.
+    /// Returns the database in a directory, if any.
     pub fn database(&self, directory: &str) -> Option<MemoryEngine> {
         self.0.lock().databases.get(directory).cloned()
     }
@@ -52,13 +52,14 @@ impl MemoryDisk {
         self.0.lock().databases.insert(directory.to_owned(), engine);
     }
 
-    /// Directories that hold a database, ascending.
+    /// Returns the sorted names of the directories that hold a database.
     pub fn directories(&self) -> Vec<String> {
         self.0.lock().databases.keys().cloned().collect()
     }
 
-    /// The disk after a crash: of the live database the first `keep` unsynced batches, of others what was synced (they
-    /// are synced before they matter), of a file coming in its synced part and what `torn` leaves of so many bytes behind.
+    /// Returns the disk as it would be after a crash. The live database retains its first `keep` unsynced
+    /// batches. The others retain only synced data, since they are synced before they matter. An incoming
+    /// file retains its synced part and `torn(n)` of its `n` unsynced bytes.
     pub fn crash(&self, live: &str, keep: usize, mut torn: impl FnMut(usize) -> usize) -> Self {
         let disk = self.0.lock();
         let databases = disk
@@ -78,7 +79,7 @@ impl MemoryDisk {
         Self(Arc::new(Mutex::new(Disk { databases, incoming })))
     }
 
-    /// A bit flips in a file coming in, if it holds that byte.
+    /// Flips one bit in the given byte of an incoming file, if the file is that long.
     pub fn rot_incoming(&self, name: &str, byte: usize) {
         if let Some(byte) = self.0.lock().incoming.get_mut(name).and_then(|f| f.bytes.get_mut(byte)) {
             *byte ^= 1;
@@ -86,16 +87,16 @@ impl MemoryDisk {
     }
 }
 
-/// The databases on a [`MemoryDisk`], for one life of a process.
+/// The databases on a [`MemoryDisk`], for one run of a simulated process.
 pub struct MemoryHome {
     disk: MemoryDisk,
-    /// Name and slot of the live one.
+    /// The name and slot of the live database.
     live: Arc<(Mutex<String>, EngineSlot)>,
 }
 
 impl MemoryHome {
-    /// As [`super::RocksHome::new`]: whatever is not `live` is removed, but for what was coming in. `None` if there is no
-    /// such database.
+    /// Opens the database `live` and removes all others, like [`super::RocksHome::new`]. Incoming files are
+    /// retained. Returns `None` if `live` does not exist.
     pub fn new(disk: &MemoryDisk, live: &str) -> Option<Self> {
         let engine = disk.database(live)?;
         disk.0.lock().databases.retain(|name, _| name == live);
@@ -112,7 +113,8 @@ impl Home for MemoryHome {
     fn take(&self, of: &CopyOf, pace: Pace<'_>) -> Result<Arc<dyn Source>, SnapshotError> {
         let view = self.live.1.view();
         let (mut manifest, batch) = super::strip(&*view, of, pace)?;
-        // The little that changes goes through an engine; the rest is written out as it is seen.
+        // Only `meta` changes, so only it goes through a scratch engine. The other families are written
+        // straight from the view.
         let meta = MemoryEngine::new();
         let mut rows = Batch::default();
         view.scan(Cf::Meta, &[], crate::keys::END, &mut |key, value| {
@@ -224,7 +226,7 @@ impl Source for MemorySource {
     }
 }
 
-/// What is coming in on a [`MemoryDisk`].
+/// The staging area of a [`MemoryDisk`].
 struct MemoryPlace(MemoryDisk);
 
 impl Place for MemoryPlace {

@@ -1,19 +1,20 @@
-//! Snapshots: copies of one member's database for another, from taking to installing.
+//! Snapshots: copies of one member's database for another member, from taking to installing them.
 //!
-//! A copy is the database at one applied index S without log and node-local keys; its commit and applied index are S, its
-//! truncated mark is (S, term). It travels as files named by a [`Manifest`]. What differs between a real node and a
-//! simulated one — where databases live, how a copy is made — is behind [`Home`]; the rest is written once, here and in
-//! `receive`:
+//! A snapshot is the database at one applied index S, without the log and node-local keys. Its commit and
+//! applied index are S, and its log counts as truncated at (S, term). It is sent as the files listed in a
+//! [`Manifest`]. [`Home`] hides what differs between a real and a simulated node: where databases are stored
+//! and how they are copied. The rest is shared code, here and in `receive`.
 //!
 //! | step | sender | receiver |
 //! |---|---|---|
-//! | take | [`Home::take`]: a thread of its own, not raft's, not apply's | |
+//! | take | [`Home::take`], on a dedicated thread | |
 //! | send | [`Source::read`] in chunks | [`Receiver::begin`] (also resumes), [`Receiver::put`] |
-//! | verify | | [`Home::candidate`] when [`Receiver::wanted`] is `None`: opened and compared with its manifest |
-//! | install | | [`install`] on the raft thread, while handling the Ready that carries the snapshot |
+//! | verify | | [`Home::candidate`], once [`Receiver::wanted`] is `None` |
+//! | install | | [`install`] on the raft thread, for the Ready that carries the snapshot |
 //!
-//! One write of `identity` inside [`install`] switches databases: before it the old one is complete and live, after it
-//! the new one. A database that `identity` does not name is removed at the next start (by [`Home`]'s implementations).
+//! A single write of `identity` in [`install`] switches databases: before it the old one is complete and
+//! live, and after it the new one. At the next start, [`Home`]'s implementations remove any database that
+//! `identity` does not name.
 
 pub(crate) mod files;
 mod manifest;
@@ -45,77 +46,84 @@ use crate::{
 use bytes::Bytes;
 use std::{ops::ControlFlow, sync::Arc};
 
-/// Bytes a chunk has at most: small enough that heartbeats pass between two, large enough that their number is no cost.
+/// The maximum size of a chunk. It is small enough to let heartbeats through between chunks, and large enough
+/// to keep their overhead low.
 pub const CHUNK_BYTES_MAX: usize = 256 * 1024;
 
-/// Bytes read through between two looks at the pace.
+/// The number of bytes verified between two calls of the throttle.
 const READ_BYTES: usize = 1024 * 1024;
 
-/// Why a copy is not taken or not installed.
+/// An error from taking or installing a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// The caller's [`Pace`] ended it.
+    /// The caller's [`Pace`] callback aborted the work.
     #[error("the copy was given up")]
     GivenUp,
-    /// It belongs to another cluster or another generation.
+    /// The snapshot belongs to another cluster or generation.
     #[error("the copy is of {found}, this node of {own}")]
     Foreign { found: String, own: String },
-    /// It holds nothing that this node lacks: discard it.
+    /// The snapshot is not ahead of this node's applied state and can be discarded.
     #[error("the copy is at {index}, this node has applied {applied}")]
     Old { index: u64, applied: u64 },
-    /// It does not know this node: it is from before the entry that added it.
+    /// The snapshot predates the entry that added this node.
     #[error("the copy at {index} does not know node {node_id}")]
     NotAMember { index: u64, node_id: u64 },
-    /// Its level is beyond what this program knows.
+    /// The snapshot's feature level is higher than this release supports.
     #[error("the copy is at feature level {level}")]
     Newer { level: u32 },
-    /// Its journal disagrees with what was applied here: one of the two is wrong. The caller quarantines the node.
+    /// The snapshot's hash chain disagrees with this node's, so one of them is wrong. The caller quarantines
+    /// the node.
     #[error("the copy's journal differs from this node's at index {index}")]
     Diverged { index: u64 },
-    /// Every file matches the manifest, but the database in them does not: the sender's fault.
+    /// The files match their checksums, but the database in them does not match the manifest. The sender is
+    /// at fault.
     #[error("the copy is not what its manifest says: {0}")]
     NotAsSaid(String),
 }
 
-/// Called after each piece of work with its bytes; may sleep to keep to a rate. `false` gives the work up.
+/// A throttle, called after each piece of work with its size in bytes. It may sleep to limit the rate, or
+/// return `false` to abort.
 pub type Pace<'a> = &'a mut dyn FnMut(u64) -> bool;
 
-/// A copy ready to be sent; removed from the disk when dropped.
+/// A snapshot that is ready to send. Dropping it deletes its files.
 pub trait Source: Send + std::marker::Sync {
     fn manifest(&self) -> &Manifest;
-    /// Up to `max` bytes of a file from `offset`; empty at its end.
+    /// Reads up to `max` bytes from `offset` of the manifest's file number `file`. Returns no bytes at its
+    /// end.
     fn read(&self, file: usize, offset: u64, max: usize) -> Result<Bytes, StorageError>;
 }
 
-/// Where a node's databases live.
+/// The location of a node's databases: the live one, and snapshots being sent or received.
 pub trait Home: Send + std::marker::Sync + 'static {
-    /// The live database, always through the same slot. Log and state are opened over it.
+    /// Returns the live database, through a slot that stays valid when a snapshot is installed. Open the log
+    /// and the state on it.
     fn engine(&self) -> Arc<dyn Engine>;
 
-    /// Copies the live database as of now, at its applied index. Slow, because it reads every byte for the checksums: run
-    /// it off the hot threads. The live database itself is busy only for a moment.
+    /// Takes a snapshot of the live database at its applied index. It reads every byte for the checksums, so
+    /// keep it off the raft and apply threads. The live database is busy only briefly.
     fn take(&self, of: &CopyOf, pace: Pace<'_>) -> Result<Arc<dyn Source>, SnapshotError>;
 
-    /// Where received files go; those of an interrupted transfer are still there. One transfer at a time.
+    /// Returns the staging area for received files, which still holds those of an interrupted transfer. Only
+    /// one transfer may use it at a time.
     fn incoming(&self) -> Result<Box<dyn Place>, StorageError>;
 
-    /// Makes a database of the received files: moves them to a directory of their own, opens it, and compares it with its
-    /// manifest. Slow: run it off the hot threads. `receiver` must be complete.
+    /// Moves the received files to their own directory, opens them as a database and checks it against the
+    /// manifest. `receiver` must be complete. It is slow, so keep it off the raft and apply threads.
     fn candidate(&self, receiver: Receiver) -> Result<Candidate, SnapshotError>;
 }
 
-/// A database that was received and checked. It is removed when dropped without being installed, which happens when raft
-/// does not ask for it.
+/// A received and verified database that is ready to install. If raft does not need it, dropping it deletes
+/// it.
 pub struct Candidate {
     manifest: Manifest,
-    /// Name of its directory, for `identity`.
+    /// The name of the database's directory, to record in `identity`.
     directory: String,
     engine: Arc<dyn Engine>,
-    /// Makes it the live one; the old one is removed when the last view of it is gone.
+    /// Makes this the live database. The old one is removed when its last view is dropped.
     enter: Option<Box<dyn FnOnce() + Send>>,
-    /// Removes it.
+    /// Deletes this database.
     discard: Option<Box<dyn FnOnce() + Send>>,
 }
 
@@ -155,7 +163,7 @@ impl Candidate {
         if rows::parse_node_mark(&node_mark)? != (index, said.conf_state.clone()) {
             return wrong("commit index or configuration state");
         }
-        // Opening checks that it is cut up to S and holds no entry.
+        // Loading the log lets us check that it is truncated at S and has no entries.
         let log = log::load(read)?;
         if log.truncated != (index, term) || log.last != index || log.hard_state != HardState::default() {
             return wrong("it holds a log, or another node's vote");
@@ -166,8 +174,8 @@ impl Candidate {
         if view::members(read)? != said.members || view::level(read)? != said.level {
             return wrong("members or feature level");
         }
-        // Equal checksums prove only that these are the sender's files. They may have rotted there already: read them all,
-        // so that damage does not spread from member to member.
+        // Matching checksums prove only that these are the sender's files, which may already have been
+        // corrupt. Read everything, so that corruption does not spread between members.
         for family in Cf::ALL {
             read.scan(family, &[], keys::END, &mut |_, _| ControlFlow::Continue(()))?;
         }
@@ -183,8 +191,9 @@ impl Drop for Candidate {
     }
 }
 
-/// A free name for the directory of a copy's database. Another copy of the same index may still wait to be installed (a
-/// disk may hang), so the name gets a number if it is taken. `None`: the live database is a copy of this index.
+/// Returns an unused directory name for a snapshot's database, or `None` if the live database is already a
+/// snapshot at this index. A number is appended if the name is taken, since another snapshot at this index
+/// may still await installation on a hung disk.
 pub(crate) fn free_name(manifest: &Manifest, live: &str, is_taken: impl Fn(&str) -> bool) -> Option<String> {
     let name = format!("db-{}-{}", manifest.term, manifest.index);
     if live.strip_prefix(&name).is_some_and(|rest| rest.is_empty() || rest.starts_with('-')) {
@@ -194,14 +203,16 @@ pub(crate) fn free_name(manifest: &Manifest, live: &str, is_taken: impl Fn(&str)
     names.into_iter().find(|name| !is_taken(name))
 }
 
-/// May this copy replace what this node has? Cheap: ask it before a transfer too, with the manifest.
+/// Checks that a snapshot may replace this node's state. It needs only the manifest, so also call it before a
+/// transfer.
 pub fn check(
     manifest: &Manifest,
     record: &IdentityRecord,
     applied: u64,
     level_known: u32,
 ) -> Result<(), SnapshotError> {
-    // A node that has just joined learns the generation from the copy: each generation has a cluster id of its own.
+    // A newly joined node adopts the snapshot's generation. That is safe, because each generation has its own
+    // cluster id.
     let generation =
         if record.later.joined && applied == 0 { manifest.generation } else { record.later.generation };
     if (manifest.cluster, manifest.generation) != (record.cluster, generation) {
@@ -222,14 +233,15 @@ pub fn check(
     Ok(())
 }
 
-/// Installs a candidate: on the raft thread, while apply stands still, with `vote` the hard state raft has now. On
-/// return log and state are those of the copy. An error of storage is final for the process; any other one leaves
-/// everything as it was, and the candidate is removed.
+/// Installs a verified snapshot. Call it on the raft thread while apply is paused, with raft's current term
+/// and vote in `vote`. On success the log and the state are the snapshot's. A storage error is fatal; any
+/// other error changes nothing and deletes the candidate.
 ///
-/// 1. check that this node may take the candidate, and that its journal has this node's hash at the applied index;
-/// 2. term and vote are written into it, synced;
-/// 3. `identity` names it, with (S, term) as its synced mark: one synced write;
-/// 4. log, state and readers go over to it.
+/// 1. Check that this node may use the snapshot, and that its journal has this node's hash at the applied
+///    index.
+/// 2. Write term and vote into it, with a sync.
+/// 3. Record it in `identity`, with (S, term) as the synced watermark, in one synced write.
+/// 4. Switch the log, the state and readers over to it.
 pub fn install(
     mut candidate: Candidate,
     identity: &mut Identity,
@@ -244,13 +256,14 @@ pub fn install(
         return Err(SnapshotError::Diverged { index: mark.index });
     }
     prepare(&candidate, vote)?;
-    // From here on `identity` may name it, even if the write fails: only the next start can tell.
+    // Never delete it from here on. `identity` may name it even if the write fails, and only the next start
+    // can tell.
     candidate.discard = None;
     name(&candidate, identity, vote)?;
     enter(candidate, log, state)
 }
 
-/// Step 2.
+/// Step 2 of [`install`]: writes term and vote into the candidate.
 pub(crate) fn prepare(candidate: &Candidate, (term, vote): (u64, u64)) -> Result<(), StorageError> {
     let hard_state = HardState { term, vote, commit: candidate.manifest.index };
     let mut batch = Batch::default();
@@ -258,7 +271,8 @@ pub(crate) fn prepare(candidate: &Candidate, (term, vote): (u64, u64)) -> Result
     candidate.engine.write(batch, Sync::Yes)
 }
 
-/// Step 3. A node that joined pins the founders as the copy's founding commit names them.
+/// Step 3 of [`install`]: makes the candidate the live database in `identity`. A joining node also pins the
+/// founders from its founding commit.
 pub(crate) fn name(
     candidate: &Candidate,
     identity: &mut Identity,
@@ -271,7 +285,8 @@ pub(crate) fn name(
         (r.synced_term, r.synced_index) = (candidate.manifest.term, candidate.manifest.index);
         (r.term, r.vote) = (term, vote);
         r.later.generation = candidate.manifest.generation;
-        // A node that joined knows its cluster's initial member list, but not whether the chain began in an earlier cluster.
+        // A joining node knows the initial member list, but not whether the hash chain began in an earlier
+        // cluster.
         if r.later.joined && r.genesis_chain() != candidate.manifest.genesis {
             r.later.genesis = Some(candidate.manifest.genesis);
         }
@@ -281,7 +296,7 @@ pub(crate) fn name(
     })
 }
 
-/// Step 4.
+/// Step 4 of [`install`]: switches the log, the state and readers to the candidate.
 pub(crate) fn enter(
     mut candidate: Candidate,
     log: &LogStore,
@@ -295,11 +310,11 @@ pub(crate) fn enter(
     Ok(())
 }
 
-/// The manifest of a fresh copy (without files), and the batch that removes node-local keys from it. The caller removes
-/// the log, in the way that suits its engine.
+/// Verifies a fresh checkpoint, and returns its manifest (without files) and a batch that removes its
+/// node-local keys. The caller removes the log in a way that suits its engine.
 ///
-/// Everything is read through first: checksums of files do not show whether their contents make sense, and copied damage
-/// would spread to a healthy member. An error here means that this node's own data are damaged.
+/// It scrubs all data first, because file checksums do not validate the contents and corruption would spread
+/// to a healthy member. An error means that this node's own data is corrupt.
 fn strip(read: &dyn Read, of: &CopyOf, pace: Pace<'_>) -> Result<(Manifest, Batch), SnapshotError> {
     let mut pass = Pass::of_a_copy();
     let mut done = false;

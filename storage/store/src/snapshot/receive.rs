@@ -1,36 +1,40 @@
-//! Receiving a copy: files in the order of its manifest, in chunks, going on where an interrupted transfer ended.
+//! Receives a snapshot's files in chunks, in manifest order, and resumes an interrupted transfer.
 //!
-//! A file is used only once its SHA-256 matches the manifest; a damaged one is deleted and asked for again. Files that
-//! an earlier transfer left are used again: whole ones of any copy if name and sum match, and the beginning of an
-//! incomplete one if it is of this very copy.
+//! A file is accepted only if its SHA-256 matches the manifest; otherwise it is deleted and requested again.
+//! Files left by an earlier transfer are reused: complete ones from any snapshot if name and hash match, and
+//! a partial one only from the same snapshot.
 
 use super::{CHUNK_BYTES_MAX, Manifest, Pace, Place, SnapshotError};
 use crate::error::StorageError;
 use sha2::{Digest, Sha256};
 
-/// Where the manifest of the transfer under way stands in the place; no file of a copy has a name that begins so.
+/// The name of the current transfer's manifest in the staging area. No snapshot file name starts with an
+/// underscore.
 const MANIFEST: &str = "_manifest";
 
-/// The next byte wanted.
+/// The position of the next byte that a receiver needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wanted {
-    /// Position in the manifest's list.
+    /// The index of the file in the manifest.
     pub file: usize,
     pub offset: u64,
 }
 
-/// What became of a chunk. Whatever it was: [`Receiver::wanted`] says what to send next.
+/// The result of writing a chunk. In every case, [`Receiver::wanted`] shows what to send next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Put {
     Taken,
-    /// Not the bytes wanted, or damaged on the way.
+    /// The chunk was at the wrong position, had an invalid size or was corrupted in transit.
     Refused(String),
-    /// With this chunk the file was complete and not what the manifest says: it is thrown away and wanted again.
+    /// The chunk completed a file whose hash does not match the manifest. The file is discarded and must be
+    /// sent again.
     Damaged(String),
 }
 
-/// Invariants: files before `file` are whole, checked and synced; of `file` there are `offset` bytes, whose running hash
-/// is `hash`.
+/// The receiving side of one snapshot transfer.
+///
+/// Invariants: the files before `file` are complete, verified and synced. `offset` bytes of `file` are
+/// present, and `hash` is their running hash.
 pub struct Receiver {
     manifest: Manifest,
     place: Box<dyn Place>,
@@ -40,7 +44,7 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// Begins, or goes on with, a transfer: looks through what is there. Reads all of it, at `pace`.
+    /// Starts or resumes a transfer. It rehashes the files already present, throttled by `pace`.
     pub fn begin(
         manifest: Manifest,
         mut place: Box<dyn Place>,
@@ -63,7 +67,8 @@ impl Receiver {
         Ok(receiver)
     }
 
-    /// Settles every file that is there: whole and right, the beginning of the first that is not, or thrown away.
+    /// Advances past files that are already complete and correct. It resumes the first incomplete one if
+    /// `same` is set, and otherwise discards it.
     fn look_through(&mut self, same: bool, pace: Pace<'_>) -> Result<(), SnapshotError> {
         while let Some(file) = self.manifest.files.get(self.file) {
             let name = file.name.clone();
@@ -103,17 +108,17 @@ impl Receiver {
         &self.manifest
     }
 
-    /// `None`: everything is here.
+    /// Returns the position of the next byte needed, or `None` if the snapshot is complete.
     pub fn wanted(&self) -> Option<Wanted> {
         (self.file < self.manifest.files.len()).then_some(Wanted { file: self.file, offset: self.offset })
     }
 
-    /// Bytes that are here, for showing progress.
+    /// Returns the number of bytes received, for progress reports.
     pub fn received_bytes(&self) -> u64 {
         self.manifest.files[..self.file].iter().map(|f| f.bytes).sum::<u64>() + self.offset
     }
 
-    /// Takes a chunk; `crc` is its crc32c. An error comes from the disk and is final for the process.
+    /// Writes a chunk whose crc32c is `crc`. `Err` is a fatal disk error.
     pub fn put(&mut self, at: Wanted, data: &[u8], crc: u32) -> Result<Put, SnapshotError> {
         let Some(wanted) = self.wanted() else { return Ok(Put::Refused("everything is here".into())) };
         if at != wanted {
@@ -138,12 +143,13 @@ impl Receiver {
         if let Some(why) = self.finish_file()? {
             return Ok(Put::Damaged(why));
         }
-        // What follows may be here from an earlier transfer, or be empty.
+        // The next files may be empty or left from an earlier transfer.
         self.look_through(false, &mut |_| true)?;
         Ok(Put::Taken)
     }
 
-    /// All bytes of the file are here. The text says why it was thrown away.
+    /// Verifies and syncs the current file once all its bytes are present. Returns the reason if it is
+    /// discarded.
     fn finish_file(&mut self) -> Result<Option<String>, StorageError> {
         let file = &self.manifest.files[self.file];
         let found: [u8; 32] = std::mem::take(&mut self.hash).finalize().into();
@@ -152,14 +158,15 @@ impl Receiver {
             self.place.remove(&file.name)?;
             return Ok(Some(format!("file {} is not what the manifest says", file.name)));
         }
-        // An empty file came as no chunk, or as an empty one.
+        // Create the file, in case it is empty and no chunk was sent.
         self.place.append(&file.name, &[])?;
         self.place.sync(&file.name)?;
         self.file += 1;
         Ok(None)
     }
 
-    /// The place with all files and nothing else.
+    /// Finishes a complete transfer and returns the manifest and the staging area, which then holds only the
+    /// snapshot's files.
     pub(crate) fn into_parts(mut self) -> Result<(Manifest, Box<dyn Place>), SnapshotError> {
         if let Some(wanted) = self.wanted() {
             return Err(SnapshotError::NotAsSaid(format!("{wanted:?} has not come")));

@@ -1,10 +1,10 @@
-//! Snapshots of a real node: directories under its data directory.
+//! Snapshots of a real node, stored as directories in its data directory.
 //!
 //! ```text
-//! <data>/db, <data>/db-<term>-<index>   databases; `identity` names the live one. `-2` and so on behind it: another copy of
-//!                                       the same index
-//! <data>/incoming/                      files of a copy that is being received
-//! <data>/copies/<n>/                    copies being sent
+//! <data>/db, <data>/db-<term>-<index>   databases; `identity` names the live one.
+//!                                       A suffix such as `-2` marks another snapshot at the same index.
+//! <data>/incoming/                      files of a snapshot being received
+//! <data>/copies/<n>/                    snapshots being sent
 //! ```
 
 use super::{
@@ -31,18 +31,18 @@ use std::{
 
 const INCOMING: &str = "incoming";
 const COPIES: &str = "copies";
-/// How names of databases begin.
+/// The prefix of database directory names.
 const DATABASE: &str = "db";
-/// Bytes read at a time for a file's sum.
+/// The read size for hashing a file.
 const SUM_BYTES: usize = 1024 * 1024;
 
-/// Invariant: `engine` is what `slot` holds.
+/// The live database. Invariant: `engine` is the engine in `slot`.
 struct Live {
     slot: EngineSlot,
     engine: Mutex<RocksEngine>,
 }
 
-/// The databases of a data directory.
+/// The RocksDB databases in a node's data directory.
 pub struct RocksHome {
     data: PathBuf,
     options: RocksOptions,
@@ -51,9 +51,9 @@ pub struct RocksHome {
 }
 
 impl RocksHome {
-    /// `live` is the database that `identity` names, open, in a directory of `data`. What else is there is removed: other
-    /// databases — an old one whose removal was interrupted, or a copy that was not installed — and copies for others.
-    /// What was being received stays, to be gone on with.
+    /// Creates the home for `live`, the open database in `data` that `identity` names. It removes outgoing
+    /// snapshots and all other databases, which are left by interrupted removals or installations. Incoming
+    /// files are retained, so that a transfer can resume.
     pub fn new(
         data: impl Into<PathBuf>,
         live: RocksEngine,
@@ -72,7 +72,7 @@ impl RocksHome {
         Ok(Self { data, options: options.clone(), live: Arc::new(live), copies: AtomicU64::new(0) })
     }
 
-    /// The live database as such: for a checkpoint, for its path.
+    /// Returns the live database as a `RocksEngine`, for checkpoints or its path.
     pub fn live(&self) -> RocksEngine {
         self.live.engine.lock().clone()
     }
@@ -115,7 +115,8 @@ impl Home for RocksHome {
         let engine = match RocksEngine::open(&path, &self.options) {
             Ok(engine) => engine,
             Err(error) => {
-                // The next copy of this index would have another name, so nothing else removes it while this process lives.
+                // Remove it now. A later snapshot at this index gets another name, so nothing else would
+                // until a restart.
                 files::remove_directory(&path)?;
                 return Err(error.into());
             }
@@ -132,7 +133,7 @@ impl Home for RocksHome {
     }
 }
 
-/// The sums of the files that make up a copy.
+/// Computes the size and SHA-256 of each of a snapshot's files.
 fn sums(path: &Path, names: &[String], pace: Pace<'_>) -> Result<Vec<ManifestFile>, SnapshotError> {
     let mut out = Vec::with_capacity(names.len());
     for name in names {
@@ -155,12 +156,12 @@ fn sums(path: &Path, names: &[String], pace: Pace<'_>) -> Result<Vec<ManifestFil
 
 pub(crate) fn remove_or_warn(path: &Path) {
     if let Err(error) = files::remove_directory(path) {
-        // Nothing depends on its being gone; the next start removes it.
+        // This is harmless, because the next start removes the directory.
         tracing::warn!(path = %path.display(), %error, "an old database is not removed");
     }
 }
 
-/// Removed when dropped.
+/// A directory that is removed on drop.
 struct Directory {
     path: PathBuf,
 }
