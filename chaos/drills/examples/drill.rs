@@ -1,4 +1,5 @@
-//! Runs drills by name and prints their reports: for working on drills; `okno-chaos drill` is the command for everybody.
+//! Runs drills by name and prints their reports. This is a tool for developing drills; users run `okno-chaos
+//! drill`.
 
 use std::time::Duration;
 

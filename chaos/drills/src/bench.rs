@@ -1,12 +1,15 @@
-//! The bench a drill works at: a cluster under a recorded load, the marks of what was done to it, and what was seen.
+//! The test bench of a drill: a cluster under a recorded load, a timeline of what was done to it, and the
+//! observations.
 //!
-//! The order of a drill: [`Bench::start`] (or [`Bench::prepare`] and [`Bench::begin`]), then faults — each between
-//! [`Bench::fault`] and [`Bench::over`], each counted by [`Bench::injected`] once it is known to have happened — then
-//! [`Bench::recovered`] and [`Bench::redundant`]. The final checks are the runner's. An expectation that does not hold
-//! unwinds (`assert!`), and the report says so.
+//! A drill calls [`Bench::start`] (or [`Bench::prepare`] and [`Bench::begin`]). It then brackets each fault
+//! with [`Bench::fault`] and [`Bench::over`], and counts it with [`Bench::injected`] once it is known to have
+//! taken effect. Finally it waits with [`Bench::recovered`] and [`Bench::redundant`]. The runner performs the
+//! final checks. A failed expectation panics (`assert!`) and is shown in the report.
 //!
-//! Invariants: whatever was started or changed is undone when the bench is dropped, the cluster before what
-//! [`Bench::keep`] was given; times are milliseconds since the bench was made, by one monotonic clock.
+//! Invariants:
+//! - Dropping the bench undoes everything that was started or changed. The cluster is dropped before the
+//!   values given to [`Bench::keep`].
+//! - Times are milliseconds since the bench was created, on one monotonic clock.
 
 use crate::Options;
 use crate::harness::cluster::Cluster;
@@ -23,12 +26,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// Acknowledged writes before a drill begins with its faults.
+/// The number of acknowledged writes required before a drill injects faults.
 pub const WARM_UP_WRITES: u64 = 150;
-/// Warming up takes about a second; a busy machine is given more.
+/// The warm-up timeout. Warm-up takes about a second, but a busy host needs longer.
 const WARM_UP_WITHIN: Duration = Duration::from_secs(30);
 
-/// A fault that was begun.
+/// A handle to a fault that has begun.
 #[derive(Debug, Clone, Copy)]
 pub struct Fault {
     pub began: Instant,
@@ -37,7 +40,7 @@ pub struct Fault {
 
 pub struct Bench {
     pub options: Options,
-    /// Every choice of the drill comes from here.
+    /// The source of all random choices of the drill.
     pub rng: ChaCha8Rng,
     began: Instant,
     pub(crate) marks: Vec<Mark>,
@@ -46,9 +49,9 @@ pub struct Bench {
     pub(crate) figures: BTreeMap<String, f64>,
     pub(crate) verdicts: Vec<Verdict>,
     pub(crate) redundancy: Option<Duration>,
-    /// Nodes the final checks leave out, and why.
+    /// The nodes that the final checks skip, each with the reason.
     pub(crate) absent: BTreeMap<u64, String>,
-    // In the order in which they are dropped.
+    // These fields are declared in drop order.
     pub(crate) load: Option<Load>,
     pub(crate) watch: Option<Watch>,
     pub(crate) cluster: Option<Cluster>,
@@ -77,13 +80,13 @@ impl Bench {
 
     // ---- The cluster and its load ----
 
-    /// A cluster that serves, under the usual load, warmed up.
+    /// Starts a cluster, puts it under the default load, and waits for warm-up.
     pub async fn start(&mut self, plan: Plan) {
         self.prepare(plan);
         self.begin().await;
     }
 
-    /// Lays the cluster out; nothing runs yet.
+    /// Prepares the cluster's files without starting any node.
     pub fn prepare(&mut self, mut plan: Plan) -> &mut Cluster {
         if plan.binary.is_none() {
             plan.binary.clone_from(&self.options.binary);
@@ -94,18 +97,18 @@ impl Bench {
         self.cluster.insert(Cluster::prepare_as(&plan))
     }
 
-    /// Starts every node of a prepared cluster, fills it, and puts it under load.
+    /// Starts all nodes of a prepared cluster, loads its fixtures, and puts it under load.
     pub async fn begin(&mut self) {
         self.begin_with(Staff::default()).await;
     }
 
-    /// As [`Bench::begin`], with other people at work.
+    /// Like [`Bench::begin`], but with the given mix of simulated users.
     pub async fn begin_with(&mut self, staff: Staff) {
         let cluster = self.cluster.as_mut().expect("prepared before");
         cluster.start_all();
         cluster.wait_ready().await;
-        // Its founders raise a new cluster's level a second after its founding, and only they: whoever kills them all
-        // before has a cluster that waits for an operator's `level raise`.
+        // Only the founding processes raise a new cluster's feature level, a second after founding. If all
+        // were killed before that, the cluster would wait for an operator's `level raise`.
         queue::levelled(cluster).await;
         cluster.fill().await;
         self.watch = Some(Watch::start(cluster));
@@ -118,19 +121,20 @@ impl Bench {
         self.cluster.as_mut().expect("a drill starts its cluster first")
     }
 
-    /// A folder of the drill's own, gone at its end.
+    /// Returns the drill's temporary directory, which is deleted at the end.
     pub fn scratch(&self) -> &Path {
         self.cluster.as_ref().expect("a drill starts its cluster first").scratch()
     }
 
-    /// Holds on to something — a mount, a namespace, a proxy — until the cluster is gone. The last kept goes first.
+    /// Retains a resource, such as a mount, namespace or proxy, until the cluster is dropped. Resources are
+    /// dropped in reverse order.
     pub fn keep(&mut self, what: impl Any) {
         self.kept.push(Box::new(what));
     }
 
-    // ---- What is done, and what is seen ----
+    // ---- Timeline and observations ----
 
-    /// Milliseconds since the bench was made.
+    /// Returns the milliseconds since the bench was created.
     pub fn now_ms(&self) -> u64 {
         self.ms(Instant::now())
     }
@@ -139,7 +143,7 @@ impl Bench {
         u64::try_from(moment.saturating_duration_since(self.began).as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// Marks the beginning of a fault that is about to be caused.
+    /// Records the start of a fault that is about to be injected.
     pub fn fault(&mut self, what: impl Into<String>) -> Fault {
         let fault = Fault { began: Instant::now(), mark: self.marks.len() };
         self.faults.push(fault);
@@ -147,46 +151,46 @@ impl Bench {
         fault
     }
 
-    /// Marks its end.
+    /// Records the end of a fault.
     pub fn over(&mut self, fault: Fault) {
         self.marks[fault.mark].until_ms = Some(self.now_ms());
     }
 
-    /// Marks a moment that is no fault.
+    /// Records an event other than a fault on the timeline.
     pub fn note(&mut self, what: impl Into<String>) {
         let at_ms = self.now_ms();
         self.marks.push(Mark { at_ms, what: what.into(), until_ms: None });
     }
 
-    /// Counts faults that are known to have happened. A kind that is counted as 0 at the end breaks the drill, and so
-    /// does a drill that counted none: register a kind with 0 before trying.
+    /// Counts faults that are known to have taken effect. The drill fails if any kind ends with a count of 0,
+    /// or if nothing was counted, so register a kind with 0 before attempting it.
     pub fn injected(&mut self, kind: &str, count: u64) {
         *self.injected.entry(kind.to_owned()).or_default() += count;
     }
 
-    /// Something measured, its unit in the name.
+    /// Records a measurement. The name must include the unit.
     pub fn figure(&mut self, name: &str, value: f64) {
         self.figures.insert(name.to_owned(), value);
     }
 
-    /// What a drill found out about an invariant besides the final checks.
+    /// Records a drill's own result for an invariant, in addition to the final checks.
     pub fn check(&mut self, id: Invariant, held: bool, detail: impl Into<String>) {
         self.verdicts.push(Verdict { id, held, detail: detail.into() });
     }
 
-    /// A node that ended or closed itself as it must: final checks leave it out.
+    /// Excludes a node from the final checks because it exited or quarantined itself as expected.
     pub fn absent(&mut self, node: u64, why: impl Into<String>) {
         self.absent.insert(node, why.into());
     }
 
     // ---- Waiting ----
 
-    /// Writes acknowledged so far.
+    /// Returns the number of writes acknowledged so far.
     pub fn acknowledged(&self) -> u64 {
         self.load.as_ref().map_or(0, Load::acknowledged)
     }
 
-    /// Waits until so many more writes were acknowledged; unwinds when they are not.
+    /// Waits for `writes` more writes to be acknowledged. Panics on timeout.
     pub async fn progress(&mut self, writes: u64, within: Duration) {
         let aim = self.acknowledged() + writes;
         crate::harness::eventually(&format!("{writes} more writes"), within, async || {
@@ -196,13 +200,13 @@ impl Bench {
         .await;
     }
 
-    /// Waits for the first write that was begun after a fault to be acknowledged: how long after the fault that was.
-    /// Not within the time stated: progress is broken, and the drill with it.
+    /// Waits until a write begun after the fault is acknowledged, and returns the time since the fault. On
+    /// timeout, records a progress violation and panics.
     pub async fn recovered(&mut self, fault: Fault, within: Duration) -> Duration {
         self.served_since(fault.began, within).await
     }
 
-    /// As [`Bench::recovered`], from any moment, e.g. that of the heal.
+    /// Like [`Bench::recovered`], but measured from any instant, such as the end of a fault.
     pub async fn served_since(&mut self, moment: Instant, within: Duration) -> Duration {
         let until = Instant::now() + within;
         loop {
@@ -222,8 +226,9 @@ impl Bench {
         }
     }
 
-    /// Waits until every node that is not absent serves and has caught up with what the leader had committed at the
-    /// call; keeps the time since the fault as the time without full redundancy.
+    /// Waits until every node not marked absent is serving and has applied what the leader had committed at
+    /// the time of the call. Records and returns the time since the fault as the time without full
+    /// redundancy.
     pub async fn redundant(&mut self, fault: Fault, within: Duration) -> Duration {
         let members: Vec<u64> =
             self.cluster().ids().into_iter().filter(|node| !self.absent.contains_key(node)).collect();

@@ -1,16 +1,19 @@
-//! What must be undone whatever happens: nodes, mounts, namespaces, frozen file systems, folders.
+//! Guaranteed cleanup of nodes, mounts, namespaces, frozen file systems and directories.
 //!
-//! Invariants: an action runs exactly once — when its guard is dropped, or when the program is told to end, whichever
-//! comes first; it is registered **before** the thing it undoes is done, so that no moment is left uncovered; the
-//! newest runs first. Actions must bear that there is nothing to undo yet.
+//! Invariants:
+//! - An action runs exactly once: when its guard is dropped or when the program is signalled to exit,
+//!   whichever comes first.
+//! - An action is registered **before** the change that it undoes, so there is no unprotected moment. It must
+//!   therefore tolerate having nothing to undo.
+//! - On a signal, the newest action runs first.
 
 use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, Once, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Ended by a signal: as shells count it, 128 + SIGINT.
+/// The exit code after a signal: 128 + SIGINT, by shell convention.
 pub const EXIT_INTERRUPTED: i32 = 130;
-/// Actions that another thread has begun are given this long before the program ends anyway.
+/// How long to wait for actions that other threads have started before exiting anyway.
 const UNDER_WAY_WITHIN: Duration = Duration::from_secs(15);
 
 type Action = Box<dyn FnOnce() + Send>;
@@ -18,7 +21,7 @@ type Action = Box<dyn FnOnce() + Send>;
 struct Registry {
     next: u64,
     actions: BTreeMap<u64, (String, Action)>,
-    /// Actions that run now.
+    /// The number of actions currently running.
     running: usize,
     ending: bool,
 }
@@ -31,7 +34,7 @@ fn registry() -> MutexGuard<'static, Registry> {
     REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Undoes one thing when it is dropped.
+/// Runs a cleanup action when dropped.
 #[derive(Debug)]
 #[must_use = "dropped at once, it undoes at once"]
 pub struct Guard {
@@ -39,12 +42,12 @@ pub struct Guard {
 }
 
 impl Guard {
-    /// Undoes now.
+    /// Runs the action now.
     pub fn run(self) {
         drop(self);
     }
 
-    /// Nothing is left to undo.
+    /// Cancels the action without running it.
     pub fn disarm(self) {
         registry().actions.remove(&self.id);
         std::mem::forget(self);
@@ -58,11 +61,12 @@ impl Drop for Guard {
     }
 }
 
-/// Registers what undoes the thing that is about to be done.
+/// Registers the cleanup action for a change that is about to be made.
 pub fn register(what: impl Into<String>, action: impl FnOnce() + Send + 'static) -> Guard {
     let mut registry = registry();
     while registry.ending {
-        // The program ends; nothing new may begin. The thread that ends it does not wait for this one.
+        // The program is exiting, so block instead of starting anything new. The exiting thread does not wait
+        // for this one.
         registry = FINISHED.wait(registry).unwrap_or_else(PoisonError::into_inner);
     }
     let id = registry.next;
@@ -71,12 +75,12 @@ pub fn register(what: impl Into<String>, action: impl FnOnce() + Send + 'static)
     Guard { id }
 }
 
-/// What is registered now, oldest first.
+/// Returns the descriptions of the registered actions, oldest first.
 pub fn registered() -> Vec<String> {
     registry().actions.values().map(|(what, _)| what.clone()).collect()
 }
 
-/// Takes an action out, to be run by whoever took it.
+/// Removes the given action, or the newest one, from the registry. The caller must run it.
 fn take(id: Option<u64>) -> Option<(String, Action)> {
     let mut registry = registry();
     let taken = match id {
@@ -96,11 +100,11 @@ fn perform(action: Action) {
         }
     }
     let _done = Done;
-    // One that fails must not keep the others from running; its message has gone to standard error.
+    // A panicking action must not prevent the others from running. Its message is already on standard error.
     let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(action));
 }
 
-/// Runs everything that is registered, newest first, and waits for what others have begun.
+/// Runs all registered actions, newest first, and waits for those that other threads have started.
 pub fn run_all() {
     registry().ending = true;
     while let Some((what, action)) = take(None) {
@@ -115,7 +119,7 @@ pub fn run_all() {
     }
 }
 
-/// From now on SIGINT, SIGTERM and SIGHUP clean up before they end the program.
+/// Installs handlers that clean up and exit on SIGINT, SIGTERM and SIGHUP.
 pub fn on_signals() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {

@@ -1,28 +1,28 @@
-//! What a drill is: a name, the faults it causes, what it needs, and what it does.
+//! The definition of a drill: its name, its faults, its prerequisites and its procedure.
 
 use crate::bench::Bench;
 use futures::future::LocalBoxFuture;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
-/// One drill. All of them stand in [`crate::drills::ALL`].
+/// One drill. All drills are listed in [`crate::drills::ALL`].
 #[derive(Clone, Copy)]
 pub struct Drill {
-    /// In kebab case; the name of its command and of its report.
+    /// The kebab-case name used on the command line and in the report.
     pub name: &'static str,
-    /// Numbers of faults, as `docs/operator/drills.md` lists them.
+    /// The numbers of the faults it injects, as listed in `docs/operator/drills.md`.
     pub faults: &'static [u32],
     pub needs: &'static [Need],
-    /// What is done to the cluster, in a sentence or two.
+    /// A description of what is done to the cluster, in a sentence or two.
     pub scenario: &'static str,
-    /// What must come of it.
+    /// A description of the expected result.
     pub expected: &'static str,
-    /// Starts a cluster ([`Bench::start`]), hurts it, waits until it has recovered. Unwinding means broken. The runner
-    /// does the final checks and fills the report.
+    /// Starts a cluster ([`Bench::start`]), injects faults and waits for recovery. A panic fails the drill.
+    /// The runner performs the final checks and builds the report.
     pub run: for<'a> fn(&'a mut Bench) -> LocalBoxFuture<'a, ()>,
 }
 
-/// What a drill needs of the machine besides the binaries.
+/// A prerequisite of a drill on the host, beyond the basic binaries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Need {
@@ -31,16 +31,16 @@ pub enum Need {
     NetworkNamespaces,
     /// `tc` with its token bucket filter.
     TrafficControl,
-    /// `losetup`, `mkfs.ext4`, mounts.
+    /// `losetup`, `mkfs.ext4` and the ability to mount.
     LoopDevices,
     Strace,
     /// `/dev/fuse`.
     Fuse,
-    /// A C compiler, for a library that is preloaded.
+    /// A C compiler, to build a preloaded library.
     Compiler,
     /// `unshare` with time namespaces.
     TimeNamespaces,
-    /// `okno-faulty`: the binary with planted faults.
+    /// `okno-faulty`, the binary that contains the mutants (injected bugs).
     FaultyBinary,
     /// `oknoctl` beside `okno`.
     Oknoctl,
@@ -53,7 +53,7 @@ pub enum Need {
 }
 
 impl Need {
-    /// What is missing, in words for an operator; `None`: it is here.
+    /// Returns a message for the operator if the prerequisite is missing.
     pub fn missing(self) -> Option<String> {
         let tools = |names: &[&str]| {
             let absent: Vec<&str> = names.iter().copied().filter(|name| !on_path(name)).collect();
@@ -95,11 +95,11 @@ fn is_root() -> bool {
 
 #[allow(unsafe_code)]
 fn effective_user() -> u32 {
-    // SAFETY: geteuid(2) reads nothing of ours and cannot fail.
+    // SAFETY: geteuid(2) accesses no memory of this process and cannot fail.
     unsafe { libc::geteuid() }
 }
 
-/// Whether a program is on the search path; system folders count even where a user's path leaves them out.
+/// Returns true if a program is on `PATH` or in `/usr/sbin` or `/sbin`.
 fn on_path(name: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
@@ -108,7 +108,7 @@ fn on_path(name: &str) -> bool {
 }
 
 impl Drill {
-    /// Everything that is missing here.
+    /// Returns a message for each missing prerequisite.
     pub fn missing(&self) -> Vec<String> {
         self.needs.iter().filter_map(|need| need.missing()).collect()
     }

@@ -1,22 +1,9 @@
-//! Drills: faults caused on real `okno` processes, and the report of what they did to the service (R-O2).
+//! Drills inject faults into real `okno` processes and report the effect on the service (R-O2).
 //!
-//! | module | holds |
-//! |---|---|
-//! | [`drill`] | what a drill is, and what it may need |
-//! | [`drills`] | all drills, one visible list |
-//! | [`bench`] | what a drill works with: cluster, load, marks, counters |
-//! | [`load`] | who works at the cluster meanwhile, and the record of it |
-//! | [`runner`] | runs drills, one after the other, and makes the reports |
-//! | [`finish`] | the checks at the end of every drill |
-//! | [`watch`] | who leads, and how much memory nodes take, while a drill runs |
-//! | [`live`] | the guarded drills against a running cluster |
-//! | [`limits`] | less of the machine for one process |
-//! | [`net`], [`disk`], [`clock`], [`trace`] | networks, disks, clocks and system calls, and what can be done to them |
-//! | [`fate`] | what became of a node that was given bad data or a bad disk |
-//! | [`programs`] | workstations and connectors as processes of their own |
-//! | [`tools`] | programs of the system, run to their end |
-//! | [`cleanup`] | what must be undone whatever happens |
-//! | [`harness`] | whole clusters of real processes; shared with the tests |
+//! Each [`Drill`] (all are listed in [`drills`]) runs on a [`mod@bench`]: a cluster from the [`harness`]
+//! under a recorded [`load`]. The [`runner`] runs drills one at a time, performs the final checks
+//! ([`finish`]) and builds the reports. [`live`] has the guarded drills for an existing cluster. Every change
+//! to the host is undone through [`cleanup`].
 
 pub mod bench;
 pub mod cleanup;
@@ -43,22 +30,22 @@ pub use runner::{Progress, run};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How long the power stays off where a drill cuts it, unless `--wait` says otherwise: what the product promises to
-/// come back from by itself.
+/// The default length of a power outage in drills, overridden by `--wait`. The product promises to recover
+/// from such an outage unattended.
 pub const WAIT: Duration = Duration::from_secs(15 * 60);
 
-/// What a run of drills is told.
+/// Options for a run of drills.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// Chooses nodes and moments. The interleaving of real processes is not chosen by it.
+    /// The seed that chooses nodes and timings. It does not control the interleaving of real processes.
     pub seed: u64,
-    /// How long the power stays off where a drill cuts it.
+    /// The length of a power outage, in drills that have one.
     pub wait: Duration,
-    /// Where `okno`, `oknoctl` and `okno-faulty` are, when not beside this program.
+    /// The directory of `okno`, `oknoctl` and `okno-faulty`, if they are not next to this program.
     pub bin_dir: Option<PathBuf>,
-    /// Run instead of `okno`.
+    /// A binary to run instead of `okno`.
     pub binary: Option<PathBuf>,
-    /// A fault planted in that binary: a drill that would notice it must break.
+    /// The mutant (injected bug) to enable in that binary. A drill that covers it must fail.
     pub mutant: Option<String>,
 }
 
@@ -68,12 +55,13 @@ impl Default for Options {
     }
 }
 
-/// Every drill there is.
+/// Returns all drills.
 pub fn list() -> &'static [Drill] {
     drills::ALL
 }
 
-/// The drills of these names, `all` among them; an unknown name is the error.
+/// Returns the drills with these names, or every drill if one name is `all`. Fails with the first unknown
+/// name.
 pub fn select(names: &[String]) -> Result<Vec<&'static Drill>, String> {
     if names.iter().any(|name| name == "all") {
         return Ok(drills::ALL.iter().collect());

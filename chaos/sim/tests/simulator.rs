@@ -1,10 +1,10 @@
-//! The simulator itself: a seed repeats, quick batches hold, recorded runs hold, kinds of faults happen, failures are made
-//! smaller.
+//! Tests of the simulator: runs are deterministic, small batches and recorded seeds pass, enabled faults are
+//! injected, and failing runs are minimised.
 
 use okno_checks::invariants::Invariant;
 use okno_sim::{BatchConfig, Config, Kind, Run, batch, config::kinds_of, minimise};
 
-/// Some seconds on one core; `OKNO_SEEDS` asks for more.
+/// The default batch size, which takes a few seconds on one core. `OKNO_SEEDS` overrides it.
 const SEEDS: u64 = 100;
 
 fn seeds() -> u64 {
@@ -58,12 +58,12 @@ fn every_invariant_holds_in_a_quick_batch() {
     for (id, held) in &report.held {
         assert_eq!(*held, report.runs, "{}", id.id());
     }
-    // The runs reach what they are meant to: leaders change, messages and timers happen, callers are left in doubt.
+    // Check coverage: leaders change, messages and timers occur, and some callers get unknown outcomes.
     let f = report.figures;
     let reached = [f.terms, f.sent, f.consumed, f.timers_set, f.timers_fired, f.acknowledged, f.markers];
     assert!(reached.iter().all(|n| *n > 20), "{f:?}");
-    // Halls and channels see what they are there for: visitors who are served or come back, windows that are left, deliveries
-    // that lapse, lies. What is seldom is asked of larger batches (`lacks`).
+    // Check coverage of halls and channels: visitors served or returning, unattended windows, lapsed
+    // deliveries and forged verdicts. Rare events are required only of larger batches (`lacks`).
     let (hall, exchange) = (report.facts.hall, report.facts.exchange);
     let reached = [hall.taken, hall.slots, exchange.answered];
     assert!(reached.iter().all(|n| *n > 20), "{:?}", report.facts);
@@ -75,7 +75,7 @@ fn every_invariant_holds_in_a_quick_batch() {
     assert!(report.outcomes.get("unknown").is_some_and(|n| *n > 20), "{:?}", report.outcomes);
 }
 
-/// What happened in a run is what was asked for.
+/// Exactly the enabled kinds of fault are injected.
 #[test]
 fn only_configured_kinds_happen() {
     let kinds = kinds_of("loss,crash").expect("names of kinds");
@@ -152,8 +152,8 @@ fn recorded_runs_hold() {
     assert!(played > 0);
 }
 
-/// A run that cannot hold is seen to fail, and made smaller: nobody acknowledges what no client asked for, so a run in which a
-/// kind of fault happened is taken for the failure here.
+/// Minimisation shrinks a failing run. Correct code has no failing runs, so any run that injects a particular
+/// kind of fault counts as failing here.
 #[test]
 fn a_failing_run_is_made_smaller() {
     let config = Config::new(3);

@@ -1,6 +1,6 @@
-//! The region the simulated clients work in: a small catalogue, two offices with windows, and officers; halls and channels
-//! are in [`super::places`]. As commands, from which the world prepares the state every run begins with, and as the setting
-//! the checks judge by.
+//! The fixture region that simulated clients work in: a small catalogue, offices with windows, and officers.
+//! It is provided both as commands, which build the initial state of every run, and as the setting that the
+//! checkers use. Halls and channels are in [`super::places`].
 
 use okno_checks::history::{Office as OfficeSetting, Service as ServiceSetting, Setting};
 use okno_domain::{
@@ -13,35 +13,35 @@ use okno_domain::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// 10:00 at the offices on Monday 2 March 2026: what clocks without skew say when a run begins.
+/// The wall time at the start of a run: 10:00 office time on Monday 2 March 2026.
 pub const START_MS: i64 = 1_772_420_400_000;
-/// Both offices' offset to UTC, so that a moment has one local date.
+/// The UTC offset of all offices, so that every instant has a single local date.
 pub const OFFSET_MINUTES: i32 = 420;
 pub const OFFICES: [&str; 2] = ["gornaya", "tikhaya"];
-/// Where officers race for the same visitors with everything that may be done with them ([`super::desks`]).
+/// The office whose officers compete for the same visitors with every window operation ([`super::desks`]).
 pub const DESKS: &str = "desks";
-/// Its officers.
+/// The number of officers in the [`DESKS`] office.
 pub const DESKS_CLIENTS: usize = OF_ONE_OFFICE as usize;
 pub const CALLS_BEFORE_NO_SHOW: u8 = 2;
-/// Windows of every office; the last serves only the letter of the first service.
+/// The windows of every office. The last one serves only the ticket prefix of the first service.
 pub const WINDOWS: [&str; 3] = ["1", "2", "3"];
-/// Services new cases are taken for.
+/// The services that accept new cases.
 pub const SERVICES: [&str; 2] = ["paper", "visit"];
-/// A service that takes no new cases.
+/// A service that accepts no new cases.
 pub const CLOSED_SERVICE: &str = "closed";
 pub const SUSPENSION: &str = "more-papers";
 pub const CATEGORY: &str = "veterans";
-/// The most clients a run has: so many officers there are.
+/// The maximum number of clients in a run, and the number of officers in the directory.
 pub const CLIENTS_MAX: usize = 12;
-/// This client works in one office only and is refused in the other.
+/// The index of the client that works in only one office and is refused in the other.
 pub const OF_ONE_OFFICE: u32 = 3;
 
-/// Who prepares the region.
+/// Returns the principal that sets up the region.
 pub fn administrator() -> Principal {
     Principal { kind: "admin".into(), id: "root".into() }
 }
 
-/// The officer a client calls as.
+/// Returns the principal that a client calls as.
 pub fn officer(client: usize) -> Principal {
     Principal { kind: "operator".into(), id: format!("officer-{client}") }
 }
@@ -54,7 +54,7 @@ fn offices_of(client: usize) -> Vec<&'static str> {
     }
 }
 
-/// What fills the region, in order; every command succeeds on an empty cluster.
+/// Returns the commands that set up the region, in order. All of them succeed on an empty cluster.
 pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     let catalogue = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.into() };
     let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() };
@@ -64,7 +64,7 @@ pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     all
 }
 
-/// The catalogue that every run begins with.
+/// Returns the initial catalogue of every run.
 pub fn load() -> Load {
     let file = SourceFile::new("catalogue.toml", include_str!("catalogue.toml"));
     files::read(&[file], &Catalogue::empty(catalogue::ENTITY_ID)).expect("the fixture is a good catalogue")
@@ -110,7 +110,7 @@ fn letters_of(window: &str) -> Vec<char> {
     if window == "3" { vec!['А'] } else { Vec::new() }
 }
 
-/// The world as it is after [`commands`].
+/// Returns the catalogue and the directory as they are after [`commands`].
 pub fn world() -> (Catalogue, Directory) {
     let catalogue = Catalogue::of(&load()).expect("the fixture is a good catalogue");
     let mut directory = Directory::empty(directory::ENTITY_ID);
@@ -135,13 +135,14 @@ pub fn world() -> (Catalogue, Directory) {
     (catalogue, directory)
 }
 
-/// The same as the checks know it. `clocks`: since when (virtual µs) the fastest clock among the nodes may have said
-/// what (ms since 1970) before the run ends, by time; `fastest`: what it said then.
+/// Describes the region for the checkers. `clocks` lists, in time order, pairs of a virtual time (µs) and a
+/// wall time (Unix ms) that the fastest node clock may have shown between then and the end of the run.
+/// `fastest` lists that clock's actual readings at those times.
 pub fn setting(clocks: &[(u64, i64)], fastest: &[(u64, i64)]) -> Setting {
     let service = |active, letter, suspensions: &[&str]| ServiceSetting {
         active,
         letter,
-        // Of the services here those that are suspended keep results, too.
+        // In this catalogue, the services that allow suspension also store their results.
         storage: !suspensions.is_empty(),
         suspensions: suspensions.iter().map(|code| (*code).to_owned()).collect(),
     };
@@ -174,7 +175,7 @@ pub fn setting(clocks: &[(u64, i64)], fastest: &[(u64, i64)]) -> Setting {
     }
 }
 
-/// Everybody's applicant: who asks changes nothing here.
+/// Returns the applicant used for all cases. The applicant's identity does not affect the simulation.
 pub fn applicant() -> Applicant {
     Applicant::Person(Citizen {
         name: PersonName {

@@ -1,13 +1,12 @@
-//! The people and machines of one hall: a kiosk, windows with their workstations, a reception that books, a head, and an
-//! outside queue system that registers visitors of its own ([`outside`]). They
-//! do what `docs/administrator/queue.md` lets them do, in an order that makes some sense, and sometimes what makes none; the workstations
-//! die and come back.
+//! The simulated clients of one hall: a kiosk, windows with their workstations, a reception that books slots,
+//! a head, and an external queue system that registers its own visitors ([`outside`]). They perform the
+//! operations of `docs/administrator/queue.md`, mostly in a sensible order. Workstations crash and come back.
 //!
-//! What comes of it is judged from what is committed (`crate::services`), and from what they are told.
+//! The results are checked from the commits (`crate::services`) and from the responses.
 //!
 //! Invariants:
-//! - a workstation that is dead says nothing and calls nothing; what it had under way is gone with it;
-//! - once the run winds down nothing new is asked for; workstations that live go on saying so.
+//! - A crashed workstation sends no heartbeats or calls, and its call in progress is dropped.
+//! - During wind-down there are no new requests, but live workstations keep sending heartbeats.
 
 mod outside;
 
@@ -26,15 +25,15 @@ use okno_domain::{
 use std::collections::VecDeque;
 use uuid::Uuid;
 
-/// Tickets that are remembered: the oldest are forgotten.
+/// The number of tickets that the clients remember. The oldest are forgotten first.
 const TICKETS_MAX: usize = 48;
 const BOOKINGS_MAX: usize = 12;
 const REPEATS_MAX: usize = 8;
-/// A workstation says so often that it is there.
+/// The interval between a workstation's heartbeats.
 const WORD_US: u64 = 300_000;
-/// How long one that died stays away.
+/// The range of downtimes of a crashed workstation.
 const AWAY_US: (u64, u64) = (1_500_000, 9_000_000);
-/// How far all clocks move on when time goes by.
+/// The range of a jump of all clocks, which simulates the passage of time.
 const PASS_MS: (u64, u64) = (8_000, 50_000);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,16 +42,16 @@ enum Role {
     Window(usize),
     Reception,
     Head,
-    /// Speaks for an outside queue system.
+    /// The connector of an external queue system.
     Outside,
 }
 
 /// A window's workstation.
 #[derive(Debug)]
 struct Station {
-    /// `Some`: dead since then, and until then.
+    /// The start and end of the current downtime, if the workstation is down.
     away: Option<(u64, u64)>,
-    /// Whether it lives or not has been so since then.
+    /// The time at which the workstation last went up or down.
     since: u64,
     next_word: u64,
     node: NodeId,
@@ -63,7 +62,7 @@ struct Actor {
     caller: Caller,
     rest_until: u64,
     station: Option<Station>,
-    /// Calls that ended, for asking again.
+    /// Finished calls, retained for resending.
     repeats: VecDeque<Asked>,
 }
 
@@ -74,7 +73,7 @@ struct Known {
     outside: Option<queue::OutsideName>,
 }
 
-/// A workstation as the world looks at it: its window, whether it lives, and since when that is so.
+/// The actual status of a workstation: its window, whether it is up, and since when.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StationSeen {
     pub window: &'static str,
@@ -82,7 +81,7 @@ pub struct StationSeen {
     pub since_us: u64,
 }
 
-/// See the module.
+/// The clients of one hall and their shared knowledge of its tickets and bookings.
 pub struct Hall {
     pub office: &'static str,
     nodes: Vec<NodeId>,
@@ -91,9 +90,9 @@ pub struct Hall {
     bookings: Vec<BookingRef>,
     outside: outside::Book,
     think_us: (u64, u64),
-    /// Chance in percent that time goes by with a kiosk's call.
+    /// The percentage chance that a kiosk call also advances all clocks.
     passes: u64,
-    /// The head ends the day when the run winds down.
+    /// If true, the head closes the day during wind-down.
     closes_day: bool,
     winding_down: bool,
 }
@@ -138,7 +137,7 @@ impl Hall {
         self.actors.len()
     }
 
-    /// The workstations, as they are now.
+    /// Returns the current status of all workstations.
     pub fn stations(&self) -> impl Iterator<Item = StationSeen> {
         self.actors.iter().filter_map(|actor| {
             let Role::Window(at) = actor.role else { return None };
@@ -152,7 +151,7 @@ impl Hall {
         self.winding_down = true;
     }
 
-    /// Nothing is under way.
+    /// Returns true if the run is winding down and no call is in progress or still due.
     pub fn idle(&self) -> bool {
         self.winding_down && self.actors.iter().all(|actor| actor.caller.is_free()) && !self.closes_day
     }
@@ -162,7 +161,7 @@ impl Hall {
             return;
         }
         if matches!(event, Event::Broken { attempt: SAID, .. }) {
-            // Its stream ended: it attaches elsewhere, at once.
+            // The stream ended, so the workstation immediately reattaches to a random node.
             let Actor { station, caller, .. } = &mut self.actors[at];
             if let (Some(station), Some(node)) = (station, caller.random.one_of(&self.nodes)) {
                 (station.node, station.next_word) = (*node, 0);
@@ -178,7 +177,8 @@ impl Hall {
         }
     }
 
-    /// Is the workstation dead? One whose time has come lives again, at whatever node it finds; in the end none does.
+    /// Returns true if the workstation is down. A workstation whose downtime is over restarts on any
+    /// available node, except during wind-down.
     fn is_away(&mut self, at: usize, now: u64) -> bool {
         let winding_down = self.winding_down;
         let Actor { station, caller, .. } = &mut self.actors[at];
@@ -201,7 +201,8 @@ impl Hall {
         if now < station.next_word {
             return;
         }
-        // Its stream goes to another node when that one is gone; now and then without a reason.
+        // The stream occasionally moves to the node that calls currently go to, which also takes it off a
+        // dead node.
         if caller.random.percent(10) {
             station.node = caller.node(now);
         }
@@ -250,7 +251,7 @@ impl Hall {
         }
     }
 
-    /// The actor is free: what does it do next?
+    /// Chooses and starts an idle actor's next action.
     fn act(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let role = self.actors[at].role;
         if self.winding_down {
@@ -261,7 +262,7 @@ impl Hall {
             return;
         }
         if let Role::Window(window) = role {
-            // Oftener with a visitor who is called: they are to go back to the queue.
+            // Crash more often while a visitor is called, to exercise the visitor's return to the queue.
             let called = |known: &&Known| matches!(&known.state, TicketState::Called { window: at, .. } if at == places::WINDOWS[window]);
             let chance = if self.tickets.iter().any(|known| called(&known)) { 8 } else { 2 };
             if self.actors[at].caller.random.percent(chance) {
@@ -302,7 +303,7 @@ impl Hall {
         caller.call(Asked::new(principal, target, AnyCommand::Queue(command), request), now, out);
     }
 
-    /// The workstation dies. It comes back, but in the end some stay away.
+    /// Crashes a workstation. It restarts later, unless the run is winding down by then.
     fn die(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
         let actor = &mut self.actors[at];
         actor.caller.die();
@@ -331,7 +332,7 @@ impl Hall {
         Command::TakeTicket { purpose, service: service.into(), category: category.into() }
     }
 
-    /// What a window does: mostly the next thing with the visitor it has, sometimes anything with anybody.
+    /// Chooses a window's next command: usually the next step for its visitor, sometimes an arbitrary one.
     fn at_window(&mut self, at: usize, window: &'static str) -> (Principal, Command) {
         let held = self.tickets.iter().find(|known| known.state.occupies() == Some(window)).cloned();
         let random = &mut self.actors[at].caller.random;
@@ -396,7 +397,7 @@ impl Hall {
             (0..=3, Some(booking)) => (places::kiosk(self.office), Command::CheckIn { booking }),
             (4, Some(booking)) => (portal, Command::CancelBooking { booking }),
             _ => {
-                // On the grid of minutes, mostly; a few are past, a few lie between two.
+                // Most slots are on the minute grid. A few are in the past or off the grid.
                 let day = okno_domain::time::local_date(wall_ms, fixtures::OFFSET_MINUTES);
                 let opens_ms = local_hour_ms(day, 0, fixtures::OFFSET_MINUTES);
                 let since = (wall_ms - opens_ms) / MINUTE_MS;
@@ -415,7 +416,7 @@ impl Hall {
         }
     }
 
-    /// The head looks after the windows: opens what somebody closed, binds nobody any more.
+    /// Chooses the head's next command: reopen a window, or unbind a ticket from its window.
     fn head(&mut self, at: usize) -> (Principal, Command) {
         let random = &mut self.actors[at].caller.random;
         let window = places::WINDOWS[random.index(places::WINDOWS.len())].to_owned();

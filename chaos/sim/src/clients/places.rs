@@ -1,5 +1,5 @@
-//! What the clients of halls and channels work with, beside the offices of [`super::fixtures`]: two halls with settings of
-//! their own, whose times are short, and two channels with what a service asks of them.
+//! Fixtures for the hall and channel clients, in addition to [`super::fixtures`]: two halls with short
+//! timeouts, two channels, and the outbound requests that a service makes to them.
 
 use super::fixtures::{CATEGORY, OFFSET_MINUTES};
 use okno_domain::{
@@ -16,29 +16,32 @@ use std::{
     sync::Arc,
 };
 
-/// The first calls when a window asks; in the second free windows are given their visitors.
+/// The halls. In the first, windows call visitors on demand. In the second, visitors are assigned to free
+/// windows automatically.
 pub const HALLS: [&str; 2] = ["hall", "hall-by-load"];
-/// The last serves only the letter of the first service.
+/// The windows of each hall. The last one serves only the ticket prefix of the first service.
 pub const WINDOWS: [&str; 3] = ["1", "2", "3"];
 pub const FAIRNESS_MINUTES: u16 = 1;
 pub const PUT_OFF_MINUTES_MAX: u16 = 2;
-/// Half the head start of [`CATEGORY`].
+/// A priority category with half the weight of [`CATEGORY`].
 pub const LESSER_CATEGORY: &str = "large-families";
-/// An outside queue system that both halls name, who speaks for it, and a connector that nobody names.
+/// The external queue system that both halls allow, and its connector. `STRANGER` is a connector that no hall
+/// allows.
 pub const OUTSIDE: (&str, &str) = ("elq", "elq-1");
 pub const STRANGER: &str = "elq-9";
 pub const HEAD: &str = "head";
-/// Officers who ask channels.
+/// The officers who send outbound requests.
 pub const ASKERS: [&str; 2] = ["asker-1", "asker-2"];
-/// The service whose cases they open.
+/// The service of the cases that those officers open.
 pub const ASKING_SERVICE: &str = "asked";
-/// What it may ask for, and how many requests that is.
+/// The codes of the service's outbound requests, each with the number of messages it sends.
 pub const ASKS: [(&str, usize); 4] = [("one", 1), ("both", 2), ("either", 2), ("in-turn", 2)];
 pub const CHANNELS: [&str; 2] = ["registry", "archive"];
-/// How long a delivery has to be acknowledged, and to be worked on: the shortest there are, because runs are short.
+/// The time allowed to acknowledge a delivery. `WORK_MS` is the time allowed to process it. Both are as short
+/// as possible, because runs are short.
 pub const ACK_MS: u32 = 1_000;
 pub const WORK_MS: u32 = 1_500;
-/// By channel.
+/// The connectors, each with its channel.
 pub const CONNECTORS: [(&str, &str); 3] =
     [("registry-1", "registry"), ("registry-2", "registry"), ("archive-1", "archive")];
 
@@ -58,12 +61,12 @@ pub fn channel(code: &str) -> EntityRef {
     EntityRef { kind: Kind::Channel, id: code.to_owned() }
 }
 
-/// Who may speak for which outside queue system.
+/// Returns the connectors that may act for each external queue system.
 pub fn outside() -> BTreeMap<String, BTreeSet<String>> {
     BTreeMap::from([(OUTSIDE.0.to_owned(), BTreeSet::from([OUTSIDE.1.to_owned()]))])
 }
 
-/// Letters each window of a hall serves; empty: all.
+/// Returns the ticket prefixes that each window of a hall serves. An empty list means all.
 pub fn windows() -> BTreeMap<String, Vec<char>> {
     WINDOWS.iter().map(|window| ((*window).to_owned(), letters(window))).collect()
 }
@@ -72,7 +75,7 @@ fn letters(window: &str) -> Vec<char> {
     if window == "3" { vec!['А'] } else { Vec::new() }
 }
 
-/// What the directory is told of the halls and who works there.
+/// Returns the directory commands that create the halls and their staff.
 pub fn entries() -> Vec<directory::Command> {
     let mut all = Vec::new();
     for hall in HALLS {
@@ -105,7 +108,7 @@ pub fn entries() -> Vec<directory::Command> {
     all
 }
 
-/// Short times, so that a run sees them end.
+/// Returns a hall's queue settings, with timeouts short enough to expire within a run.
 fn settings(hall: &str) -> QueueSettings {
     let by_load = hall == HALLS[1];
     let category = |code: &str, weight| PriorityCategory { code: code.to_owned(), weight };
@@ -184,7 +187,7 @@ fn process() -> Process {
     }
 }
 
-/// What sets the channels up, once catalogue and directory are there.
+/// Returns the commands that set up the channels. The catalogue and the directory must be loaded first.
 pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     let mut all: Vec<_> = CHANNELS
         .iter()

@@ -1,4 +1,4 @@
-//! Draws of a simulated client: everything follows from the run's seed.
+//! The random number generator of a simulated client, derived from the run's seed.
 
 use rand::{Rng, RngCore, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -13,12 +13,12 @@ impl Random {
         Self(inner)
     }
 
-    /// Of `0..bound`; 0 for an empty range.
+    /// Returns a number in `0..bound`, or 0 if the range is empty.
     pub fn below(&mut self, bound: u64) -> u64 {
         if bound == 0 { 0 } else { self.0.gen_range(0..bound) }
     }
 
-    /// Of `from..=to`.
+    /// Returns a number in `from..=to`.
     pub fn within(&mut self, from: u64, to: u64) -> u64 {
         self.0.gen_range(from..=to)
     }
@@ -35,7 +35,7 @@ impl Random {
         usize::try_from(self.below(len as u64)).unwrap_or(0)
     }
 
-    /// One of the weights' places, with the chance its weight has among all.
+    /// Returns an index into `weights`, with probability proportional to its weight.
     pub fn weighted(&mut self, weights: &[u32]) -> usize {
         let all: u64 = weights.iter().copied().map(u64::from).sum();
         let mut drawn = self.below(all);

@@ -1,5 +1,5 @@
-//! Between the domain's words and the checkers': what is asked becomes a command, what is answered and what a store
-//! holds becomes what was seen. Nothing is worked out here, so that nothing can be hidden here.
+//! Converts between the domain's types and the checkers' types: calls become commands, and responses and
+//! stored state become observations. The conversions contain no logic, so they cannot mask a bug.
 
 use crate::port::{Observed, Query};
 use okno_checks::history::{
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 
 use super::fixtures;
 
-/// Cases one store lists in the end; a run opens far fewer.
+/// The limit on cases listed from one store at the end. A run opens far fewer.
 const CASES_MAX: usize = 10_000;
 
 pub fn target(entity: &Subject) -> EntityRef {
@@ -29,7 +29,7 @@ pub fn target(entity: &Subject) -> EntityRef {
     }
 }
 
-/// The command of a call. Reads have none.
+/// Returns the command for a call, or `None` for a read.
 pub fn command(call: &Call) -> Option<AnyCommand> {
     Some(match call {
         Call::OpenCase { office, service, ticket } => {
@@ -92,7 +92,7 @@ pub fn command(call: &Call) -> Option<AnyCommand> {
         Call::StartBreak { window, minutes } => {
             AnyCommand::Queue(Command::StartBreak { window: window.clone(), minutes: *minutes })
         }
-        // Neither may ever come to be: a document that shows up names the call.
+        // Neither call may ever take effect. If one does, the document's reference identifies it.
         Call::ReuseRequest => document("under a used id", 1),
         Call::MalformedRequest => document("under a malformed id", 1),
         Call::ReadCase | Call::ReadQueue => return None,
@@ -132,12 +132,12 @@ fn domain_step(step: &Step) -> case::Step {
     }
 }
 
-/// How a call ended, in the checkers' words.
+/// Converts a call's result to the checkers' outcome.
 pub fn outcome(result: CallResult) -> Outcome {
     match result {
         CallResult::Done { reply: any, index } => match reply(any) {
             Some(reply) => Outcome::Done { reply, index },
-            // An answer to something else than was asked is as good as none, and shows in the counts.
+            // A reply of the wrong kind counts as no reply, and shows up in the statistics.
             None => Outcome::Unknown("REPLY_OF_ANOTHER_KIND".into()),
         },
         CallResult::Refused(refusal) => Outcome::Refused(refusal.reason),
@@ -159,7 +159,7 @@ fn reply(any: AnyReply) -> Option<Reply> {
                 stage: stage(advanced.state)?,
                 request: advanced.request,
             },
-            // The clients here take nothing over, correct nothing and ask no channels.
+            // These clients do not take over or correct cases, and do not use channels.
             _ => return None,
         },
         AnyReply::Queue(queue::Reply::Window(desk)) => Reply::Window(window_seen(&desk)),
@@ -197,7 +197,7 @@ fn ticket_ref(name: &TicketName) -> TicketRef {
         part(day / 100 % 100),
         part(day % 100),
     );
-    // Names come from answers; one that is no date names no ticket either.
+    // Names come from responses. A name with an invalid date matches no ticket.
     TicketRef { day: date.unwrap_or(jiff::civil::Date::MIN), number: number.clone() }
 }
 
@@ -264,7 +264,7 @@ pub fn case_seen(case: &Case, index: u64) -> Option<CaseSeen> {
 
 pub fn queue_seen(queue: &Queue, index: u64) -> Option<QueueSeen> {
     let windows: Vec<_> = queue.desks().map(window_seen).collect();
-    // Windows open before anybody takes a ticket.
+    // Windows may be opened before any ticket is taken.
     if queue.day().is_none() && windows.is_empty() {
         return None;
     }
@@ -298,13 +298,13 @@ impl Query for ReadEntity {
     }
 }
 
-/// Everything a node's store holds of these offices that clients could have made, whether anybody asked for it or not.
+/// Returns all cases and queues of these offices in a node's store, whether or not a client requested them.
 pub fn final_of(node: u64, view: &StateView, offices: &[&str]) -> Result<Final, StorageError> {
     let mut found = Final { node, cases: BTreeMap::new(), queues: BTreeMap::new() };
     for office in offices {
         let from = rows::case_by_office_prefix(office);
         let mut to = from.clone();
-        // The prefix ends with the zero behind the office's code.
+        // The prefix ends with the zero byte after the office code.
         to.pop();
         to.push(1);
         let rows = view.rows(Table::CaseByOffice.number(), &from, &to, None, CASES_MAX)?;

@@ -1,5 +1,5 @@
-//! What the clients of a run do: how many they are, how they hurry, and what they ask for next, given what all of them
-//! have seen so far. What they believe may be out of date or wrong; refusals are wanted.
+//! The officers' workload: their number, their pace, and the choice of their next call based on what all of
+//! them have seen. That knowledge may be stale or wrong on purpose, to provoke refusals.
 
 use super::{desks, fixtures, random::Random};
 use okno_checks::history::{
@@ -7,30 +7,31 @@ use okno_checks::history::{
     TicketSeen,
 };
 
-/// Tickets of one office that clients remember: the oldest are forgotten.
+/// The number of tickets per office that clients remember. The oldest are forgotten first.
 const TICKETS_MAX: usize = 32;
-/// Documents of one case that clients remember.
+/// The number of documents per case that clients remember.
 const DOCUMENTS_MAX: usize = 32;
-/// Cases of one run, closed ones included: bounds what is read in the end.
+/// The maximum number of cases in a run, including closed ones. It bounds the final reads.
 const CASES_MAX: usize = 60;
 
-/// How a run's clients behave; drawn from its seed.
+/// The behaviour of a run's officers, drawn from its seed.
 #[derive(Debug, Clone)]
 pub struct Workload {
     pub clients: usize,
-    /// Cases that are worked on at a time; a closed one makes room for another.
+    /// The maximum number of cases in progress at once.
     pub cases_max: usize,
-    /// Between two operations of one client.
+    /// The range of pauses between two operations of one client.
     pub think_us: (u64, u64),
     pub attempt_timeout_us: u64,
     pub deadline_us: u64,
-    /// Chance in percent that a client gives a call up almost at once.
+    /// The percentage chance that a client abandons a call almost at once.
     pub impatient: u64,
-    /// Chance in percent that a client asks again what it has asked before.
+    /// The percentage chance that a client resends an earlier request.
     pub replays: u64,
-    /// Chance in percent that it does what no client may: another content under a used id, an id that is none.
+    /// The percentage chance of an invalid request: different content under a used id, or a malformed id.
     pub wrong: u64,
-    /// Weights of opening, documents, steps, reading a case, and of tickets, windows and reading a queue.
+    /// The weights of opening a case, changing documents, advancing a case, reading a case, taking a ticket,
+    /// using a window and reading a queue.
     pub weights: [u32; 7],
 }
 
@@ -75,17 +76,17 @@ struct KnownOffice {
     tickets: Vec<(TicketName, Phase)>,
 }
 
-/// What the clients have seen, told among themselves.
+/// The clients' shared knowledge of cases and tickets.
 #[derive(Debug, Clone)]
 pub struct Beliefs {
     cases: Vec<KnownCase>,
     offices: Vec<KnownOffice>,
     references: u64,
-    /// The queues' offices, by place.
+    /// The office codes, in the order of `offices`.
     codes: Vec<&'static str>,
 }
 
-/// What is asked next; a new case's id follows from its request.
+/// The next call to make. `Open` has no subject, because a new case's id is derived from its request id.
 #[derive(Debug, Clone)]
 pub enum Wish {
     Open(Call),
@@ -108,12 +109,12 @@ impl Beliefs {
         }
     }
 
-    /// Of those who race for the visitors of one office.
+    /// Creates the initial knowledge of the officers who compete for the visitors of one office.
     pub fn of_desks() -> Self {
         Self { offices: vec![KnownOffice::default()], codes: vec![fixtures::DESKS], ..Self::new() }
     }
 
-    /// Everything anybody has heard of: the cases and the queues.
+    /// Returns all known cases and queues.
     pub fn subjects(&self) -> impl Iterator<Item = Subject> {
         let queues = self.codes.iter().map(|office| Subject::Queue((*office).to_owned()));
         self.cases.iter().map(|case| Subject::Case(case.id.clone())).chain(queues)
@@ -127,7 +128,7 @@ impl Beliefs {
             );
         }
         let mut office = random.index(fixtures::OFFICES.len());
-        // Who works in one office only is refused in the other: sometimes, not half of the time.
+        // The single-office client is refused in the other office, so send it there only occasionally.
         if u32::try_from(client) == Ok(fixtures::OF_ONE_OFFICE) && random.percent(80) {
             office = 0;
         }
@@ -153,7 +154,7 @@ impl Beliefs {
         }
     }
 
-    /// One that is still worked on, mostly. There is one.
+    /// Picks the index of a case, usually one still in progress. At least one case must be known.
     fn some_case(&self, random: &mut Random) -> usize {
         let start = random.index(self.cases.len());
         if random.percent(8) {
@@ -187,7 +188,7 @@ impl Beliefs {
             let document = known.unwrap_or_else(|| u32::try_from(random.within(1, 9)).unwrap_or(1));
             Call::RemoveDocument { document }
         } else {
-            // Far more sheets than a document may have, now and then.
+            // Occasionally exceed the limit on sheets per document.
             let sheets = if random.percent(3) { 1_000_000 } else { 1 };
             Call::AddDocument { reference: format!("{client}-{}", self.references), sheets }
         };
@@ -253,7 +254,8 @@ impl Beliefs {
         let window = (*random.one_of(&fixtures::WINDOWS).unwrap_or(&"1")).to_owned();
         let window = if random.percent(2) { "99".to_owned() } else { window };
         let tickets = &self.offices[office].tickets;
-        // What the window holds, as far as anybody knows, comes first: windows that are never freed call nobody.
+        // Prefer the visitor that the window is known to hold, because a window that is never freed calls
+        // nobody.
         let held = tickets
             .iter()
             .find(|(_, phase)| matches!(phase, Phase::Called(at) | Phase::InService(at) if *at == window));
@@ -274,7 +276,7 @@ impl Beliefs {
                 Some((ticket, _)) => {
                     Call::Finish { ticket: ticket.clone(), window, served: random.percent(50) }
                 }
-                // Nobody waits, as far as anybody knows: a visitor comes, mostly.
+                // If nobody is known to be waiting, usually add a visitor.
                 None if random.percent(60) && !tickets.iter().any(|(_, phase)| *phase == Phase::Waiting) => {
                     return take_ticket(office, random);
                 }
@@ -284,7 +286,7 @@ impl Beliefs {
         Wish::Of(queue(office), call)
     }
 
-    /// A case somebody asked for may exist, whatever the answer.
+    /// Records a case that somebody tried to open. It may exist whatever the response was.
     pub fn heard_of(&mut self, id: &str) {
         if !self.cases.iter().any(|case| case.id == id) {
             let case = KnownCase { id: id.to_owned(), stage: None, documents: Vec::new(), requests_last: 0 };
@@ -292,10 +294,10 @@ impl Beliefs {
         }
     }
 
-    /// What an operation's outcome tells.
+    /// Updates the shared knowledge from an operation's outcome.
     pub fn learn(&mut self, operation: &Operation) {
         let Outcome::Done { reply, .. } = &operation.outcome else {
-            // What was never opened is forgotten.
+            // Forget a case whose opening was refused.
             if let (Outcome::Refused(_), Call::OpenCase { .. }, Subject::Case(id)) =
                 (&operation.outcome, &operation.call, &operation.entity)
             {
@@ -343,7 +345,7 @@ impl Beliefs {
 }
 
 impl KnownCase {
-    /// As far as anybody knows there is still something to do with it.
+    /// Returns true unless the case is known to be closed.
     const fn is_live(&self) -> bool {
         !matches!(self.stage, Some(Stage::Issued | Stage::Withdrawn | Stage::Unclaimed | Stage::Archived))
     }

@@ -1,6 +1,7 @@
-//! The virtual apply thread. Slices, changes of members and the founding commit are production's functions ([`steps`]), and so
-//! is what courier and scanner are told of a slice ([`runtime::moved`]); its own are the wake-ups and the wait at a change of
-//! members, because production's thread blocks there.
+//! The virtual apply thread. Applying slices, membership changes and the founding commit is production code
+//! ([`steps`]), as is deriving notifications for the courier and the timer scanner ([`runtime::moved`]). Only
+//! the wake-ups and the wait at a membership change are simulated, because the production thread blocks
+//! there.
 
 use super::{Live, Phase};
 use crate::{core::Core, queue::What};
@@ -16,7 +17,7 @@ use rand::Rng;
 use std::sync::Arc;
 
 impl Live {
-    /// Apply may go so far.
+    /// Raises the index up to which entries may be applied.
     pub(super) fn raise(&mut self, w: &mut Core, watermark: u64) {
         self.apply.watermark = self.apply.watermark.max(watermark);
         self.wake_apply(w);
@@ -34,7 +35,7 @@ impl Live {
         }
     }
 
-    /// One slice.
+    /// Applies one slice of entries.
     pub(super) fn apply_turn(&mut self, w: &mut Core) {
         if self.apply.stopped {
             return;
@@ -49,7 +50,8 @@ impl Live {
         }
     }
 
-    /// A change of members: what the raft thread made of it, applied; `None`: it has not said yet.
+    /// Handles a configuration entry. Returns the applied slice, or `None` while waiting for the raft thread
+    /// to process the change.
     fn configuration(
         &mut self,
         w: &mut Core,
@@ -69,7 +71,7 @@ impl Live {
         }
     }
 
-    /// The raft thread counts by the new configuration.
+    /// Applies the pending membership change once the raft thread has switched to the new configuration.
     pub(super) fn configured(&mut self, w: &mut Core, configured: Configured) {
         let Some((entry, reached)) = self.reached.take_if(|(_, r)| r.index == configured.index) else {
             return;
@@ -117,7 +119,7 @@ impl Live {
             return Ok(());
         }
         if w.tune.short_slices && entries.len() > 1 && w.rng.threads.gen_bool(0.5) {
-            // As if the rest had been committed a moment later.
+            // Pretend that the remaining entries were committed a moment later.
             let keep = w.rng.threads.gen_range(1..=entries.len());
             entries.truncate(keep);
         }
@@ -149,7 +151,7 @@ impl Live {
         self.applied_slice(w, &slice)
     }
 
-    /// The state holds the slice: say so, in the order listeners, waiters, raft.
+    /// Announces an applied slice to listeners, waiters and raft, in that order.
     fn applied_slice(&mut self, w: &mut Core, slice: &AppliedSlice) -> Result<(), StorageError> {
         if !self.founded {
             let record = self.identity.record();

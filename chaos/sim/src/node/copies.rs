@@ -1,6 +1,6 @@
-//! Copies of the database between virtual nodes. What is offered, taken in, checked and installed is decided by production's
-//! functions ([`steps`], [`snapshot`]); the transfer is their own, chunk by chunk over the same links as everything else,
-//! because production has a stream of gRPC for it.
+//! Snapshot transfer between virtual nodes. Production code ([`steps`], [`snapshot`]) offers, receives,
+//! verifies and installs snapshots. Only the transport is simulated: chunks travel over the simulated links
+//! instead of a gRPC stream.
 
 use super::{Live, TICK_MS, machine::slots_sound};
 use crate::{
@@ -28,21 +28,21 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-/// Taking a copy reads everything.
+/// The range of times to take a snapshot, which reads the whole database.
 const TAKE_US: (u64, u64) = (5_000, 400_000);
-/// A transfer in which nothing was heard for so long has failed.
+/// The inactivity timeout after which a transfer fails.
 const PATIENCE_US: u64 = 1_500_000;
-/// Small, so that transfers are cut in many places.
+/// The chunk size. It is small so that transfers can be interrupted at many points.
 const CHUNK_BYTES: usize = 16 * 1024;
 
-/// How far an install had come when the end came.
+/// The point that a snapshot install had reached when the process stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
-    /// `identity` does not name the copy.
+    /// `identity` does not refer to the snapshot yet.
     Unnamed,
-    /// In the write that names it.
+    /// The write that makes `identity` refer to the snapshot was torn.
     Torn,
-    /// It names it.
+    /// `identity` refers to the snapshot.
     Named,
 }
 
@@ -51,10 +51,10 @@ pub(super) struct Copies {
     source: Option<Arc<dyn Source>>,
     sending: Option<Sending>,
     receiving: Option<Receiving>,
-    /// Received and checked: (copy, from whom, transfer).
+    /// Received and verified snapshots by id, each with its sender and transfer id.
     candidates: BTreeMap<u64, (Candidate, u64, u64)>,
     next: u64,
-    /// The process is to end while a copy comes in.
+    /// If true, the process must stop while receiving a snapshot.
     cut: bool,
 }
 
@@ -83,7 +83,7 @@ impl Live {
         usize::try_from(node - 1).unwrap_or(usize::MAX)
     }
 
-    /// Raft has no need of a received copy.
+    /// Discards a received snapshot that raft does not need.
     pub(super) fn discard_copy(&mut self, w: &mut Core, copy: u64) {
         if let Some((_, from, transfer)) = self.copies.candidates.remove(&copy) {
             w.send_news(self.ix, Self::place(from), Packet::CopyDone { transfer, installed: false });
@@ -94,7 +94,7 @@ impl Live {
         self.copies.source = None;
     }
 
-    /// Takes a copy. The thread decides how long that lasts.
+    /// Starts taking a snapshot, which completes after a random delay.
     pub(super) fn begin_copy(&mut self, w: &mut Core) {
         let after = w.rng.threads.gen_range(TAKE_US.0..=TAKE_US.1);
         self.at(w, after, What::Copy);
@@ -134,7 +134,7 @@ impl Live {
         self.at(w, PATIENCE_US, What::CopyPatience(transfer));
     }
 
-    /// Was anything heard of the transfer?
+    /// Fails the transfer if it has been silent for the whole timeout, and otherwise rearms the timer.
     pub(super) fn transfer_patience(&mut self, w: &mut Core, transfer: u64) {
         let Some(sending) = self.copies.sending.as_ref().filter(|s| s.transfer == transfer) else { return };
         let silent = w.now.saturating_sub(sending.heard_us);
@@ -177,7 +177,7 @@ impl Live {
         }
     }
 
-    /// False: refused.
+    /// Starts receiving a snapshot. Returns false if it is rejected.
     fn receive(
         &mut self,
         w: &mut Core,
@@ -197,7 +197,7 @@ impl Live {
         if !self.copies.candidates.is_empty() {
             return false;
         }
-        // The one before is given up; what came of it is still there.
+        // Abandon the previous transfer. The data received so far stays on disk.
         self.copies.receiving = None;
         let begun = self.home.incoming().map_err(SnapshotError::from);
         match begun.and_then(|place| Receiver::begin(manifest, place, &mut |_| true)) {
@@ -213,7 +213,7 @@ impl Live {
         }
     }
 
-    /// Asks for the next chunk, or hands the complete copy to raft.
+    /// Requests the next chunk, or passes the complete snapshot to raft.
     fn ask_on(&mut self, w: &mut Core) {
         let Some(receiving) = &self.copies.receiving else { return };
         let (from, transfer) = (Self::place(receiving.from), receiving.transfer);
@@ -241,7 +241,7 @@ impl Live {
         };
         let stale = receiving.receiver.wanted() != Some(at);
         match receiving.receiver.put(at, data, crc) {
-            // A doubled one: the answer to it is on its way.
+            // A duplicate chunk, whose successor has already been requested.
             Ok(_) if stale => {}
             Ok(Put::Taken) if self.cut_the_copy() && w.rng.disk.gen_bool(0.3) => {
                 let how = if w.rng.disk.gen_bool(0.5) { End::Killed } else { End::PowerLost };
@@ -255,7 +255,7 @@ impl Live {
         }
     }
 
-    /// A received copy becomes this node's database; `None`: it is gone.
+    /// Makes a received snapshot this node's database. Returns `None` if the snapshot no longer exists.
     pub(super) fn installs(
         &mut self,
         w: &mut Core,
@@ -265,7 +265,7 @@ impl Live {
         let Some((candidate, from, transfer)) = self.copies.candidates.remove(&install.copy) else {
             return Ok(None);
         };
-        // What apply had in hand is passed over.
+        // The snapshot supersedes the membership change that apply was waiting on.
         self.reached = None;
         let installed = steps::install(candidate, &mut self.identity, &self.log, &mut self.state, persist);
         let done = Packet::CopyDone { transfer, installed: installed.is_ok() };
@@ -284,13 +284,13 @@ impl Live {
         Ok(Some(table))
     }
 
-    /// A copy is coming in, and the process was to end while it does.
+    /// Returns true if a snapshot is partly received and a fault is set to stop the process at that point.
     pub(super) fn cut_the_copy(&self) -> bool {
         self.copies.cut && self.copies.receiving.as_ref().is_some_and(|r| r.receiver.received_bytes() > 0)
     }
 
-    /// The process ends while a copy is being installed; says how far that had come. `None`: it was not this node's to
-    /// install.
+    /// Simulates the process stopping during a snapshot install. Returns the point reached, or `None` if
+    /// there was nothing to install.
     pub(super) fn break_install(
         &mut self,
         persist: Persist,
@@ -305,12 +305,12 @@ impl Live {
             steps::install(candidate, &mut self.identity, &self.log, &mut self.state, persist).is_ok()
         };
         match step {
-            // What was received stays on the disk, as a directory that nobody names.
+            // The received data stays on disk as an unreferenced directory.
             Step::Unnamed => std::mem::forget(candidate),
             Step::Torn if how != End::Killed && slots_sound(medium) => {
                 medium.clone().tear_next_write(tear);
                 if install(candidate) {
-                    // It was in the slot before it tore.
+                    // The record was complete before the write tore.
                     return Some(Step::Named);
                 }
                 medium.clone().spare_next_write();
@@ -320,7 +320,7 @@ impl Live {
         Some(step)
     }
 
-    /// This node was removed: it closes, and that is as it should be.
+    /// Shuts the node down after its removal from the cluster, which is not a violation.
     pub(super) fn leave(&mut self, w: &mut Core) {
         if !self.is_open() {
             return;

@@ -1,6 +1,6 @@
-//! The virtual gateway: calls of clients, forwarded calls, reads. Where an attempt goes, what its end means, when a call is
-//! tried again and what the caller is told are production's functions ([`course`]); its own is how a call waits, because
-//! production's waits in a future, and what a failed read is called, because that is said in `okno-node`.
+//! The virtual gateway, which handles client calls, forwarded calls and reads. Routing, retries and the
+//! caller's result come from production code ([`course`]). Two parts are simulated: waiting, which production
+//! does in a future, and the reason codes of failed reads, which production defines in `okno-node`.
 
 use super::{Live, Map, Phase, keepers::Kept, shards::Handle};
 use crate::{
@@ -30,18 +30,18 @@ use okno_storage::commit::EntityKey;
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// Who asked a call.
+/// The origin of a call, to which its result is returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum From {
     Client {
         client: usize,
         attempt: port::AttemptId,
     },
-    /// The world itself, which looks at the counts only.
+    /// The world itself, for example when it loads fixtures.
     World,
-    /// A keeper of this node.
+    /// A lease task of this node.
     Keeper(Kept),
-    /// The run's office or somebody beside it, by this tag.
+    /// The run's office simulation, which identifies the call by this tag.
     Office(u64),
 }
 
@@ -58,7 +58,7 @@ struct Call {
     course: Course,
     deadline_ms: u64,
     from: From,
-    /// Grows with every attempt and pause: what belongs to an earlier one is late.
+    /// Incremented on every attempt and pause, so that events from earlier rounds can be ignored.
     round: u32,
     at: At,
 }
@@ -73,13 +73,13 @@ struct Read {
 pub(super) struct Gateway {
     calls: Map<u64, Call>,
     reads: Map<u64, Read>,
-    /// Forward → call.
+    /// The call id for each outstanding forward id.
     forwards: Map<u64, u64>,
-    /// Calls taken for other nodes: own number → (node, its number).
+    /// Calls forwarded to this node, mapping the local id to the sending node and its id.
     received: Map<u64, (usize, u64)>,
-    /// The entity called last here.
+    /// The entity most recently called on this node.
     last: Option<EntityKey>,
-    /// What the world asked for and how it ended.
+    /// The results of the world's own calls.
     pub world_done: Vec<CallResult>,
 }
 
@@ -94,7 +94,7 @@ impl Gateway {
 }
 
 impl Live {
-    /// What every call passes first, as `node/server/src/front.rs` has it.
+    /// Checks that the node is serving, as the server's middleware does for every call.
     fn serving(&self) -> Result<(), ReadFailed> {
         let reason = match self.phase {
             Phase::Serving => return Ok(()),
@@ -104,7 +104,7 @@ impl Live {
         Err(ReadFailed { reason, retry_after_ms: 1_000 })
     }
 
-    /// A client's command.
+    /// Handles a client's command.
     pub fn command(
         &mut self,
         w: &mut Core,
@@ -132,7 +132,7 @@ impl Live {
         );
     }
 
-    /// A call of the world itself.
+    /// Submits a command on behalf of the world.
     pub fn ask(&mut self, w: &mut Core, origin: Origin, id: Uuid, target: &EntityRef, command: AnyCommand) {
         let deadline_ms = self.now_ms(w) + 10_000;
         self.call(w, From::World, origin, (id, [7; 32]), target, command, 1, deadline_ms);
@@ -168,7 +168,8 @@ impl Live {
         self.attempt(w, id);
     }
 
-    /// The entity most calls of this node's clients wait for; if none waits, the last one they called.
+    /// Returns the entity with the most waiting calls on this node or, if none is waiting, the one called
+    /// last.
     pub fn busiest(&self) -> Option<EntityKey> {
         let mut waiting: Map<&EntityKey, usize> = Map::new();
         for call in self.gateway.calls.values().filter(|call| call.at == At::Shard) {
@@ -178,7 +179,7 @@ impl Live {
         most.or_else(|| self.gateway.last.clone())
     }
 
-    /// One attempt of a call.
+    /// Makes one attempt of a call.
     fn attempt(&mut self, w: &mut Core, id: u64) {
         let (now, is_open) = (self.now_ms(w), self.is_open());
         let Some(call) = self.gateway.calls.get_mut(&id) else { return };
@@ -221,7 +222,7 @@ impl Live {
         }
     }
 
-    /// An attempt ended.
+    /// Handles the end of an attempt by finishing the call or scheduling a retry.
     pub(super) fn call_answered(&mut self, w: &mut Core, id: u64, round: u32, answer: Answer) {
         let now = self.now_ms(w);
         let Some(call) = self.gateway.calls.get_mut(&id).filter(|call| call.round == round) else { return };
@@ -237,7 +238,7 @@ impl Live {
         }
     }
 
-    /// A pause is over.
+    /// Retries a call after its pause. Returns false if the event is outdated.
     pub(super) fn call_again(&mut self, w: &mut Core, id: u64, round: u32) -> bool {
         let waits =
             self.gateway.calls.get(&id).is_some_and(|call| call.round == round && call.at == At::Pausing);
@@ -247,8 +248,8 @@ impl Live {
         waits
     }
 
-    /// The role has changed: who pauses for that looks again, and who waits for a former leader does not any longer, though
-    /// what was sent there is still on its way.
+    /// Handles a role change. Paused calls are retried, and calls forwarded to a former leader stop waiting,
+    /// although their requests may still be in flight.
     pub(super) fn calls_look_again(&mut self, w: &mut Core) {
         let role = self.role.role;
         self.forwards_end(w, |to| course::another_leads(role, to as u64 + 1));
@@ -265,7 +266,7 @@ impl Live {
         }
     }
 
-    /// The caller waits no longer.
+    /// Ends a call at its deadline. Returns false if it had already ended.
     pub(super) fn call_expired(&mut self, w: &mut Core, id: u64) -> bool {
         let Some(call) = self.gateway.calls.get_mut(&id) else { return false };
         let answer = match call.at {
@@ -277,7 +278,7 @@ impl Live {
             }
         };
         let answer = match answer {
-            // As in production: one more look at the deadline, which has passed.
+            // As in production, check the deadline once more. It has passed.
             Answer::Unknown(reason) => match call.course.took(Answer::Unknown(reason), u64::MAX) {
                 Step::End(answer) => answer,
                 Step::Again { .. } => call.course.expired(),
@@ -313,7 +314,7 @@ impl Live {
 
     // Forwarded calls.
 
-    /// A call another gateway sent here because it took this node for the leader.
+    /// Handles a call that another gateway forwarded here, believing this node to be the leader.
     pub fn forwarded(&mut self, w: &mut Core, from: usize, id: u64, payload: &Bytes) {
         if !self.is_open() {
             return w.send_forwarded(self.ix, from, id, None);
@@ -353,7 +354,7 @@ impl Live {
         waits
     }
 
-    /// The answer to a forward came back.
+    /// Handles the response to a forwarded call.
     pub fn forward_answered(&mut self, w: &mut Core, id: u64, result: Option<&Bytes>) {
         self.forward_ended(w, id, course::forwarded(result.cloned().ok_or(ForwardError::NotSent)));
     }
@@ -365,7 +366,7 @@ impl Live {
         }
     }
 
-    /// The connection to this node is gone: what was sent on it is unknown.
+    /// Handles a lost connection to a node. Calls forwarded on it have an unknown outcome.
     pub(super) fn forwards_lost(&mut self, w: &mut Core, node: usize) {
         self.forwards_end(w, |to| to == node);
     }
@@ -387,7 +388,7 @@ impl Live {
 
     // Reads.
 
-    /// A client's linearizable read.
+    /// Handles a client's linearizable read.
     pub fn read(&mut self, w: &mut Core, client: usize, attempt: port::AttemptId, query: Box<dyn Query>) {
         if let Err(why) = self.serving() {
             return self.seen(w, client, attempt, Err(why));
@@ -434,7 +435,7 @@ impl Live {
     }
 }
 
-/// As `node/server/src/services/backend.rs` tells it.
+/// Converts a read error to the reason and retry delay that the server reports.
 fn failed(error: ReadError) -> ReadFailed {
     let (reason, retry_after_ms) = match error {
         ReadError::TimedOut | ReadError::NotLeader => ("NO_LEADER", 200),

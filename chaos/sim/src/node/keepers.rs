@@ -1,9 +1,12 @@
-//! The virtual keepers: the leader's clocks of deliveries, and who attends the windows. When a delivery lapses, what nodes are
-//! answered about it, and which workstations are lost are decided by production's [`Leases`] and [`Ledger`]; reading channels
-//! and queues and giving the commands are their own, because production does that in tasks, partly in `okno-node`. The leases
-//! of workstations are shorter than production's, because runs are short. They work in runs that have halls or channels.
+//! The leader's virtual lease tasks, which track delivery leases and workstation attendance. They run only in
+//! runs with a hall or channels.
 //!
-//! Invariant: what they know of leadership is of one term; when it ends it is forgotten.
+//! Production's [`Leases`] and [`Ledger`] decide when a delivery lapses, how to answer other nodes about it,
+//! and which workstations are lost. Reading channels and queues and submitting commands is simulated, because
+//! production does it in tasks, partly in `okno-node`. Workstation leases are shorter than in production,
+//! because runs are short.
+//!
+//! Invariant: the leader state belongs to one term and is discarded when that term ends.
 
 use super::{Live, Map, Phase, gateway::From};
 use crate::{clients::places, core::Core, net::Packet, port::Word};
@@ -29,17 +32,18 @@ use okno_storage::{error::StorageError, state::AppliedSlice};
 use rand::Rng;
 use std::collections::BTreeSet;
 
-/// A workstation that was not heard of for so long is not attached any more; production's is fifteen times as long.
+/// The silence after which a workstation no longer counts as attached. Production's lease is fifteen times as
+/// long.
 const LEASE_MS: u64 = 1_000;
-/// How long one command may take before it is given anew.
+/// The timeout after which a command is submitted again.
 const COMMAND_WITHIN_MS: u64 = 5_000;
-/// Commits of one channel read at a time.
+/// The number of a channel's commits read per page.
 const HISTORY_PAGE: usize = 256;
 
-/// A command of a keeper that is under way.
+/// A command of a lease task that is in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Kept {
-    /// Deliveries of this channel lapse.
+    /// Expires deliveries of this channel.
     Lapse(String),
     Station {
         term: u64,
@@ -50,18 +54,19 @@ pub enum Kept {
 
 #[derive(Default)]
 pub(super) struct Keepers {
-    /// Of the leadership that leases and ledger belong to.
+    /// The leadership term that `leases` and `ledger` belong to.
     term: Option<u64>,
     leases: Leases,
     lapsing: BTreeSet<String>,
     ledger: Ledger,
     commanding: BTreeSet<String>,
-    /// Workstations attached here, and until when they count as that.
+    /// The workstations attached to this node, each with its lease expiry.
     stations: Map<String, u64>,
 }
 
 impl Live {
-    /// Every 250 ms, with the gossip: production tells of workstations every 2 s and looks at deadlines every 200 ms.
+    /// Runs the lease tasks. It is called every 250 ms with gossip, whereas production reports workstations
+    /// every 2 s and checks deadlines every 200 ms.
     pub(super) fn keep(&mut self, w: &mut Core) {
         if self.phase != Phase::Serving {
             return;
@@ -75,11 +80,11 @@ impl Live {
         self.say_what_ran_out(w, now);
     }
 
-    /// Begins or ends with the leadership.
+    /// Initialises or discards the leader state when leadership changes.
     fn follow_term(&mut self, now: u64) -> Result<(), StorageError> {
         let term = self.role.leading_term();
         if self.keepers.term == term {
-            // The ledger of one who stood still knows nothing.
+            // The ledger resets itself after a stall, and must be initialised again.
             if let Some(term) = term
                 && self.keepers.ledger.term() != Some(term)
             {
@@ -102,7 +107,7 @@ impl Live {
         Ok(())
     }
 
-    /// The workstations whose windows say that they had a lease.
+    /// Returns the workstations whose windows are recorded as leased.
     fn leased(&self) -> Result<BTreeSet<String>, StorageError> {
         let mut leased = BTreeSet::new();
         for hall in places::HALLS {
@@ -120,7 +125,7 @@ impl Live {
         Ok(())
     }
 
-    /// Takes in the channels that moved in a slice.
+    /// Updates the leases of the channels that a slice changed.
     pub(super) fn keepers_applied(&mut self, w: &mut Core, slice: &AppliedSlice) -> Result<(), StorageError> {
         if self.keepers.term.is_none() {
             return Ok(());
@@ -136,7 +141,7 @@ impl Live {
         moved.iter().try_for_each(|code| self.catch_up(w, code))
     }
 
-    /// Takes in what applied of one channel.
+    /// Updates a channel's leases from its newly applied events.
     fn catch_up(&mut self, w: &mut Core, code: &str) -> Result<(), StorageError> {
         let mut leases = std::mem::take(&mut self.keepers.leases);
         let taken = self.catch_up_in(w, &mut leases, code);
@@ -219,7 +224,7 @@ impl Live {
         self.call(w, From::Keeper(kept), origin, (id, [0; 32]), target, command, 1, deadline_ms);
     }
 
-    /// A command of a keeper has ended.
+    /// Handles the result of a lease task's command.
     pub(super) fn keeper_told(&mut self, kept: Kept, result: &CallResult) {
         match kept {
             Kept::Lapse(code) => {
@@ -252,13 +257,13 @@ impl Live {
         }
     }
 
-    /// Another node tells of its workstations.
+    /// Handles another node's report of its attached workstations.
     pub fn told_of_stations(&mut self, w: &Core, standing: Vec<(String, u64)>) {
         let now = self.now_ms(w);
         self.keepers.ledger.hear(standing, now);
     }
 
-    /// A program attached here says something. False: nobody is to be attached here.
+    /// Handles a one-way message from an attached program. Returns false if the node is not serving.
     pub fn hear_word(&mut self, w: &mut Core, client: usize, word: Word) -> bool {
         if self.phase != Phase::Serving {
             return false;
@@ -273,7 +278,7 @@ impl Live {
         true
     }
 
-    /// What a node asks of deliveries, on the leader (`Keeper::answer`).
+    /// Answers a node's query about deliveries on the leader, as production's channel task does.
     pub(super) fn answer_of_deliveries(&mut self, w: &mut Core, ask: &Ask) -> LeaderAnswer {
         let Some(term) = self.keepers.term.filter(|term| self.role.leading_term() == Some(*term)) else {
             return LeaderAnswer::NotLeading;

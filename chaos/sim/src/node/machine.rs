@@ -1,4 +1,4 @@
-//! A machine: what is left when the process is gone.
+//! A simulated host: the disk, clock and fault state that outlive a node's process.
 
 use super::{Live, copies::Step, shards::Panics};
 use crate::{
@@ -20,46 +20,48 @@ use rand::Rng;
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 use uuid::Uuid;
 
-/// Bytes that a torn write of an identity slot keeps: fewer than the shortest record has, whose last word is what changed.
+/// The maximum number of bytes that a torn write of an identity slot persists. It is less than the shortest
+/// record, whose last field is the one that changed.
 const TORN_MAX: usize = 100;
 
-/// How the disk behaves now.
+/// The faults currently set on a host's disk.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Disk {
-    /// Every append takes this long, microseconds.
+    /// If set, the duration range of every append, in microseconds.
     pub slow_us: Option<(u64, u64)>,
-    /// The next append does not return for this long.
+    /// If set, the next append hangs for this many microseconds.
     pub hang_us: Option<u64>,
     /// The next append fails.
     pub fail: bool,
-    /// The process ends while the next append is under way: between what was told and what is on disk.
+    /// If set, the process stops this way during the next append, after messages were sent but before the
+    /// append is durable.
     pub cut: Option<End>,
-    /// The end comes while the next copy is received or installed: this kind of fault.
+    /// If set, this fault stops the process while it receives or installs its next snapshot.
     pub armed: Option<Kind>,
 }
 
 pub struct Machine {
     pub store: MemoryDisk,
     pub medium: MemoryIdentity,
-    /// Files beside the log.
+    /// The replicas of files stored outside the log.
     pub blobs: BTreeMap<FileId, Blob>,
-    /// As in `identity`.
+    /// The incarnation recorded in `identity`.
     pub incarnation: Uuid,
     pub clock: Clock,
     pub disk: Disk,
     pub panics: Arc<Panics>,
     pub live: Option<Live>,
-    /// A stored value was damaged on this machine.
+    /// True if stored data on this host was corrupted or wiped.
     pub damaged: bool,
-    /// Its data were removed and made anew.
+    /// True if the host's data was deleted and reinitialised.
     pub wiped: bool,
-    /// Stays down: quarantined, or taken out for its damage, or not yet made.
+    /// True if the host stays down: it is quarantined, was taken out of service, or is an unused spare.
     pub gone: bool,
-    /// Does not start for now.
+    /// True if a fault temporarily prevents the process from starting.
     pub held: bool,
-    /// Copies installed by processes that are gone.
+    /// The number of snapshots installed by earlier processes.
     installs: u64,
-    /// Stands still until then.
+    /// The time until which the process is paused.
     pub paused_until: u64,
 }
 
@@ -87,34 +89,34 @@ impl Machine {
         }
     }
 
-    /// What stands in `identity` now.
+    /// Returns the current record in `identity`.
     pub fn identity(&self) -> Option<IdentityRecord> {
         Some(Identity::open(Box::new(self.medium.clone())).ok()?.record().clone())
     }
 
-    /// `okno init` runs on a machine without data.
+    /// Runs `okno init` on an empty host.
     pub fn init(&mut self, record: IdentityRecord) {
         let fresh = Self::new(MemoryEngine::new(), record);
         (self.store, self.medium, self.incarnation) = (fresh.store, fresh.medium, fresh.incarnation);
         (self.damaged, self.wiped, self.gone) = (false, false, false);
     }
 
-    /// Copies installed, by the process that runs as well.
+    /// Returns the number of snapshots installed, including by the running process.
     pub fn copies_installed(&self) -> u64 {
         self.installs + self.live.as_ref().map_or(0, |live| live.installs)
     }
 
-    /// Name of the database that `identity` names.
+    /// Returns the name of the database that `identity` refers to.
     pub fn live_directory(&self) -> Option<String> {
         Some(self.identity()?.live_directory)
     }
 
-    /// The database that `identity` names.
+    /// Returns the database that `identity` refers to.
     pub fn engine(&self) -> Option<MemoryEngine> {
         self.store.database(&self.live_directory()?)
     }
 
-    /// The process is gone; what the disk holds now is what the next one finds.
+    /// Ends the process and decides which of its writes survive for the next one.
     pub fn down(&mut self, how: End, w: &mut Core) {
         let Some(mut live) = self.live.take() else { return };
         if self.disk.armed == Some(Kind::CutCopy) && live.cut_the_copy() {
@@ -123,7 +125,7 @@ impl Machine {
         }
         self.installs += live.installs;
         if let Some(writing) = live.raft.append.take() {
-            // Nobody was told about it: it may have reached the disk, in part or not at all.
+            // The append was never acknowledged, so all, part or none of it may have reached the disk.
             let persist = writing.append.persist;
             let votes = persist.voted || persist.lower.is_some();
             let how_far: usize = w.rng.disk.gen_range(0..4);
@@ -155,7 +157,7 @@ impl Machine {
             } else if how_far == 0 && votes && how != End::Killed && slots_sound(&self.medium) {
                 self.medium.tear_next_write(w.rng.disk.gen_range(0..TORN_MAX));
                 if steps::vote(&mut live.identity, &persist).is_ok() {
-                    // Nothing was to be written: the tear must not wait for a later write.
+                    // Nothing was written, so cancel the tear before it hits a later write.
                     self.medium.spare_next_write();
                 }
             } else if how_far >= 1 {
@@ -173,7 +175,7 @@ impl Machine {
         let unsynced = self.engine().map_or(0, |engine| engine.unsynced());
         let keep = match how {
             End::Killed => unsynced,
-            // Often nothing or all, sometimes in between.
+            // Often lose all or none of the unsynced writes, and otherwise a suffix.
             End::PowerLost | End::FsyncFailed => match w.rng.disk.gen_range(0..4) {
                 0 => 0,
                 1 => unsynced,
@@ -191,8 +193,8 @@ impl Machine {
         self.paused_until = 0;
     }
 
-    /// The power goes while an identity slot is being written: the slot tears. Not while the other slot is damaged: two
-    /// faults at once on one machine's identity are more than it promises to survive.
+    /// Tears an identity slot, as a power failure during its write would. Does nothing while the other slot
+    /// is damaged, because `identity` is not designed to survive two faults at once.
     pub fn tear(&mut self, w: &mut Core) {
         if !slots_sound(&self.medium) {
             return;
@@ -201,9 +203,9 @@ impl Machine {
         self.medium.tear_next_write(w.rng.disk.gen_range(0..TORN_MAX));
         let last = live.log.last_index();
         let term = live.log.term(last).ok().flatten().unwrap_or(0);
-        // A write that changes nothing is none: the tear must not wait for a later one.
+        // An unchanged record is not written, and the tear must not hit a later write.
         if steps::note_synced(&mut live.identity, (term, last)).is_ok() {
-            // Harmless also where all of it gets written: a mark may always be lower.
+            // This is harmless even if fully written, because the synced watermark may always be lower.
             if last > 0 {
                 let torn = live.identity.update(|r| (r.synced_term, r.synced_index) = (0, 0));
                 debug_assert!(torn.is_err(), "the power went");
@@ -213,7 +215,7 @@ impl Machine {
         }
     }
 
-    /// The data are gone; `okno init` has run again.
+    /// Deletes the host's data and runs `okno init` again.
     pub fn wipe(&mut self, record: IdentityRecord) {
         let fresh = Self::new(MemoryEngine::new(), record);
         (self.store, self.medium, self.incarnation) = (fresh.store, fresh.medium, fresh.incarnation);
@@ -221,7 +223,8 @@ impl Machine {
         self.blobs.clear();
     }
 
-    /// Flips a byte of one identity slot, if the other can stand for it.
+    /// Flips a byte in one identity slot, provided that the other slot can replace it. Returns true if it
+    /// did.
     pub fn rot_identity(&mut self, slot: usize, byte: usize) -> bool {
         let sound = slots_sound(&self.medium);
         if sound {
@@ -230,7 +233,8 @@ impl Machine {
         sound
     }
 
-    /// Flips one byte of a stored value; says of what. Small families come as often as large ones.
+    /// Flips a bit in a stored value and returns its column family and key. Each family is equally likely,
+    /// whatever its size.
     pub fn rot(&mut self, pick: u64) -> Option<String> {
         const FAMILIES: [Cf; 5] = [Cf::Log, Cf::Entity, Cf::Journal, Cf::Request, Cf::Outbox];
         let cf = FAMILIES[usize::try_from(pick % 5).unwrap_or(0)];
@@ -259,7 +263,7 @@ impl Machine {
     }
 }
 
-/// Both slots were written, can be read, and can stand for each other.
+/// Returns true if both identity slots are written, readable and interchangeable.
 pub(super) fn slots_sound(medium: &MemoryIdentity) -> bool {
     let alone = |slot| {
         let bytes = medium.read(slot).ok()??;
@@ -267,6 +271,6 @@ pub(super) fn slots_sound(medium: &MemoryIdentity) -> bool {
         alone.write(slot, &bytes).ok()?;
         Some(Identity::open(Box::new(alone)).ok()?.record().live_directory.clone())
     };
-    // Right after an install the older slot names a database that is gone, until the next write.
+    // After a snapshot install, the older slot refers to a deleted database until the next write.
     alone(0).is_some_and(|one| alone(1) == Some(one))
 }

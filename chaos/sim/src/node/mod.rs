@@ -1,17 +1,7 @@
-//! A simulated machine and the node that runs on it. The machine — disk, clocks — outlives the process; a process is a
-//! [`Live`], made of the production code's stores and cores, with virtual threads around them.
-//!
-//! | module | the production shell it stands for |
-//! |---|---|
-//! | [`raft`] | raft thread, transport's inlet |
-//! | [`copies`] | copies of the database, sent and received |
-//! | [`apply`] | apply thread, digests |
-//! | [`shards`] | shard and entity actors |
-//! | [`tasks`] | courier, timer scanner |
-//! | [`gateway`] | gateway, reads, forwarded calls |
-//! | [`streams`] | streams of connectors |
-//! | [`keepers`] | keepers of deliveries and of workstations |
-//! | [`offices`] | the service of offices' lines |
+//! A simulated host and the node that runs on it. The host, with its disk and clocks, outlives the process. A
+//! running process is a [`Live`]: production stores and pure state machines, driven by virtual threads. Each
+//! submodule stands in for one of the production shells (threads, actors or tasks) around those state
+//! machines.
 
 mod apply;
 mod copies;
@@ -82,9 +72,9 @@ use std::{
 };
 use uuid::Uuid;
 
-/// Production's times.
+/// The raft tick interval. This and the timings below match production.
 pub const TICK_MS: u64 = 50;
-/// Entries a learner may lack when it is promoted: runs are short, so what counts as caught up must be, too.
+/// The number of entries that a learner may lag when it is promoted. It is small because runs are short.
 pub const CAUGHT_UP: u64 = 20;
 pub const GOSSIP_MS: u64 = 250;
 pub const READ_TIMEOUT_MS: u64 = 2_000;
@@ -92,7 +82,7 @@ pub const DISK_SLOW_US: u64 = 1_000_000;
 pub const DISK_HUNG_US: u64 = 10_000_000;
 const _: () = assert!(SYNCED_EVERY_MS > TICK_MS, "the synced mark is noted at ticks");
 
-/// The raft thread's mailbox and what it is doing.
+/// The mailbox and state of the virtual raft thread.
 #[derive(Default)]
 struct RaftThread {
     mail: Mailbox,
@@ -100,13 +90,13 @@ struct RaftThread {
     wake: Wakeup,
     append: Option<Writing>,
     appends: u64,
-    /// When the last append began.
+    /// The time at which the last append began.
     began_us: u64,
-    /// Changes of members that were asked for here and not answered: a disk that hangs keeps them waiting.
+    /// The number of membership changes requested here and not yet answered. A hung disk keeps them waiting.
     changes_asked: usize,
 }
 
-/// An append under way.
+/// A log append in progress.
 struct Writing {
     number: u64,
     append: Append,
@@ -120,7 +110,7 @@ struct ApplyThread {
     stopped: bool,
 }
 
-/// A task with an inbox: courier or scanner.
+/// A background task with an inbox: the courier or the timer scanner.
 struct Task<C, E> {
     core: C,
     inbox: VecDeque<E>,
@@ -134,46 +124,46 @@ pub enum Phase {
     Quarantined,
 }
 
-/// A running process.
+/// A running node process.
 pub struct Live {
     pub ix: usize,
     pub boot: u32,
     began_us: u64,
     pub clock: Clock,
     pub phase: Phase,
-    /// Its data were damaged: what it does about it is no breach.
+    /// True if the node's data was corrupted on purpose, so that its reactions are not violations.
     pub damaged: bool,
     identity: Identity,
     log: LogStore,
     state: StateStore,
     pub reader: StateReader,
-    /// `None`: the raft thread has ended, or is in the middle of a turn.
+    /// The raft thread's state. It is `None` during a turn and after the thread has ended.
     turns: Option<Box<Turns>>,
     unreadable: Unreadable,
     founded: bool,
-    /// The founding commit was applied while this process ran.
+    /// True if this process applied the founding commit.
     founded_here: bool,
     table: Table,
     members: Members,
-    /// Whose hello was taken, and which incarnation it named.
+    /// The incarnation of each peer whose hello this process has accepted.
     greeted: BTreeMap<usize, Uuid>,
     peers: Peers,
     pub role: RoleState,
     intake_stopped: bool,
-    /// Slots of open proposals and reads.
+    /// The number of proposals in flight. `reads_open` counts open reads.
     proposals: usize,
     reads_open: usize,
     raft: RaftThread,
     apply: ApplyThread,
     shards: Vec<Host>,
     env: Arc<CellEnv>,
-    /// The cluster's, as cells are told of it; a copy may bring a later one.
+    /// The cluster generation that cells see. Installing a snapshot may raise it.
     generation: Arc<AtomicU64>,
     worlds: Arc<Worlds>,
     panics: Arc<shards::Panics>,
     courier: Task<Courier, courier::Event>,
     scanner: Task<Scanner, timers::Event>,
-    /// Last told to courier and scanner.
+    /// The leadership term last reported to the courier and the timer scanner.
     told_term: Option<Option<u64>>,
     gateway: Gateway,
     keepers: Keepers,
@@ -181,18 +171,18 @@ pub struct Live {
     streams: streams::Streams,
     home: Arc<MemoryHome>,
     copies: Copies,
-    /// Copies that this process has installed.
+    /// The number of snapshots that this process has installed.
     installs: u64,
-    /// A change of members that apply has reached and the raft thread has not answered.
+    /// A membership change that apply has reached and that awaits the raft thread's response.
     reached: Option<(LogEntry, steps::Reached)>,
 }
 
-/// Why a process did not come up.
+/// The reason that a process failed to start.
 #[derive(Debug)]
 pub enum StartError {
-    /// The disk does not answer as a disk: start again.
+    /// An I/O error, which a restart may clear.
     Io(String),
-    /// What is on the disk is wrong.
+    /// The data on disk is invalid.
     Wrong(String),
 }
 
@@ -216,7 +206,7 @@ pub fn timing(seed: u64) -> Timing {
 }
 
 impl Live {
-    /// Starts a process from what the machine's disk holds.
+    /// Starts a process from the contents of the host's disk.
     pub fn start(machine: &Machine, boot: u32, seed: u64, w: &mut Core) -> Result<Self, StartError> {
         let identity = Identity::open(Box::new(machine.medium.clone()))?;
         let record = identity.record().clone();
@@ -308,9 +298,9 @@ impl Live {
         Ok(live)
     }
 
-    // Time as this machine sees it.
+    // Time as this host sees it.
 
-    /// Monotonic, milliseconds since the process began, from 1.
+    /// Returns monotonic milliseconds since the process started, counting from 1.
     pub fn now_ms(&self, w: &Core) -> u64 {
         self.clock.mono_us(w.now).saturating_sub(self.began_us) / 1_000 + 1
     }
@@ -323,19 +313,19 @@ impl Live {
         w.at_node(self.ix, self.boot, after_us, what);
     }
 
-    /// Schedules something at a moment of this machine's monotonic clock.
+    /// Schedules an event at a time on this host's monotonic clock.
     fn at_mono(&self, w: &mut Core, at_ms: u64, what: What) {
         let after = self.after_us(w, at_ms);
         self.at(w, after, what);
     }
 
-    /// True time until a moment of this machine's monotonic clock.
+    /// Returns the true time remaining until this host's monotonic clock reaches `at_ms`.
     fn after_us(&self, w: &Core, at_ms: u64) -> u64 {
         let left = at_ms.saturating_sub(self.now_ms(w)) * 1_000;
         self.clock.span_us(left).max(1)
     }
 
-    /// What the clocks say now.
+    /// Compares this node's clock with its peers' clocks.
     fn verdict(&self, w: &Core) -> Verdict {
         self.peers.verdict(self.wall_ms(w), self.now_ms(w))
     }
@@ -352,7 +342,7 @@ impl Live {
         self.role.leading_term().is_some()
     }
 
-    /// The leader this node knows, itself included.
+    /// Returns the leader known to this node, which may be the node itself.
     pub fn leader(&self) -> Option<u64> {
         match self.role.role {
             Role::Leader { .. } => Some(self.ix as u64 + 1),
@@ -361,17 +351,17 @@ impl Live {
         }
     }
 
-    /// Who belongs to the cluster, as applied here.
+    /// Returns the member table as applied on this node.
     pub fn member_table(&self) -> &MemberTable {
         self.members.table()
     }
 
-    /// The hello of this incarnation of a node was taken by this process.
+    /// Returns true if this process has accepted the hello of this incarnation of a node.
     pub fn has_greeted(&self, node: usize, incarnation: Uuid) -> bool {
         self.greeted.get(&node) == Some(&incarnation)
     }
 
-    /// Its connections to a node are gone.
+    /// Records that the connections to a node were lost.
     pub fn disconnected(&mut self, node: usize) {
         self.greeted.remove(&node);
     }
@@ -384,19 +374,19 @@ impl Live {
         self.log.last_index()
     }
 
-    /// A change of members was asked for and not answered, or stands in the log and is not applied.
+    /// Returns true if a membership change is requested and unanswered, or is in the log and not yet applied.
     pub fn is_changing(&self) -> bool {
         let asked = self.raft.changes_asked > 0 && self.phase != Phase::Quarantined;
         asked || self.turns.as_ref().is_some_and(|turns| turns.driver.is_changing())
     }
 
-    /// Have all of these been taken out, as far as this node has applied?
+    /// Returns true if this node has applied the removal of all these nodes.
     pub fn has_removed(&self, nodes: &[u64]) -> bool {
         let table = self.turns.as_ref().map(|turns| turns.driver.table());
         table.is_some_and(|table| nodes.iter().all(|node| table.is_removed(*node)))
     }
 
-    /// Asks for a change of members; what becomes of it is seen in the table.
+    /// Requests a membership change. The result is visible only in the member table.
     pub fn change(&mut self, w: &mut Core, change: MemberChange) {
         self.raft.changes_asked += 1;
         self.push(w, Event::Change { ticket: 0, change, dry_run: false });
@@ -410,13 +400,13 @@ impl Live {
         self.apply.watermark
     }
 
-    /// The process ends after this event.
+    /// Makes the process exit after the current event.
     fn exit(&self, w: &mut Core, how: End, reason: String, expected: bool) {
         let expected = expected || self.damaged;
         w.exits.push(Exit { node: self.ix, how, reason, expected });
     }
 
-    /// Handles an error of the stores: a failed disk ends the process, wrong data quarantine the node.
+    /// Handles a storage error: an I/O error ends the process, and invalid data quarantines the node.
     fn failed(&mut self, w: &mut Core, what: &str, error: &StorageError) {
         match error {
             StorageError::Io { .. } | StorageError::Engine(_) => {
@@ -440,7 +430,7 @@ impl Live {
         self.deliver(w, answers);
     }
 
-    /// Handles one event of this process. False: there was nothing to do.
+    /// Handles one event of this process. Returns false if the event was outdated and had no effect.
     pub fn on(&mut self, what: What, due: u64, w: &mut Core) -> bool {
         match what {
             What::Tick => self.tick(w),
@@ -499,7 +489,7 @@ impl Live {
         true
     }
 
-    /// What waits where, for the invariant on bounds.
+    /// Samples the lengths of the node's queues for the bounded-memory invariant.
     pub fn sample(&self, w: &mut Core) {
         use okno_cluster::settings::INBOX_MESSAGES_MAX;
         let (proposals_max, reads_max, calls_max) =
@@ -514,13 +504,13 @@ impl Live {
         }
     }
 
-    /// Attempts of clients that this process answers for.
+    /// Returns the client attempts that this process has yet to answer.
     pub fn attempts(&self) -> Vec<(usize, u64)> {
         self.gateway.attempts()
     }
 }
 
-/// Remembers the stamp a turn was given, so that it can be judged.
+/// Records the timestamp given to a shard turn, so that it can be checked.
 #[derive(Default)]
 struct Stamped(Cell<Option<i64>>);
 

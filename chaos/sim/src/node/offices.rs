@@ -1,5 +1,5 @@
-//! What a node does for offices' machines and for those who call beside them: commands through its gateway, a ReadIndex, and
-//! production's [`Source`] over its store. The world is told the outcomes by their tags ([`crate::office`]).
+//! The node side of the office simulation: commands through the gateway, ReadIndex requests, and production's
+//! [`Source`] over the node's store. Results are returned to the world by tag ([`crate::office`]).
 
 use super::{Live, Phase, gateway::From};
 use crate::{core::Core, port::CommandRequest};
@@ -38,7 +38,8 @@ impl Live {
         );
     }
 
-    /// Asks for a ReadIndex; the tag is one of [`Core::next_id`].
+    /// Starts a ReadIndex request, with a tag from [`Core::next_id`]. Returns false if too many reads are
+    /// open.
     pub fn read_tagged(&mut self, w: &mut Core, tag: u64) -> bool {
         if self.reads_open >= w.tune.reads_max {
             return false;
@@ -49,7 +50,7 @@ impl Live {
         true
     }
 
-    /// The node as it is now, for an office.
+    /// Calls `read` with a [`Source`] for the office over the node's current state.
     pub fn source<T>(
         &self,
         w: &Core,

@@ -1,5 +1,6 @@
-//! The virtual raft thread. Its turns are production's ([`Turns`], [`Mailbox`](okno_cluster::core::mailbox::Mailbox)); its own
-//! are the wake-ups, how long the disk takes, and what follows from gossip and hellos, because links and alarms are simulated.
+//! The virtual raft thread. Its turns are production code ([`Turns`],
+//! [`Mailbox`](okno_cluster::core::mailbox::Mailbox)). Wake-ups, disk latency and the handling of gossip and
+//! hellos are simulated, because links and alarms are.
 
 use super::{DISK_HUNG_US, DISK_SLOW_US, Live, Machine, Phase, TICK_MS, Writing, machine::Disk};
 use crate::{
@@ -37,7 +38,7 @@ use std::{
 };
 use uuid::Uuid;
 
-/// What turns are done with: the node and the world around it.
+/// The simulated shell for raft turns, giving them access to the node and the world.
 pub(super) struct Hands<'a> {
     live: &'a mut Live,
     w: &'a mut Core,
@@ -78,12 +79,12 @@ impl Shell for Hands<'_> {
         work(&mut self.live.identity, &self.live.log)
     }
 
-    /// The time it takes has passed before ([`Live::append_takes`]).
+    /// Performs the append. Its latency has already elapsed ([`Live::append_takes`]).
     fn append(&mut self, persist: Persist) -> Result<bool, StorageError> {
         let vote = persist.vote();
         self.stores(|identity, log| steps::persist(identity, log, persist))?;
         if let Some(vote) = vote {
-            // On disk, and about to leave.
+            // The vote is durable and about to be sent.
             self.w.watch.votes(self.live.ix, vote.term, vote.vote);
         }
         Ok(self.w.now - self.live.raft.began_us >= DISK_SLOW_US)
@@ -127,7 +128,7 @@ impl Shell for Hands<'_> {
 }
 
 impl Live {
-    // What comes in.
+    // Inputs.
 
     /// Puts an event into the raft thread's inbox.
     pub(super) fn push(&mut self, w: &mut Core, event: Event) {
@@ -152,7 +153,8 @@ impl Live {
 
     pub(super) fn tick(&mut self, w: &mut Core) {
         self.raft.tick_due = true;
-        // The next one follows the turn that takes this one, so that ticks missed in a long append are not made up.
+        // The turn that consumes this tick schedules the next one, so ticks missed during a long append are
+        // skipped.
         self.wake_raft(w);
     }
 
@@ -161,7 +163,7 @@ impl Live {
         self.forwards_lost(w, node);
     }
 
-    /// How far apply has come.
+    /// Reports the applied index to the raft thread.
     pub(super) fn tell_applied(&mut self, w: &mut Core, index: u64) {
         self.raft.mail.applied(index, self.founded);
         if self.role.waits_for_apply() {
@@ -169,10 +171,10 @@ impl Live {
         }
     }
 
-    // A turn.
+    // Turns.
 
     pub(super) fn raft_turn(&mut self, w: &mut Core) {
-        // Blocked in its append; looks again when that returns.
+        // The thread is blocked in an append, and checks its mailbox when that returns.
         if self.raft.append.is_some() || self.turns.is_none() {
             return;
         }
@@ -187,7 +189,7 @@ impl Live {
         w.watch.figures.cuts += u64::from(self.log.first_index() > first);
     }
 
-    /// Plays a turn up to its next append. An error ends the thread, as in production.
+    /// Runs a turn up to its next append. An error ends the thread, as in production.
     fn play(
         &mut self,
         w: &mut Core,
@@ -206,7 +208,7 @@ impl Live {
                 }
             }
             Ok(Err(error)) => self.raft_ends(w, &error),
-            // Raft-rs was left in the middle of something, and its driver is gone with the turn.
+            // The panic left raft-rs in an inconsistent state, and its driver is dropped with the turn.
             Err(panic) => match self.unreadable.clone().get() {
                 Some(error) => self.raft_ends(w, error),
                 None => resume_unwind(panic),
@@ -224,7 +226,7 @@ impl Live {
         }
     }
 
-    /// Says how long the append under way takes; the disk is the machine's.
+    /// Draws the latency and faults of the current append from the host's disk, and schedules its completion.
     pub fn append_takes(&mut self, w: &mut Core, disk: &mut Disk) {
         let Some(writing) = &mut self.raft.append else { return };
         writing.fails = std::mem::take(&mut disk.fail);
@@ -246,7 +248,7 @@ impl Live {
         self.at(w, takes, What::Disk);
     }
 
-    /// The append returns.
+    /// Completes the current append and continues the turn.
     pub(super) fn disk_done(&mut self, w: &mut Core) {
         let Some(writing) = self.raft.append.take() else { return };
         if writing.fails {
@@ -277,13 +279,13 @@ impl Live {
         self.calls_look_again(w);
     }
 
-    // What goes out.
+    // Outputs.
 
     pub(super) fn notice(&mut self, w: &mut Core, shard: u16, notice: ShardNotice) {
         self.input(w, usize::from(shard), Input::Notice(notice));
     }
 
-    /// Delivers answers, one notice per shard, and gives their slots back.
+    /// Delivers results, one notice per shard, and frees their in-flight slots.
     pub(super) fn deliver(&mut self, w: &mut Core, answers: Answers) {
         self.proposals = self.proposals.saturating_sub(answers.settled.len());
         for (shard, settled) in by_shard(answers.settled) {
@@ -300,14 +302,14 @@ impl Live {
         }
     }
 
-    /// Tells who waits.
+    /// Delivers a reply of the raft thread to its waiters.
     fn reply(&mut self, w: &mut Core, reply: Reply) {
         match reply {
             Reply::Outcomes(answers) => self.deliver(w, answers),
             Reply::LaneClosed(lane, last_index) => {
                 self.notice(w, lane.shard, ShardNotice::LaneClosed { lane, last_index });
             }
-            // Nobody waits for it here.
+            // Nobody waits for the result of a leadership transfer in the simulator.
             Reply::Transfer(..) => {}
             Reply::Change(_, result) => {
                 self.raft.changes_asked -= 1;
@@ -322,14 +324,14 @@ impl Live {
         }
     }
 
-    /// Answers what the raft thread will never see any more.
+    /// Answers a request that the raft thread will never process.
     fn answer_unseen(&mut self, w: &mut Core, event: Event) {
         if let Some(reply) = turn::unseen(event) {
             self.reply(w, reply);
         }
     }
 
-    // Members, clocks, hashes.
+    // Gossip: members, clocks and hashes.
 
     pub(super) fn gossip(&mut self, w: &mut Core) {
         if w.watch.services.is_some() {
@@ -347,7 +349,7 @@ impl Live {
         };
         for node in self.members.dial().into_keys() {
             let to = Self::place(node);
-            // Until the other has said hello there is no connection; it is tried again and again.
+            // There is no connection until the peer has sent its hello, so keep retrying.
             if self.phase == Phase::Pinning || !self.greeted.contains_key(&to) {
                 self.say_hello(w, to, None);
             }
@@ -360,7 +362,7 @@ impl Live {
         }
     }
 
-    /// A member has pinned another incarnation of this node.
+    /// Handles a member's report that it has pinned another incarnation of this node.
     pub fn disowned(&mut self, w: &mut Core, by: u64) {
         if self.members.disowned_by(by) {
             self.quarantine(w, "the other members have pinned another incarnation of this node");
@@ -372,7 +374,7 @@ impl Live {
         w.send_news(self.ix, to, Packet::Hello { hello, answers });
     }
 
-    /// `taken`: whose hello the speaker has taken of this node.
+    /// Handles gossip from a peer. `taken` is the incarnation of this node whose hello the peer has accepted.
     pub fn hear(&mut self, w: &mut Core, from: u64, gossip: &Gossip, taken: Option<Uuid>) {
         if self.members.table().is_removed(from) {
             return w.send_news(self.ix, Self::place(from), Packet::Removed);
@@ -411,8 +413,8 @@ impl Live {
         }
     }
 
-    /// A hello on a connection just made; the answer is this node's own. An answer to a hello of the node's former self
-    /// comes by a connection that died with it.
+    /// Handles a hello on a new connection, and responds with this node's own. A response addressed to an
+    /// earlier incarnation is ignored, because its connection would no longer exist.
     pub fn greeted(&mut self, w: &mut Core, hello: &Hello, answers: Option<Uuid>) {
         if !self.is_open() {
             return;
@@ -449,18 +451,18 @@ impl Live {
             }
             Err(Refusal::Removed(node)) => w.send_news(self.ix, Self::place(node), Packet::Removed),
             Err(Refusal::Cluster(_)) if w.of[from] != w.of[self.ix] => w.watch.figures.foreign += 1,
-            // It will be heard once this node's level is that of changes of members.
+            // The joining node will be accepted once this node's feature level allows membership changes.
             Err(Refusal::UnknownNode(_)) if from >= w.tune.nodes && self.reader.level() < level::BASE => {}
             Err(refusal) => w.watch_refused_hello(self.ix, &refusal.to_string()),
         }
     }
 
-    /// A member says that this node was removed.
+    /// Handles a member's report that this node was removed.
     pub fn told_removed(&mut self, w: &mut Core) {
         self.leave(w);
     }
 
-    /// Has the pins written once they are complete.
+    /// Has the raft thread persist the pins once they are complete.
     pub(super) fn look_at_pins(&mut self, w: &mut Core) {
         if !self.members.pinned()
             && let Some(pins) = self.members.pins()
@@ -470,14 +472,14 @@ impl Live {
         }
     }
 
-    /// Asks for leadership to be handed over.
+    /// Requests a leadership transfer.
     pub fn transfer(&mut self, w: &mut Core, to: Option<u64>) {
         self.push(w, Event::Transfer { ticket: 0, to });
     }
 }
 
 impl Machine {
-    /// Appends begun in the last event get their time from the disk.
+    /// Schedules the completion of an append that began during the last event.
     pub fn begin_appends(&mut self, w: &mut Core) {
         if let Some(live) = &mut self.live {
             live.append_takes(w, &mut self.disk);

@@ -1,5 +1,6 @@
-//! The virtual shards and entity actors. A shard's turn is production's ([`shard::turn`]), and so are its core and the cells;
-//! mailboxes, places for callers and the time of a decision are their own, because production has actix and threads for them.
+//! The virtual shards and entity actors. A shard's turn ([`shard::turn`]), its state machine and the cells
+//! are production code. Mailboxes, caller slots and decision latency are simulated, because production uses
+//! actix and threads for them.
 
 use super::{Live, Map, Stamped};
 use crate::{
@@ -35,10 +36,10 @@ use std::{
     },
 };
 
-/// Who waits for an answer of a shard.
+/// The recipient of a shard's response.
 #[derive(Debug)]
 pub enum Handle {
-    /// The gateway's call; its round, so that an answer to an attempt given up is known.
+    /// A gateway call. `round` identifies the attempt, so that responses to abandoned attempts are ignored.
     Call {
         call: u64,
         round: u32,
@@ -49,18 +50,18 @@ pub enum Handle {
     Time,
     Purge,
     Marker,
-    /// Nobody looks at it.
+    /// The response is discarded.
     Nobody,
 }
 
 impl Handle {
-    /// Takes one of the bounded places for callers.
+    /// Returns true if the caller occupies one of the shard's bounded caller slots.
     const fn has_place(&self) -> bool {
         matches!(self, Self::Call { .. } | Self::Received(_))
     }
 }
 
-/// Panics to come on a machine, whatever entity is next.
+/// The number of panics to inject on a host, in whichever entities run next.
 #[derive(Debug, Default)]
 pub struct Panics {
     pub cells: AtomicU32,
@@ -78,7 +79,7 @@ impl Panics {
     }
 }
 
-/// A cell whose entity may panic: what the production cell makes of a panic it caught.
+/// A cell wrapper that injects panics. It returns what the production cell returns after catching one.
 struct Fragile {
     inner: Box<dyn AnyCell>,
     panics: Arc<Panics>,
@@ -132,7 +133,7 @@ impl Host {
         }
     }
 
-    /// Longest mailbox of an entity.
+    /// Returns the length of the longest entity mailbox.
     pub fn deepest(&self) -> usize {
         self.actors.values().map(|actor| actor.mailbox.len()).max().unwrap_or(0)
     }
@@ -142,7 +143,8 @@ impl Host {
     }
 }
 
-/// What a clock heard [`HEARD_WITHIN_MS`] ago seems to have gained since, on a machine whose own runs as fast as may be.
+/// The maximum error of extrapolating a peer's clock reading over [`HEARD_WITHIN_MS`], on a host whose own
+/// clock has the maximum drift.
 const RUNS_ON_MS: i64 = HEARD_WITHIN_MS as i64 * DRIFT_MAX_PPM / (1_000_000 + DRIFT_MAX_PPM);
 
 struct Env<'a> {
@@ -168,7 +170,7 @@ impl ShardEnv for Env<'_> {
     }
 }
 
-/// A shard's core, taken out of its host for a turn, and what the turn is done with.
+/// The simulated shell for a shard turn. It holds the shard's state machine for the duration of the turn.
 struct Hands<'a> {
     live: &'a mut Live,
     w: &'a mut Core,
@@ -249,7 +251,7 @@ impl Live {
         self.shards.iter().position(|host| host.owns(key)).unwrap_or(0)
     }
 
-    /// Puts something into a shard's inbox.
+    /// Puts an input into a shard's inbox and wakes the shard.
     pub(super) fn input(&mut self, w: &mut Core, shard: usize, input: Input<Handle>) {
         self.shards[shard].inbox.push(input);
         self.wake_shard(w, shard);
@@ -262,7 +264,7 @@ impl Live {
         }
     }
 
-    /// One turn of the core and everything that follows from it.
+    /// Runs one turn of a shard and carries out its effects.
     pub(super) fn shard_turn(&mut self, w: &mut Core, shard: usize) {
         let inputs = std::mem::take(&mut self.shards[shard].inbox);
         let Some(core) = self.shards[shard].core.take() else { return };
@@ -291,8 +293,8 @@ impl Live {
         }
     }
 
-    /// With a majority of right clocks among those heard, no stamp runs ahead of them. What was heard a while ago runs on as this
-    /// node's own clock does.
+    /// Checks that a timestamp is not ahead of true time, provided that a majority of the clocks heard is
+    /// correct. Older readings are extrapolated with this node's own clock, so its drift is allowed for.
     pub(super) fn judge_stamp(&self, w: &mut Core, verdict: Verdict, stamp: i64) {
         let bad = w.bad_clocks();
         if verdict.clocks >= clock::CLOCKS_MIN && bad <= (verdict.clocks - 1) / 2 {
@@ -306,7 +308,8 @@ impl Live {
         if !self.is_open() {
             return Err(ProposeError::Closed);
         }
-        // A small bound still lets a turn's proposals in one by one turn, however many: production's bound exceeds them.
+        // With nothing in flight, admit a whole turn's proposals even above a small limit. Production's limit
+        // is always larger than a turn.
         if self.proposals > 0 && self.proposals + proposals.len() > w.tune.in_flight_max {
             return Err(ProposeError::Full);
         }
@@ -366,7 +369,7 @@ impl Live {
         self.at(w, after, What::Decide { shard: shard as u16, activation });
     }
 
-    /// An entity's actor takes the next of its mail.
+    /// Lets an entity's actor process the next message in its mailbox.
     pub(super) fn decide(&mut self, w: &mut Core, shard: usize, activation: u64) {
         let Some(actor) = self.shards[shard].actors.get_mut(&activation) else { return };
         let gone = match actor.mailbox.pop_front() {
@@ -384,7 +387,7 @@ impl Live {
             }
         };
         if gone {
-            // Whatever else is in its mailbox is gone with it.
+            // The rest of its mailbox is dropped with it.
             self.shards[shard].actors.remove(&activation);
             self.input(w, shard, Input::Gone { activation });
         }

@@ -1,11 +1,12 @@
-//! The virtual streams of connectors: what went down on one, what of it was acknowledged, and what goes back when it ends.
-//! The leader's answers are decided by production's functions ([`super::keepers`]); the streams are their own, because
-//! production's are gRPC and belong to `okno-node`, which the simulator does not import.
+//! The virtual connector streams. A stream tracks which deliveries were sent on it and which were
+//! acknowledged, and returns deliveries when it ends. The leader's responses come from production code
+//! ([`super::keepers`]). The streams are simulated, because production's are gRPC streams in `okno-node`,
+//! which the simulator does not import.
 //!
-//! A connector's deliveries come as answers to its calls: those it makes at the node it is attached to belong to its
-//! stream, all others it has pulled, and nobody gives them back but their clock.
+//! A connector receives deliveries as responses to its calls. Deliveries from the node it is attached to
+//! belong to its stream. All others count as pulled, and are returned only when their lease expires.
 //!
-//! Invariant: a stream that ends gives back what was not acknowledged, and all of it after a goodbye.
+//! Invariant: a stream that ends returns its unacknowledged deliveries, or all of them after a goodbye.
 
 use super::{Live, Map};
 use crate::{core::Core, net::Packet, port::Up};
@@ -22,36 +23,38 @@ use okno_runtime::{
 };
 use std::collections::BTreeMap;
 
-/// A connector that was not heard of for so long is lost: three heartbeats; production's are longer.
+/// The silence after which a connector counts as lost: three heartbeats. Production's heartbeats are less
+/// frequent.
 const PATIENCE_MS: u64 = 900;
-/// How long the leader is asked.
+/// How long a query to the leader is retried.
 const ASK_WITHIN_MS: u64 = 5_000;
 
 struct Stream {
     channel: &'static str,
     connector: &'static str,
     heard_ms: u64,
-    /// By message id: token, and whether the leader knows that it arrived.
+    /// The stream's deliveries by message id, each with its token and whether the leader has recorded its
+    /// acknowledgement.
     held: BTreeMap<String, (Token, bool)>,
 }
 
-/// A question that no leader has answered yet.
+/// A query that no leader has answered yet.
 struct Asked {
     ask: Ask,
     until_ms: u64,
-    /// Whose stream it is about.
+    /// The client whose stream the query concerns.
     client: usize,
 }
 
 #[derive(Default)]
 pub(super) struct Streams {
-    /// By client.
+    /// The open streams by client.
     open: Map<usize, Stream>,
     asked: Map<u64, Asked>,
 }
 
 impl Live {
-    /// A connector says something on its stream here.
+    /// Handles a connector's message on its stream, opening the stream if necessary.
     pub(super) fn on_stream(
         &mut self,
         w: &mut Core,
@@ -77,7 +80,7 @@ impl Live {
         }
     }
 
-    /// A call of a client was answered here: if its stream is here, that is where the deliveries go down.
+    /// Updates a client's stream, if it is attached here, with the deliveries in a call's response.
     pub(super) fn stream_answered(&mut self, client: usize, result: &CallResult) {
         let Some(stream) = self.streams.open.get_mut(&client) else { return };
         let CallResult::Done { reply: AnyReply::Channel(Reply::Exchanged(exchanged)), .. } = result else {
@@ -96,8 +99,7 @@ impl Live {
         }
     }
 
-    /// With every gossip: streams whose connectors are silent end, those that stay are looked over, questions that were not
-    /// answered are asked again.
+    /// Runs with every gossip round: ends silent streams, prunes the others, and retries unanswered queries.
     pub(super) fn tend_streams(&mut self, w: &mut Core) {
         let now = self.now_ms(w);
         let silent = |stream: &Stream| now.saturating_sub(stream.heard_ms) > PATIENCE_MS;
@@ -119,7 +121,8 @@ impl Live {
         }
     }
 
-    /// What became of the deliveries elsewhere.
+    /// Drops deliveries from the streams once the channel no longer shows them as dispatched with the same
+    /// token.
     fn look_over(&mut self, w: &mut Core) {
         let mut streams = std::mem::take(&mut self.streams.open);
         for stream in streams.values_mut().filter(|stream| !stream.held.is_empty()) {
@@ -179,15 +182,15 @@ impl Live {
         }
     }
 
-    /// Another node asks, because it takes this one for the leader.
+    /// Answers a query from another node that believes this one to be the leader.
     pub fn asked_of_deliveries(&mut self, w: &mut Core, from: usize, id: u64, ask: &Ask) {
         let told = self.answer_of_deliveries(w, ask);
         w.send_news(self.ix, from, Packet::DeliveriesTold { id, told });
     }
 
-    /// The leader has answered.
+    /// Handles the leader's response to a query.
     pub fn told_of_deliveries(&mut self, id: u64, told: LeaderAnswer) {
-        // It leads no longer: somebody else is asked, as long as there is time.
+        // That node no longer leads. The query is retried until its deadline.
         if told == LeaderAnswer::NotLeading {
             return;
         }

@@ -1,5 +1,6 @@
-//! The virtual courier and timer scanner. What they do is decided by production's [`courier::Courier`] and [`timers::Scanner`];
-//! carrying that to shards, and when they wake, is their own, because production has tasks and queues of tokio for it.
+//! The virtual courier and timer scanner. Production's [`courier::Courier`] and [`timers::Scanner`] make the
+//! decisions. Wake-ups and delivery to shards are simulated, because production uses tokio tasks and queues
+//! for them.
 
 use super::{Live, shards::Handle};
 use crate::{core::Core, queue::What};
@@ -47,7 +48,8 @@ impl TimerReads for Timers<'_> {
 }
 
 impl Live {
-    /// Courier and scanner hear of leadership through a channel of their own, so later than others may.
+    /// Notifies the courier and the timer scanner of a leadership change. They have their own channel, so
+    /// they may learn of it later than other components.
     pub(super) fn tell_role(&mut self, w: &mut Core) {
         let term = self.role.leading_term();
         if self.told_term != Some(term) {
@@ -149,7 +151,7 @@ impl Live {
         }
     }
 
-    /// Asks for an operation of the cluster itself, as the node.
+    /// Submits a system operation with the node as its principal.
     pub fn own(&mut self, w: &mut Core, op: SystemOp, handle: Handle) {
         let work = SystemWork::own(op, self.env.node.clone(), self.now_ms(w));
         let shard = self.shard_for(&work.entity);

@@ -1,5 +1,6 @@
-//! A call from its first attempt to its answer, as the office's program routes it: passed on while the line is up, its answer held
-//! until the copy has it, made again in the office when that goes alone. Its caller tries under one request id until it knows.
+//! Routes a call as the office program does. While the link is up, the call is forwarded to the cluster and
+//! its response is held until the office's replica has caught up. If the office goes offline, the call is
+//! retried locally. The caller retries with the same request id until it knows the outcome.
 
 use super::{
     Happening, Offices, judge,
@@ -15,18 +16,18 @@ use okno_runtime::{
 use rand::Rng;
 use std::time::Instant;
 
-/// Between two attempts, microseconds.
+/// The pause between two attempts, in microseconds.
 const PAUSE_US: u64 = 100_000;
-/// Nobody goes on with a request of the day before yesterday.
+/// The age at which a caller gives up on a request.
 const PATIENCE_MS: i64 = DAY_MS;
 
 #[derive(Debug)]
 enum Stage {
-    /// The next attempt is due then.
+    /// The next attempt is due at this time.
     Due(u64),
-    /// Under this tag; nobody waits for longer than until then.
+    /// An attempt was forwarded with this tag, and times out at this time.
     Sent(u64, u64),
-    /// The cluster has done it at this index.
+    /// The cluster applied the call at this index, and the response waits for the replica to reach it.
     Held(u64, CallResult),
 }
 
@@ -35,7 +36,7 @@ pub struct Pending {
     pub request: CommandRequest,
     pub leaves: Leaves,
     made_ms: i64,
-    /// Since when its caller has waited for nothing but the line.
+    /// The time since which the caller has been waiting only because of the link.
     waits_us: u64,
     stage: Stage,
 }
@@ -48,13 +49,13 @@ impl Pending {
 }
 
 impl Offices {
-    /// The connections to a machine are gone.
+    /// Breaks the connections to an office server, so that its callers retry at once.
     pub(super) fn break_calls(&mut self, at: usize) {
         let there = self.people.all.iter_mut().filter(|person| person.machine == Some(at));
         there.filter_map(|person| person.call.as_mut()).for_each(|call| call.stage = Stage::Due(0));
     }
 
-    /// Brings somebody's call on as far as it goes now.
+    /// Advances a person's call as far as is currently possible.
     pub(super) fn carry_on(&mut self, world: &mut World, who: usize) {
         let Some(made_ms) = self.people.all[who].call.as_ref().map(|call| call.made_ms) else { return };
         if world.w.true_ms() - made_ms > PATIENCE_MS {
@@ -152,7 +153,7 @@ impl Offices {
             trace,
         };
         match self.run(world, at, |office, now| office.call(call, now)) {
-            // The browser may have lost its connection, and asks again.
+            // Simulate a browser that lost its connection and resends the request.
             Some(CallResult::Done { .. }) if !self.healed && self.rng.gen_bool(0.05) => {
                 let after_us = self.rng.gen_range(PAUSE_US..1_500_000);
                 if let Some(call) = &mut self.people.all[who].call {
@@ -166,7 +167,7 @@ impl Offices {
         }
     }
 
-    /// What came down is perhaps for somebody's attempt.
+    /// Passes a node's response to the attempt with this tag, if one is still waiting.
     pub(super) fn call_answered(&mut self, world: &mut World, tag: u64, down: Down) {
         let waits = |call: &Pending| matches!(call.stage, Stage::Sent(own, _) if own == tag);
         let Some(who) = self.people.all.iter().position(|person| person.call.as_ref().is_some_and(waits))
@@ -182,7 +183,8 @@ impl Offices {
         }
     }
 
-    /// `result` is `None` from who has given up. `alone`: the generation that has answered.
+    /// Finishes a person's call. `result` is `None` if the caller gave up. `alone` is the generation of the
+    /// office server that answered offline, if one did.
     fn end(&mut self, world: &mut World, who: usize, result: Option<CallResult>, alone: Option<u64>) {
         let Some(call) = self.people.all[who].call.take() else { return };
         let (request, machine) = (&call.request, self.people.all[who].machine.map(|at| &self.machines[at]));

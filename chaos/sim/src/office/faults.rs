@@ -1,4 +1,5 @@
-//! What goes wrong in an office and on its line. Each kind is counted when it strikes, which may be later than it was planned.
+//! Faults of an office and its link. A fault is counted when it takes effect, which may be later than its
+//! planned step.
 
 use super::{Happening, Offices, machine::Machine, people, region};
 use crate::{config::Kind, faults::Undo, world::World};
@@ -11,10 +12,10 @@ use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 
 const MS: u64 = 1_000;
-/// Machines of one run, beyond which none is given up or copied.
+/// The maximum number of office servers in a run. Beyond it, none is replaced or cloned.
 const MACHINES_MAX: usize = 3;
 
-/// A line is cut in these directions for so many microseconds.
+/// A link cut, with its directions and its duration in microseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct Cut {
     kind: Kind,
@@ -23,33 +24,33 @@ pub struct Cut {
     span_us: u64,
 }
 
-/// What strikes within a reunion.
+/// A fault that is triggered while the office syncs after an outage.
 #[derive(Debug, Clone, Copy)]
 pub enum Ambush {
-    /// After so many messages.
+    /// Cuts the link after this many messages.
     Cut(u32, Cut),
-    /// At this write.
+    /// Crashes the office server at the nth write.
     Stop(i64),
 }
 
-/// How a fault goes on.
+/// A scheduled continuation of a fault.
 #[derive(Debug, Clone, Copy)]
 pub enum Later {
-    /// The line of this machine is cut so many times more.
+    /// Cuts this office server's link `left` more times.
     Flap { machine: usize, left: u32 },
-    /// So much time goes by.
+    /// Advances all clocks by this many milliseconds.
     Leap(i64),
-    /// The clock of this machine is set right.
+    /// Corrects this office server's clock.
     Clock(usize),
 }
 
 impl World {
-    /// Causes a fault of an office, and returns what it was if it has struck now.
+    /// Injects an office fault. Returns its description if it took effect immediately.
     pub fn office_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         self.with_office(|world, office| office.cause(world, kind, r))?
     }
 
-    /// The faults end: people begin nothing new, and a stolen machine is found.
+    /// Ends the office faults. People start no new calls, and stolen servers are switched off.
     pub fn heal_office(&mut self) {
         let Some(office) = &mut self.office else { return };
         (office.healed, office.people.admit_us) = (true, 0);
@@ -96,10 +97,11 @@ impl Offices {
                 return Some(format!("m{at} by {} ms", machine.offset_ms));
             }
             Kind::DaysAlone => {
-                // Timers of the hall; a working day; beyond request memory; beyond what an office may.
+                // The jumps exceed, in turn, the hall's timers, a working day, request id retention, and the
+                // offline limit.
                 let leap_ms =
                     [2 * MINUTE_MS, 5 * HOUR_MS, 9 * DAY_MS, 9 * DAY_MS, 11 * DAY_MS][r.gen_range(0..5)];
-                // Before or after the cluster counts the office as alone.
+                // Jump either before or after the cluster marks the office as offline.
                 let after_us = r.gen_range(2_600 * MS..8_000 * MS);
                 let cut = Cut {
                     span_us: after_us + r.gen_range(300 * MS..2_500 * MS),
@@ -121,7 +123,7 @@ impl Offices {
                 return Some(case.to_string());
             }
             Kind::MachineGivenUp if room && machine.program.is_some() => {
-                // Mostly because nothing is heard of it.
+                // A server is usually replaced because it is unreachable.
                 if r.gen_bool(0.7) {
                     self.cut(world, at, Cut { span_us: both.span_us + 2_000 * MS, ..both });
                 }
@@ -153,7 +155,7 @@ impl Offices {
         world.note(|| format!("FAULT m{at} {cut:?}"));
     }
 
-    /// A message has crossed a machine's line.
+    /// Counts a message that crossed an office server's link, and triggers a pending cut when it is due.
     pub(super) fn count_message(&mut self, world: &mut World, at: usize) {
         let line = &mut self.machines[at].line;
         match line.cut_after.take() {
@@ -165,7 +167,7 @@ impl Offices {
         }
     }
 
-    /// Calls wait for a reunion.
+    /// Arms the server's pending [`Ambush`]. Called when calls are waiting for the office to sync.
     pub(super) fn spring(&mut self, at: usize) {
         let machine = &mut self.machines[at];
         match machine.ambush.take() {

@@ -1,5 +1,5 @@
-//! Puts answers, commits and stores into the words of the ledger ([`okno_checks::office`]), says when an office has come to rest,
-//! and compares its copy with the cluster's share.
+//! Translates responses, commits and stores for the office checker ([`okno_checks::office`]), determines when
+//! an office has settled, and compares its replica with the office's share of the cluster state.
 
 use super::{
     Offices,
@@ -38,7 +38,7 @@ use okno_storage::{
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 
-/// Marks of what happens to a case once.
+/// Markers for events that happen only once per case.
 pub const OPENED: &str = "opened";
 pub const ACCEPTED: &str = "accepted";
 
@@ -79,7 +79,8 @@ fn held_case(case: &Case) -> HeldCase {
     }
 }
 
-/// A caller has its answer, at this machine if it works in the office.
+/// Records the response that a caller received. `machine` is the office server it called, if it works in the
+/// office.
 pub fn answered(
     w: &mut Core,
     call: &Pending,
@@ -105,7 +106,7 @@ pub fn answered(
     let case = office.query().case(&call.request.target.id).ok().flatten();
     let opens = matches!(call.request.command, AnyCommand::Case(case::Command::Open(_)));
     if case.is_none() && !(opens && call.request.attempt_number == 1) {
-        // A copy that was fetched anew since the request was made has no closed cases.
+        // A replica that was refetched since the request was made contains no closed cases.
         return;
     }
     let Principal { kind, id: name } = &call.request.principal;
@@ -120,7 +121,7 @@ pub fn answered(
     }
 }
 
-/// A commit applied, on the first node that came so far.
+/// Records a commit when the first node applies it.
 pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError> {
     fn events<V: DeserializeOwned>(kind: Kind, records: &[Record]) -> Result<Vec<V>, CodecError> {
         records.iter().map(|record| codec::decode(What::Event(kind), record)).collect()
@@ -138,7 +139,7 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
             queue::Event::Moved(moved) if moved.what == Move::Taken => {
                 Some(ticket_mark(&moved.ticket.ticket))
             }
-            // A visit that is told when the cluster has closed its day is not taken any more.
+            // A visit that is synced after the cluster has closed that day is no longer applied.
             queue::Event::Moved(moved) if matches!(moved.what, Move::Finished | Move::DayOver) => {
                 if moved.what == Move::Finished {
                     ledger.served(&ticket_mark(&moved.ticket.ticket));
@@ -190,7 +191,8 @@ fn of_outpost(ledger: &mut Ledger, event: &outpost::Event) {
 }
 
 impl World {
-    /// What keeps the office from rest; `None`: it works through the cluster, and everything is told and copied.
+    /// Returns why the office has not settled, or `None` if it is online, fully synced, and its replica is up
+    /// to date.
     pub fn office_unrest(&self) -> Option<String> {
         let office = self.office.as_ref()?;
         if let Some(call) = office.people.all.iter().find_map(|person| person.call.as_ref()) {
@@ -216,7 +218,8 @@ impl World {
         (root.keeping != Keeping::Cluster || root.unsettled > 0).then(|| format!("the outpost is {root:?}"))
     }
 
-    /// Judges what the leader holds by the ledger, and the office's copy by it.
+    /// Checks the leader's state with the office checker, and the office's replica against the leader's
+    /// state.
     pub fn compare_office(&mut self) {
         let Some(node) = self.ready_leader() else { return };
         self.with_office(|world, office| {
@@ -257,7 +260,7 @@ impl Offices {
             let this = region::entity(Kind::Draft, &draft::draft_id(OFFICE, &region::window(clerk)));
             let text = seen.entity::<Draft>(&this.id)?.and_then(|draft| draft.value.head().text.clone());
             if let Some(bytes) = text.map(|text| seen.body(&text)).transpose()? {
-                // A text that is named and not there is no text that anybody put.
+                // A referenced but missing text gets a digest that matches nothing that was written.
                 let digest = okno_domain::exchange::sha256(&bytes.unwrap_or_default());
                 held.drafts.insert(this.to_string(), hex::encode(digest));
             }
@@ -278,7 +281,8 @@ impl Offices {
     }
 }
 
-/// The first thing in which a copy is not the cluster's share. It may lack cases that are closed and drafts that are gone.
+/// Returns the first difference between a replica and the office's share of the cluster state. The replica
+/// may lack closed cases and deleted drafts.
 fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, StorageError> {
     let content = |view: &StateView, key: &EntityKey| {
         let stored = view.entity(key)?;
@@ -315,7 +319,7 @@ fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, S
     Ok((listed != rows(copy)?).then(|| "the copy lists its cases otherwise than the cluster".to_owned()))
 }
 
-/// May a copy have this entity of the cluster, and must it?
+/// Returns whether a replica may contain this entity, and whether it must.
 fn share(this: &EntityRef, root: Option<&Record>) -> (bool, bool) {
     let Some(root) = root else { return (false, false) };
     match this.kind {

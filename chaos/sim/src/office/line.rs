@@ -1,5 +1,8 @@
-//! An office's line, and what a node does with what comes over it: an ask's command goes through its gateway, the answer is read
-//! when that has applied there, a refusal only behind a ReadIndex, and a pull without news is held back. The leader counts the lease.
+//! An office's WAN link and the node side of office sync.
+//!
+//! A sync request's command goes through the node's gateway, and the response is read once that command has
+//! been applied on the node. A refusal is returned only after a ReadIndex request. A pull with nothing new is
+//! held back (long polling). The leader tracks the office's lease.
 
 use super::{
     Happening, Offices, Told,
@@ -23,22 +26,23 @@ use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 
-/// How long a node works on a command, milliseconds.
+/// The timeout of a command on a node, in milliseconds.
 pub const COMMAND_WITHIN_MS: u64 = 2_500;
-/// After so long a node has given up whatever it was asked, microseconds.
+/// The time after which a node abandons any request, in microseconds.
 const JOB_US: u64 = 6_000_000;
-/// As in production: how long a ReadIndex lets a node answer, and how often the leader looks at the lease.
+/// How long a successful ReadIndex lets a node respond without another one. This and the leader's lease check
+/// interval below match production.
 const CONFIRMED_US: u64 = 1_000_000;
 const LOOK_EVERY_US: u64 = 500_000;
-/// The way within the cluster's own network.
+/// The latency within the cluster's own network.
 const NEAR_US: u64 = 400;
-/// A byte at 256 kbit/s.
+/// The transmission time of one byte at 256 kbit/s.
 const NARROW_US: u64 = 31;
 
 #[derive(Debug)]
 pub enum Up {
     Ask(Bytes),
-    /// With the pass of the machine that passes it on.
+    /// A call, with the pass (credentials) of the office server that forwards it, if any.
     Call(Option<Pass>, Box<CommandRequest>),
 }
 
@@ -46,7 +50,7 @@ pub enum Up {
 pub enum Down {
     Said(Bytes),
     Result(CallResult),
-    /// The node is not there, or cannot answer.
+    /// The node is down or cannot respond.
     Failed,
 }
 
@@ -54,16 +58,17 @@ pub enum Down {
 pub struct Line {
     delay_us: (u64, u64),
     byte_us: u64,
-    /// Until when nothing goes up, and nothing down; since when one of both is so.
+    /// The time until which the link is cut towards the cluster. The next fields give the same for the
+    /// opposite direction, and the start of the outage.
     pub up_cut_us: u64,
     pub down_cut_us: u64,
     pub cut_since_us: u64,
-    /// So many messages get through before it is cut.
+    /// A pending cut, and the number of messages that get through before it.
     pub cut_after: Option<(u32, Cut)>,
-    /// Until then answers are lost, and asks late.
+    /// The time until which responses may be lost. Until `late_us`, requests may be delayed.
     pub lossy_us: u64,
     pub late_us: u64,
-    /// When the machine last had an answer to an ask.
+    /// The time at which the office server last received a response to a sync request.
     pub heard_us: u64,
 }
 
@@ -88,42 +93,43 @@ impl Line {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// It waits to be told.
+    /// Waiting for the command's result.
     Commanding,
     Reading,
-    /// Until the node has applied this index.
+    /// Waiting for the node to apply this index.
     Applying(u64),
-    /// There is no news at this index; until then more may come.
+    /// A pull found nothing new at this index, and waits for changes until this time.
     Holding(u64, u64),
 }
 
-/// What a node does for a machine, or for somebody who calls it directly.
+/// A request that a node is processing for an office server or a direct caller.
 #[derive(Debug)]
 pub struct Job {
-    /// The machine, and the tag by which it knows the answer.
+    /// The office server, if any, and the tag by which the sender matches the response.
     from: (Option<usize>, u64),
     node: usize,
     boot: u32,
     since_us: u64,
-    /// `None`: a call.
+    /// The sync request, or `None` for a call.
     ask: Option<Ask>,
     stage: Stage,
-    /// A ReadIndex has returned.
+    /// True once a ReadIndex request has succeeded for this job.
     current: bool,
 }
 
-/// What nodes keep in memory of the line.
+/// The nodes' in-memory state about the office's lease.
 #[derive(Debug, Default)]
 pub struct Lease {
-    /// The leader's. Nodes' reports come to it at once.
+    /// The leader's lease ledger. Other nodes' reports reach it instantly.
     ledger: Ledger,
     looked_us: u64,
-    /// By process: when it asked for the last ReadIndex that succeeded.
+    /// The start time of the last successful ReadIndex request of each process, by boot number.
     confirmed_us: BTreeMap<u32, u64>,
 }
 
 impl Offices {
-    /// `node` is taken round the members, as addresses are.
+    /// Sends a request to a node. `node` wraps around the current members, like an index into an address
+    /// list.
     pub(super) fn send_up(
         &mut self,
         world: &mut World,
@@ -237,7 +243,7 @@ impl Offices {
         )
     }
 
-    /// A new request, made by a clock that says `wall_ms`.
+    /// Builds a new request, with an id derived from the wall time `wall_ms`.
     pub(super) fn request(
         &mut self,
         principal: Principal,
@@ -260,7 +266,7 @@ impl Offices {
         }
     }
 
-    /// Nodes go on with their jobs.
+    /// Advances the nodes' jobs.
     pub(super) fn work(&mut self, world: &mut World) {
         for (tag, told) in std::mem::take(&mut world.w.told) {
             let Some(mut job) = self.jobs.remove(&tag) else { continue };
@@ -345,7 +351,7 @@ impl Offices {
         }
     }
 
-    /// The leader says of a machine that was silent for a lease that its office is alone.
+    /// Lets the leader mark the office as offline when its server has been silent for a whole lease.
     pub(super) fn keep_lease(&mut self, world: &mut World) {
         let Some(node) =
             world.ready_leader().filter(|node| world.machines[*node].paused_until <= world.w.now)
@@ -369,7 +375,7 @@ impl Offices {
     }
 }
 
-/// A node that was damaged may fail to read.
+/// Reports a read error as a violation, unless the node was damaged on purpose.
 pub(super) fn unreadable(world: &mut World, node: usize, error: &StorageError) {
     if !world.machines[node].damaged {
         world.w.watch_unreadable(node, &error.to_string());

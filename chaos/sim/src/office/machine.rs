@@ -1,5 +1,6 @@
-//! An office's machine: a disk that loses what was not synced and may fail at any write, a clock, and the program on them, which
-//! joins, has one ask under way, and lets time pass.
+//! A simulated office server: a disk that loses unsynced writes and may fail at any write, a clock, and the
+//! office program. The program joins the cluster, has at most one sync request in flight, and ticks
+//! periodically.
 
 use super::{
     Offices,
@@ -29,16 +30,16 @@ use std::sync::{
 };
 use uuid::Uuid;
 
-/// How long the program waits for a node's answer before it asks the next node, microseconds.
+/// How long the program waits for a node's response before trying the next node, in microseconds.
 const ASK_WITHIN_US: u64 = 1_500_000;
-/// Between the asks of a machine that is fenced.
+/// The pause between sync requests of a fenced server.
 const FENCED_PAUSE_US: u64 = 400_000;
 const RESTART_US: (u64, u64) = (20_000, 1_500_000);
 
-/// Fails the write at which the fuse has burnt down; that write may have reached the disk.
+/// A disk that fails once a countdown of writes runs out. The failing write may still have reached the disk.
 struct Disk {
     engine: MemoryEngine,
-    /// Writes until then; below zero it is not lit.
+    /// The number of writes until the failure. A negative value disables it.
     fuse: AtomicI64,
 }
 
@@ -80,7 +81,7 @@ impl Disk {
         Arc::new(Self { engine, fuse: AtomicI64::new(-1) })
     }
 
-    /// As it is found after a stop: any suffix of what was not synced is gone.
+    /// Returns the disk as it is after a crash, with a random suffix of the unsynced writes lost.
     fn found(&self, rng: &mut ChaCha8Rng) -> Arc<Self> {
         let unsynced = self.engine.unsynced();
         let keep = [0, unsynced, rng.gen_range(0..=unsynced)][rng.gen_range(0..3)];
@@ -91,24 +92,27 @@ impl Disk {
 pub struct Machine {
     disk: Arc<Disk>,
     pub pass: Pass,
-    /// The cluster has confirmed the pass's start: the next start counts on.
+    /// True if the cluster has confirmed the start recorded in `pass`, so that the next start increments the
+    /// counter.
     confirmed: bool,
-    /// The invitation, until it is taken.
+    /// The invitation code, until it has been claimed.
     pub invitation: Option<[u8; 32]>,
     pub program: Option<Office>,
-    /// When it started, or will; never once it is switched off for good.
+    /// The time at which the program started or will start. It is `u64::MAX` once the server is permanently
+    /// off.
     pub start_us: u64,
-    /// By how much its clock is wrong.
+    /// The error of the server's clock.
     pub offset_ms: i64,
     pub line: Line,
-    /// The node that it turns to.
+    /// The node that the server currently sends requests to.
     pub node: usize,
-    /// The ask under way, and when it is given up or the next one is due.
+    /// The tag of the sync request in flight. `ask_us` is its timeout, or the time at which the next one is
+    /// due.
     asking: Option<u64>,
     ask_us: u64,
-    /// A copy of another one's disk. Nobody works at it.
+    /// True if this server is a clone of another one's disk. Nobody works at it.
     pub stolen: bool,
-    /// What strikes when calls next wait for a reunion.
+    /// The fault to trigger the next time that calls wait for the office to sync.
     pub ambush: Option<Ambush>,
 }
 
@@ -133,7 +137,7 @@ impl Machine {
         }
     }
 
-    /// Another machine with an image of this one's disk as it is now.
+    /// Returns a new server with an image of this one's current disk.
     pub fn copy(&self, start_us: u64, rng: &mut ChaCha8Rng) -> Self {
         let (disk, pass, confirmed) = (self.disk.found(rng), self.pass.clone(), self.confirmed);
         Self {
@@ -164,7 +168,7 @@ impl Machine {
         self.program.as_ref()?.status(self.now(w)).ok()
     }
 
-    /// It stops at one of its next writes.
+    /// Makes the server crash at its nth next write. A negative number cancels this.
     pub fn light_fuse(&self, writes: i64) {
         self.disk.fuse.store(writes, Relaxed);
     }
@@ -175,7 +179,8 @@ impl Machine {
 }
 
 impl Offices {
-    /// Lets a machine's program do something. `None`: it does not run, or has stopped over it.
+    /// Runs a step of a server's program. Returns `None` if the program is not running or crashed during the
+    /// step.
     pub(super) fn run<T>(
         &mut self,
         world: &mut World,
@@ -207,7 +212,7 @@ impl Offices {
         machine.disk = machine.disk.found(&mut self.rng);
         machine.start_us = world.w.now + self.rng.gen_range(RESTART_US.0..=RESTART_US.1);
         if !self.healed && self.rng.gen_bool(0.2) {
-            // Again, perhaps while it completes what the last stop broke off.
+            // Crash again, possibly while recovering from the previous crash.
             machine.light_fuse(self.rng.gen_range(1..6));
         }
         self.break_calls(at);
@@ -258,7 +263,7 @@ impl Offices {
         self.send_up(world, Some(at), node, tag, Up::Ask(bytes));
     }
 
-    /// What came down the line is for the machine itself.
+    /// Handles a response to the server's own sync request, and ignores other tags.
     pub(super) fn answered(&mut self, world: &mut World, at: usize, tag: u64, down: &Down) {
         let machine = &mut self.machines[at];
         if machine.asking.take_if(|asking| *asking == tag).is_none() {
@@ -280,7 +285,7 @@ impl Offices {
             machine.pass.generation = said.standing.generation;
             machine.ask_us = 0;
             if !in_charge {
-                // The invitation has run out.
+                // The invitation has expired.
                 machine.switch_off();
             }
             return;

@@ -1,17 +1,9 @@
-//! An office with a machine of its own, which loses and regains its line (R-R8, R-R10; ADR 0021). Such a run has no other clients,
-//! and lasts [`LONGER`] times its steps: a lease takes seconds.
+//! Simulates an office with its own server, which loses and regains its WAN link (R-R8, R-R10; ADR 0021).
+//! Such a run has no other clients, and lasts [`LONGER`] times its configured steps, because a lease takes
+//! seconds to expire.
 //!
-//! The machine runs production's [`okno_runtime::office::Office`], and nodes answer it by production's `Source`. What
-//! `okno-office` and `okno-node` do around these in tasks is the simulator's own.
-//!
-//! | module | holds |
-//! |---|---|
-//! | [`machine`] | a machine: disk, clock, program, its asks |
-//! | [`calls`] | a call from its first attempt to its answer: passed on, held, made again alone |
-//! | [`line`] | the line, what nodes do with what comes over it, the lease |
-//! | [`people`], [`region`] | who asks for what, in the office and elsewhere; where they do |
-//! | [`faults`] | what goes wrong |
-//! | [`judge`] | commits and stores in the words of the ledger; the end |
+//! The office server runs production's [`okno_runtime::office::Office`], and nodes respond using production's
+//! `Source`. The tasks that `okno-office` and `okno-node` run around these are simulated.
 
 pub mod calls;
 pub mod faults;
@@ -32,17 +24,17 @@ use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 
-/// So many times longer than others is a run with an office.
+/// The factor by which a run with an office is longer than other runs.
 pub const LONGER: u64 = 3;
-/// Share of the seeds that have one.
+/// The fraction of seeds that have an office.
 const SHARE: f64 = 1.0 / 16.0;
-/// As often as the program lets time pass.
+/// The tick interval of the office program.
 const TICK_US: u64 = 100_000;
-/// Streams of randomness.
+/// Random stream numbers.
 const DRAW: u64 = 1 << 17;
 const OWN: u64 = DRAW + 1;
 
-/// Has this run an office?
+/// Returns true if this run has an office.
 pub fn is_in(config: &Config) -> bool {
     let drawn =
         || config.kinds.iter().any(|kind| kind.is_of_office()) && stream(config.seed, DRAW).gen_bool(SHARE);
@@ -50,19 +42,19 @@ pub fn is_in(config: &Config) -> bool {
 }
 
 impl Kind {
-    /// It happens only in runs with an office.
+    /// Returns true if this kind of fault occurs only in runs with an office.
     pub fn is_of_office(self) -> bool {
         (Self::LineCut..=Self::DiskCopied).contains(&self)
     }
 }
 
-/// What happens in an office's part of the world.
+/// An event of the office simulation.
 #[derive(Debug)]
 pub enum Happening {
     Tick,
-    /// Somebody looks what to do next.
+    /// This person chooses their next call.
     Person(usize),
-    /// It comes to a node, from a machine or from somebody in the cluster's own network.
+    /// A request arrives at a node, from an office server or from a client in the cluster's own network.
     Up {
         machine: Option<usize>,
         node: usize,
@@ -77,38 +69,38 @@ pub enum Happening {
     Fault(faults::Later),
 }
 
-/// What a node has come to with a tag.
+/// A node's result for a tagged request.
 #[derive(Debug)]
 pub enum Told {
     Command(CallResult),
-    /// Whether the ReadIndex succeeded.
+    /// The result of a ReadIndex request: true if it succeeded.
     Read(bool),
 }
 
-/// See the module.
+/// The state of the office simulation: its servers, its people, and the nodes' work for it.
 pub struct Offices {
     rng: ChaCha8Rng,
-    /// Every machine that there was; the last that is not stolen is the office's.
+    /// Every office server created so far. The last one that is not stolen is the current one.
     machines: Vec<machine::Machine>,
     people: people::People,
-    /// What nodes work on, by its tag there.
+    /// The requests that nodes are processing, by their tag on the node.
     jobs: BTreeMap<u64, line::Job>,
     lease: line::Lease,
-    /// A fault has given the cluster cause to fence a machine.
+    /// True once a fault has given the cluster a legitimate reason to fence an office server.
     may_fence: bool,
-    /// The faults have ended.
+    /// True once the faults have ended.
     healed: bool,
 }
 
 impl Offices {
-    /// The office's machine, once there is one.
+    /// Returns the index of the current office server, if there is one yet.
     fn current(&self) -> Option<usize> {
         self.machines.iter().rposition(|machine| !machine.stolen)
     }
 }
 
 impl World {
-    /// Gives the run its office.
+    /// Creates the run's office and schedules its first events.
     pub fn begin_office(&mut self) {
         let mut rng = stream(self.seed, OWN);
         let people = people::People::draw(&mut rng);
@@ -126,7 +118,8 @@ impl World {
         self.w.queue.push(self.w.now + after_us, To::World, What::Office(Box::new(happening)));
     }
 
-    /// Lends the office to what needs it and the world together.
+    /// Calls `with` with mutable access to both the world and the office, then collects the office checker's
+    /// violations.
     fn with_office<T>(&mut self, with: impl FnOnce(&mut Self, &mut Offices) -> T) -> Option<T> {
         let mut office = self.office.take()?;
         let result = with(self, &mut office);
@@ -152,7 +145,7 @@ impl World {
         });
     }
 
-    /// After every event: nodes go on with what they do for the office.
+    /// Lets the nodes continue their work for the office. Called after every event.
     pub fn look_at_office(&mut self) {
         if self.office.as_ref().is_some_and(|office| !office.jobs.is_empty()) {
             self.with_office(|world, office| office.work(world));
@@ -160,7 +153,7 @@ impl World {
         self.w.told.clear();
     }
 
-    /// A line of the readable trace.
+    /// Writes a line to the readable trace.
     fn note(&mut self, what: impl FnOnce() -> String) {
         if self.w.trace.on() {
             self.w.trace.say(self.w.now, format_args!("OFFICE {}", what()));

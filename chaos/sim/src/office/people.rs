@@ -1,5 +1,7 @@
-//! Who asks for what. In the office: clerks and a kiosk, who go by what the machine shows. Elsewhere: the portal, an authority, a
-//! clerk of the neighbour, and an administrator, who sets everything up, changes a service, and replaces a machine that is fenced.
+//! The simulated users in a run with an office. Clerks and a kiosk work in the office and act on what its
+//! server displays. The portal, an authority, a clerk of a neighbouring office and an administrator call the
+//! cluster directly. The administrator sets everything up, changes a service, and replaces fenced office
+//! servers.
 
 use super::{
     Happening, Offices,
@@ -27,9 +29,10 @@ use rand::{Rng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use std::collections::VecDeque;
 
-/// Cases that are worked on at a time: few, so that office and cluster meet in them.
+/// The number of cases in progress at once. It is small so that the office and the cluster conflict over
+/// them.
 const CASES: usize = 4;
-/// Slots that are booked, in minutes from now: few, for the same reason.
+/// How many minutes ahead slots are booked. It is small so that bookings conflict.
 const SLOTS: i64 = 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,10 +48,10 @@ enum Role {
 #[derive(Debug)]
 pub struct Person {
     role: Role,
-    /// The machine that it works at; `None`: it calls the cluster directly, at this node.
+    /// The office server that the person uses. With `None`, the person calls the cluster directly at `node`.
     pub machine: Option<usize>,
     pub node: usize,
-    /// The usual time between two calls.
+    /// The typical time between two calls.
     pub pause_us: u64,
     pub call: Option<Pending>,
 }
@@ -56,19 +59,19 @@ pub struct Person {
 #[derive(Debug)]
 pub struct People {
     pub all: Vec<Person>,
-    /// What the administrator has to do; the first is given until it is done.
+    /// The administrator's pending commands. The first one is retried until it succeeds.
     pub script: VecDeque<(EntityRef, AnyCommand)>,
-    /// A machine that was given up is not admitted before then.
+    /// The earliest time at which an abandoned office server is admitted.
     pub admit_us: u64,
-    /// Every case that somebody tried to open, and those of the office that are worked on.
+    /// Every case that somebody tried to open. `working` lists the office's cases in progress.
     pub cases: Vec<String>,
     pub working: VecDeque<String>,
-    /// Of visitors who have not come, with who booked.
+    /// The bookings whose visitors have not checked in, each with the principal that made it.
     bookings: Vec<(BookingRef, Principal)>,
     marks: u64,
 }
 
-/// What somebody wants: of whom, and the mark that it leaves.
+/// A planned call: its target, its command, the kind of trace it leaves, and the marker that identifies it.
 struct Wish(EntityRef, AnyCommand, Leaves, String);
 
 impl People {
@@ -106,7 +109,7 @@ impl People {
     }
 }
 
-/// The command that begins a generation.
+/// Returns the command that invites a new office server, starting a new generation.
 pub fn invitation(rng: &mut ChaCha8Rng) -> (EntityRef, AnyCommand) {
     to_outpost(outpost::Command::Invite { code: rng.r#gen(), reserve: 1 })
 }
@@ -123,7 +126,7 @@ fn of_case(id: &str, command: case::Command, mark: String) -> Wish {
     Wish(entity(Kind::Case, id), AnyCommand::Case(command), Leaves::Paper, mark)
 }
 
-/// The case is named when the request has its id.
+/// Plans the opening of a case. Its id is filled in once the request id is known.
 fn opening(opening: Opening) -> Wish {
     of_case("", opening.into(), OPENED.to_owned())
 }
@@ -139,8 +142,8 @@ fn step(id: &str, step: Step) -> Wish {
 }
 
 impl Offices {
-    /// People of the office go to its new machine when that is ready; the first clerk only when the old one says that it is
-    /// fenced. Returns whether this one has moved.
+    /// Moves a person in the office to the current server once that is ready. The first clerk stays on the
+    /// old server until it reports being fenced. Returns true if the person moved.
     pub(super) fn find_machine(&mut self, world: &World, who: usize) -> bool {
         let (current, person) = (self.current(), &mut self.people.all[who]);
         if !matches!(person.role, Role::Clerk(_) | Role::Kiosk) || person.machine == current {
@@ -156,7 +159,7 @@ impl Offices {
         moves
     }
 
-    /// Somebody who has no call under way begins one, or looks again later.
+    /// Starts an idle person's next call, or schedules another try.
     pub(super) fn think(&mut self, world: &mut World, who: usize) {
         self.find_machine(world, who);
         let Person { role, machine, pause_us, .. } = self.people.all[who];
@@ -234,7 +237,7 @@ impl Offices {
             Role::Portal => {
                 let wish = match draw {
                     0..30 => self.booking(world, mark),
-                    // It stays in the list: the visitor may come all the same.
+                    // The booking stays in the list, because the visitor may come anyway.
                     30..40 => {
                         let booking = self.people.bookings.iter().rfind(|(_, by)| *by == portal)?.0.clone();
                         in_hall(queue::Command::CancelBooking { booking }, Leaves::Nothing, mark)
@@ -302,7 +305,7 @@ impl Offices {
         })
     }
 
-    /// The next thing to do with a case; without one, opens one.
+    /// Plans the next step for a case, or opens a new case if none is given.
     fn with_case(&mut self, seen: &Snapshot, id: Option<String>, clerk: usize, mark: String) -> Option<Wish> {
         let Some(id) = id else {
             let mut new = Opening::new(OFFICE, SERVICES.choose(&mut self.rng)?, [fixtures::applicant()]);
@@ -312,7 +315,7 @@ impl Offices {
             return Some(opening(new));
         };
         let state = state_of(seen, &id)?;
-        // One clerk accepts a case: two requests for it could not be told apart.
+        // Only one clerk may accept a case at a time, because two such requests would have the same marker.
         let accepting = |person: &Person| {
             person
                 .call
@@ -335,7 +338,8 @@ impl Offices {
         })
     }
 
-    /// What the office's machines need of the administrator.
+    /// Returns the administrator's next command for the office servers, if any: invite a replacement, or
+    /// admit an abandoned server's unsynced work.
     pub(super) fn tend(&mut self, world: &World, seen: &Snapshot) -> Option<(EntityRef, AnyCommand)> {
         let useless = |machine: &Machine| {
             machine.start_us == u64::MAX || machine.route(&world.w) == Some(Route::Fenced)
@@ -356,7 +360,7 @@ impl Offices {
         Some(to_outpost(outpost::Command::Admit { generation: old.pass.generation }))
     }
 
-    /// A call has ended; `None`: its caller has given up.
+    /// Updates the people's knowledge after a call has ended. `result` is `None` if the caller gave up.
     pub(super) fn learn(
         &mut self,
         world: &World,
@@ -377,7 +381,7 @@ impl Offices {
         }
         match (&request.command, reply) {
             (AnyCommand::Outpost(outpost::Command::Invite { code, .. }), _) => {
-                // A machine that has not joined yet never will, and the police have found the stolen ones.
+                // A server that has not joined yet never will, and stolen servers are switched off.
                 let gone = |machine: &&mut Machine| machine.stolen || machine.invitation.is_some();
                 self.machines.iter_mut().filter(gone).for_each(Machine::switch_off);
                 self.machines.push(Machine::invited(*code, &mut self.rng));

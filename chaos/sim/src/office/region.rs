@@ -1,5 +1,5 @@
-//! Where a run's office works: itself, a neighbour without a machine, their people, and a service that changes. An
-//! administrator sets them up while the run goes on.
+//! The fixtures of a run with an office: the office, a neighbouring office without a server, their staff, and
+//! a service that changes. The administrator sets them up during the run.
 
 use crate::clients::fixtures::{self, OFFSET_MINUTES};
 use okno_domain::{
@@ -14,16 +14,16 @@ use std::sync::Arc;
 
 pub const OFFICE: &str = "dalnyaya";
 pub const NEIGHBOUR: &str = "blizhnyaya";
-/// Clerks of the office; each has the window of its number.
+/// The number of clerks in the office. Each has their own window.
 pub const CLERKS: usize = 3;
-/// A service that stays as it is, and one that ends, comes back and changes its term.
+/// A service that never changes, and one that is discontinued, reinstated and given different terms.
 pub const SERVICES: [&str; 2] = [fixtures::SERVICES[0], "changing"];
 
 pub fn principal(kind: &str, id: &str) -> Principal {
     Principal { kind: kind.into(), id: id.into() }
 }
 
-/// The last one works in the neighbour.
+/// Returns the principal of a clerk. The clerk with number [`CLERKS`] works in the neighbouring office.
 pub fn clerk(number: usize) -> Principal {
     principal("operator", &format!("clerk-{number}"))
 }
@@ -44,7 +44,7 @@ pub fn account(clerk: usize) -> EntityRef {
     entity(Kind::Account, &account_id(Holder::Operator, &self::clerk(clerk).id))
 }
 
-/// Loads the service that changes.
+/// Returns the command that loads the changing service.
 pub fn service(active: bool, days: u16) -> (EntityRef, AnyCommand) {
     let like = fixtures::load().services.into_iter().find(|service| service.code == SERVICES[0]);
     let services = like.into_iter().map(|like| {
@@ -56,7 +56,7 @@ pub fn service(active: bool, days: u16) -> (EntityRef, AnyCommand) {
     (entity(Kind::Catalogue, catalogue::ENTITY_ID), AnyCommand::Catalogue(catalogue::Command::Load(load)))
 }
 
-/// In order; any of them may be given twice.
+/// Returns the setup commands in order. Each may safely be submitted twice.
 pub fn commands() -> Vec<(EntityRef, AnyCommand)> {
     use directory::Command::{PutOffice, PutPerson, PutQueueSettings, PutWindow};
     let office = |code: &str, kiosks| {

@@ -1,4 +1,4 @@
-//! What channels and halls hold, in the judges' words.
+//! Converts channel and queue state to the checkers' types.
 
 use crate::clients::translate;
 use okno_checks::{

@@ -1,4 +1,5 @@
-//! A desk without a cluster: the domain's entities in memory, one decision after the other, requests remembered.
+//! A reference server without a cluster. It holds the domain's entities in memory, decides commands one at a
+//! time, and deduplicates requests.
 
 use okno_checks::history::{Entity as Subject, Final, History, Seen};
 use okno_domain::{
@@ -21,12 +22,12 @@ use okno_sim::{
 use std::collections::{BTreeMap, VecDeque};
 use uuid::Uuid;
 
-/// Virtual time after which clients begin nothing new.
+/// The virtual time after which clients start no new operations.
 const BUSY_US: u64 = 2_000_000;
-/// Events of one run: far more than any needs.
+/// The limit on events per run, far more than any run needs.
 const EVENTS_MAX: usize = 200_000;
 
-/// What the desk does wrong, when it is asked to.
+/// A bug that can be injected into the reference server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     ForgetsRequests,
@@ -48,7 +49,7 @@ pub struct Desk {
     catalogue: Catalogue,
     directory: Directory,
     now: Entities,
-    /// As it was some time ago.
+    /// An earlier state, used for stale reads.
     old: Entities,
     index: u64,
     remembered: BTreeMap<(String, Uuid), ([u8; 32], CallResult)>,
@@ -56,7 +57,7 @@ pub struct Desk {
     outbox: VecDeque<(EntityRef, Send)>,
     random: Random,
     fault: Option<Fault>,
-    /// When the clocks jump, and how far.
+    /// The time and size of a clock jump, if the run has one.
     jump: Option<(u64, i64)>,
     decided: u64,
 }
@@ -68,7 +69,7 @@ enum Due {
 }
 
 impl Desk {
-    /// Lets a run's clients work here and returns what they saw.
+    /// Runs a seed's clients against the reference server and returns their history.
     pub fn run(seed: u64, fault: Option<Fault>) -> History {
         let (catalogue, directory) = fixtures::world();
         let mut random = Random::new(seed, 1_000);
@@ -176,7 +177,7 @@ impl Desk {
     }
 
     fn delay(&mut self) -> u64 {
-        // Now and then far beyond what a client waits.
+        // Occasionally delay far beyond a client's timeout.
         if self.random.percent(2) { self.random.within(1, 10_000_000) } else { self.random.within(1, 20_000) }
     }
 
@@ -225,7 +226,7 @@ impl Desk {
             self.old = self.now.clone();
         }
         if self.is(Fault::RefusesFromTheFuture, 20) {
-            // Decided on a state that does not come to be: as if somebody had withdrawn the case.
+            // Refuse based on a state that never commits, as if somebody had withdrawn the case.
             let known = self.now.cases.get(&request.target.id).is_some_and(|(case, _)| case.exists());
             if known
                 && matches!(request.command, AnyCommand::Case(okno_domain::case::Command::AddDocument { .. }))

@@ -1,6 +1,7 @@
-//! The clients and the checks by themselves: against one entity store that never fails, decides in one thread and
-//! remembers requests (`desk`), behind a network that loses and delays. Whatever the clients do there is linearizable
-//! by construction, so a model that says otherwise is wrong; and what this desk is told to do wrong must be found.
+//! Tests the simulated clients and the checkers without a cluster. The clients call a single-threaded entity
+//! store that never fails and deduplicates requests (`desk`), over a lossy, delaying network. That store is
+//! linearizable by construction, so any violation is a bug in a checker's model. Conversely, every bug
+//! injected into the store must be detected.
 
 mod desk;
 
@@ -32,7 +33,7 @@ fn an_honest_desk_is_believed() {
         links += history.finals[0].cases.values().filter(|case| case.link.is_some()).count();
     }
     println!("{outcomes:?} {reasons:#?} told later {resolved}, never {unresolved}, links {links}");
-    // What the checks are there for has to happen.
+    // The situations that the checkers cover must actually occur.
     let total: u64 = outcomes.values().sum();
     assert!(outcomes["done"] * 2 > total, "{outcomes:?}");
     assert!(resolved > 0 && unresolved > 0 && links > 0);
@@ -69,7 +70,7 @@ fn the_same_seed_is_the_same_history() {
     }
 }
 
-/// Each way of being dishonest is found within so many seeds, by one of these.
+/// Each injected bug must be detected within a bounded number of seeds by one of the listed invariants.
 #[test]
 fn a_dishonest_desk_is_found_out() {
     use Invariant::{Acknowledged, Linearizable, MessagesOnce, NothingUnasked, OnceARequest};

@@ -1,6 +1,6 @@
-//! The outside queue system of a hall (R-Q13): it registers visitors of its own and tells what happens to them, mostly in
-//! order; it tells things again, under other contents too, and before their time; and strangers speak for it, or it speaks to
-//! an office that does not know it.
+//! The simulated external queue system of a hall (R-Q13). It registers its own visitors and reports their
+//! events, mostly in order. It also repeats events (sometimes with different content), reports them too
+//! early, and reports to offices that do not allow it. Unauthorised connectors pose as it.
 
 use super::Hall;
 use crate::{
@@ -15,7 +15,7 @@ use okno_domain::{
     registry::AnyCommand,
 };
 
-/// Visitors of one run: bounds what is remembered.
+/// The maximum number of external visitors in a run.
 const VISITORS_MAX: u64 = 24;
 const TOLD_MAX: usize = 24;
 
@@ -23,12 +23,12 @@ const TOLD_MAX: usize = 24;
 pub(super) struct Book {
     visitors: u64,
     events: u64,
-    /// What was told, the oldest first: some of it is told again.
+    /// The events reported so far, oldest first, retained for repeating.
     told: Vec<OutsideEvent>,
 }
 
 impl Hall {
-    /// The next thing that is told.
+    /// Reports the next event, which is either new or a repeat.
     pub(super) fn tell(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let again = self.actors[at].caller.random.percent(20);
         let known = self.actors[at].caller.random.one_of(&self.outside.told).cloned();
@@ -42,7 +42,7 @@ impl Hall {
             0 | 1 => speaker = places::STRANGER,
             2 | 3 => office = fixtures::OFFICES[random.index(fixtures::OFFICES.len())],
             4 => "another".clone_into(&mut event.system),
-            // Told again, it is the same event whatever it says.
+            // A repeated id identifies the same event, whatever its content.
             5 | 6 if again => event.happened = OutsideHappened::Left,
             _ => {}
         }
@@ -83,7 +83,7 @@ impl Hall {
         OutsideEvent { system: places::OUTSIDE.0.to_owned(), id, ticket, at_ms, happened }
     }
 
-    /// What comes next for a visitor, as far as is known where they are; sometimes something else.
+    /// Chooses a visitor's next event, usually one that fits the ticket's known state.
     fn next_of(&mut self, at: usize, ticket: &str) -> OutsideHappened {
         let named = |name: &OutsideName| name.system == places::OUTSIDE.0 && name.number == ticket;
         let known = self.tickets.iter().rev().find(|known| known.outside.as_ref().is_some_and(named));
