@@ -1,6 +1,7 @@
-//! Authorities whose keys we hold: they issue certificates and revocation lists.
+//! A certificate authority whose private key is available. It issues certificates and revocation lists.
 //!
-//! Invariants: no serial number is used twice (random, 126 bits); every certificate names exactly one identity in its URI SAN.
+//! Invariants: serial numbers are random and never reused, and every issued certificate names exactly one
+//! identity in its URI SAN.
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, DistinguishedName, DnType, Error,
@@ -12,35 +13,35 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// Certificates begin a little in the past: clocks differ.
+/// How far validity periods are backdated, to tolerate clock skew.
 const BACKDATED: Duration = Duration::from_secs(3_600);
 
-/// What a certificate may be used for.
+/// The allowed use of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Usage {
-    /// Presented by a caller.
+    /// TLS client authentication.
     Client,
-    /// Presented by a listener.
+    /// TLS server authentication.
     Server,
-    /// Presented by a node to nodes, in both directions.
+    /// Both client and server authentication, for connections between nodes.
     Peer,
 }
 
-/// A certificate to be issued.
+/// The parameters of a certificate to issue.
 #[derive(Debug, Clone)]
 pub struct Wanted<'a> {
-    /// Both for people who read it; nothing is decided by them.
+    /// The subject's organisation. Like `name`, it is only informational.
     pub organisation: &'a str,
     pub name: &'a str,
     pub usage: Usage,
-    /// `okno://<cluster>/<kind>/<id>`.
+    /// The holder's identity, as `okno://<cluster>/<kind>/<id>`.
     pub uri: &'a str,
-    /// Names and addresses by which it is dialled.
+    /// The DNS names and IP addresses at which the holder is reached.
     pub hosts: &'a [String],
     pub valid: Duration,
 }
 
-/// A certificate with its key, both in PEM.
+/// A newly issued certificate and its private key, both in PEM.
 pub struct Issued {
     pub certificate: String,
     pub key: String,
@@ -48,21 +49,21 @@ pub struct Issued {
     pub ends: SystemTime,
 }
 
-/// A certificate that counts no more.
+/// The serial number and revocation time of a revoked certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Revoked {
     pub serial: Vec<u8>,
     pub at: SystemTime,
 }
 
-/// An authority with its key.
+/// A certificate authority with its private key.
 pub struct Authority {
     certificate: String,
     issuer: Issuer<'static, KeyPair>,
 }
 
 impl Authority {
-    /// Makes an authority that issues to holders and to no further authority.
+    /// Creates a self-signed authority that can issue only end-entity certificates.
     pub fn create(organisation: &str, name: &str, valid: Duration) -> Result<Self, Error> {
         let key = KeyPair::generate()?;
         let mut parameters = CertificateParams::default();
@@ -77,18 +78,18 @@ impl Authority {
         Ok(Self { certificate, issuer: Issuer::new(parameters, key) })
     }
 
-    /// From what [`Self::certificate`] and [`Self::key`] gave.
+    /// Loads an authority from the output of [`Self::certificate`] and [`Self::key`].
     pub fn open(certificate: &str, key: &str) -> Result<Self, Error> {
         let issuer = Issuer::from_ca_cert_pem(certificate, KeyPair::from_pem(key)?)?;
         Ok(Self { certificate: certificate.to_owned(), issuer })
     }
 
-    /// In PEM.
+    /// Returns the authority's certificate in PEM.
     pub fn certificate(&self) -> &str {
         &self.certificate
     }
 
-    /// In PEM. Who has it can be anybody.
+    /// Returns the authority's private key in PEM. Anyone who has it can impersonate any identity.
     pub fn key(&self) -> String {
         self.issuer.key().serialize_pem()
     }
@@ -122,7 +123,8 @@ impl Authority {
         Ok(Issued { certificate, key: key.serialize_pem(), serial: serial.to_bytes(), ends })
     }
 
-    /// A revocation list in PEM, current for this time from now. It holds all certificates that were revoked, not only the latest.
+    /// Issues a revocation list in PEM that is valid for `valid` from now. `revoked` must list all revoked
+    /// certificates, not only the new ones.
     pub fn revocation_list(&self, revoked: &[Revoked], valid: Duration) -> Result<String, Error> {
         let now = SystemTime::now();
         let entry = |one: &Revoked| RevokedCertParams {
@@ -150,14 +152,15 @@ fn subject(organisation: &str, name: &str) -> DistinguishedName {
     subject
 }
 
-/// Random, positive and never shorter than 16 bytes, so that DER neither pads nor trims it.
+/// Generates a random, positive serial number of exactly 16 bytes, which DER neither pads nor trims.
 fn serial_number() -> SerialNumber {
     let mut bytes = *uuid::Uuid::new_v4().as_bytes();
     bytes[0] = (bytes[0] & 0x3f) | 0x40;
     SerialNumber::from_slice(&bytes)
 }
 
-/// Lists of one authority are numbered in the order in which they were made: nodes refuse to go back to an older one.
+/// Derives a revocation list's number from the time. The numbers must increase, because nodes refuse to go
+/// back to an older list.
 fn list_number(now: SystemTime) -> u64 {
     let since = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)

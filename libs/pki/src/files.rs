@@ -1,5 +1,6 @@
-//! Certificates, keys and revocation lists in the forms in which people save them: PEM or DER, in UTF-8 or UTF-16, with a byte
-//! order mark, with any ends of lines, indented. What is something else is named, with the way to the right form.
+//! Reads certificates, keys and revocation lists as users save them: PEM or DER, UTF-8 or UTF-16, with or
+//! without a byte order mark or indentation, and with any line endings. For other formats, the error names
+//! the format and explains how to convert it.
 
 use crate::own::Remark;
 use rustls_pki_types::{
@@ -13,10 +14,10 @@ use std::{
     path::Path,
 };
 
-/// Larger files are refused: bounds what a mistaken path reads into memory.
+/// The maximum file size. It limits the memory used if a wrong path is configured.
 const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
-/// The whole file.
+/// Reads a whole file, up to the size limit.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     if fs::metadata(path)?.len() > FILE_BYTES_MAX {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, "larger than 16 MiB"));
@@ -24,7 +25,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     fs::read(path)
 }
 
-/// What to say of a key that more people can read than its owner and a group, or that a group can write.
+/// Returns a warning if a key file is accessible to other users or writable by its group.
 pub fn rights(key: &Path) -> Option<Remark> {
     let mode = fs::metadata(key).ok()?.permissions().mode();
     (mode & 0o037 != 0).then(|| {
@@ -32,11 +33,11 @@ pub fn rights(key: &Path) -> Option<Remark> {
     })
 }
 
-/// Writes a file as a whole, readable by its owner alone if it is secret. A reader never meets half of it.
+/// Writes a file atomically. If `secret` is set, only its owner can read it.
 pub fn write(path: &Path, text: &str, secret: bool) -> io::Result<()> {
     let mut beside = path.as_os_str().to_owned();
     beside.push(".new");
-    // Whatever an interrupted run has left may have other rights.
+    // A leftover from an interrupted run may have other permissions.
     let _ = fs::remove_file(&beside);
     let mode = if secret { 0o600 } else { 0o644 };
     let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
@@ -45,7 +46,7 @@ pub fn write(path: &Path, text: &str, secret: bool) -> io::Result<()> {
     fs::rename(&beside, path)
 }
 
-/// All certificates of a file, in its order; at least one.
+/// Parses all certificates in a file, in order. Fails if there are none.
 pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     let found: Vec<CertificateDer<'static>> =
         sections(bytes, "certificate", SectionKind::Certificate)?.into_iter().map(Into::into).collect();
@@ -58,13 +59,14 @@ pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, String
     Ok(found)
 }
 
-/// All revocation lists of a file; at least one, so that no list never looks like "none revoked".
+/// Parses all revocation lists in a file. Fails if there are none, so that a missing list is never taken to
+/// mean "nothing revoked".
 pub fn revocation_lists(bytes: &[u8]) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
     let found = sections(bytes, "revocation list", SectionKind::Crl)?;
     Ok(found.into_iter().map(Into::into).collect())
 }
 
-/// The first private key of a file.
+/// Parses the first private key in a file.
 pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     let Some(text) = text(bytes) else {
         return PrivateKeyDer::try_from(bytes.to_vec())
@@ -79,7 +81,7 @@ pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     })
 }
 
-/// The parts of one kind, as DER.
+/// Returns the DER contents of all PEM sections of one kind, or the whole input if it is DER.
 fn sections(bytes: &[u8], what: &str, wanted: SectionKind) -> Result<Vec<Vec<u8>>, String> {
     let Some(text) = text(bytes) else { return Ok(vec![bytes.to_vec()]) };
     let mut found = Vec::new();
@@ -92,7 +94,7 @@ fn sections(bytes: &[u8], what: &str, wanted: SectionKind) -> Result<Vec<Vec<u8>
     if found.is_empty() { Err(nothing(what, &text)) } else { Ok(found) }
 }
 
-/// The text of a file, each line without what stands around it; `None`: it is DER.
+/// Decodes a PEM file to text with each line trimmed. Returns `None` if the file is DER.
 fn text(bytes: &[u8]) -> Option<String> {
     let wide = |units: &[u8], read: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = units.chunks_exact(2).map(|pair| read([pair[0], pair[1]])).collect();
@@ -102,9 +104,9 @@ fn text(bytes: &[u8]) -> Option<String> {
         [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes),
         [b'-', 0, ..] => wide(bytes, u16::from_le_bytes),
-        // Every such file in DER begins with the tag of a sequence, which is the digit 0 in a text.
+        // A DER file starts with the SEQUENCE tag 0x30, which in a text is the digit 0.
         [0x30, ..] if !bytes.windows(11).any(|part| part == b"-----BEGIN ") => return None,
-        // Words around the PEM may be in any encoding; they do not count.
+        // Text outside the PEM sections may be in any encoding and is ignored.
         _ => String::from_utf8_lossy(bytes).into_owned(),
     };
     let around = |letter: char| letter.is_whitespace() || letter == '\u{feff}';

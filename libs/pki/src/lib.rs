@@ -1,10 +1,14 @@
-//! Certificates: reading them from files, judging those of others, finding fault with one's own, and making them.
+//! X.509 support: reading certificates, verifying peers' certificates, diagnosing one's own, and issuing new
+//! ones.
 //!
-//! Code map: `files` the forms in which people save them · `facts` what a certificate says · `trust` whom an authority and its
-//! revocation lists vouch for · `lists` one revocation list · `own` what its holder should know of a certificate · `authority`
-//! making certificates and lists.
+//! - `files`: reads the file formats that users supply.
+//! - `facts`: a certificate's name, serial number and validity.
+//! - `trust`: verification against authorities and their revocation lists.
+//! - `lists`: a single revocation list.
+//! - `own`: diagnostics for a certificate's holder.
+//! - `authority`: issues certificates and revocation lists.
 //!
-//! Nothing here knows a setting, an address or an alarm: programs say those in their own words.
+//! This crate knows nothing about settings, addresses or alarms; the calling program adds that context.
 
 mod authority;
 mod facts;
@@ -21,14 +25,14 @@ pub use trust::{ClientVerifier, Purpose, Trust};
 
 use std::{sync::Arc, time::SystemTime};
 
-/// The process's cryptography if `main` installed any, else ring's.
+/// Returns the process's default crypto provider if `main` installed one, and ring's otherwise.
 pub fn provider() -> Arc<rustls::crypto::CryptoProvider> {
     rustls::crypto::CryptoProvider::get_default()
         .cloned()
         .unwrap_or_else(|| Arc::new(rustls::crypto::ring::default_provider()))
 }
 
-/// Seconds since the Unix epoch: the unit of all moments in certificates.
+/// Returns the current time in Unix seconds, the unit of all certificate times.
 pub fn now() -> i64 {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)

@@ -1,4 +1,4 @@
-//! One revocation list: what it is of, how new it is, and who signed it.
+//! A certificate revocation list (CRL): its scope, its age and its signer.
 
 use crate::facts::{moment, parse};
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer};
@@ -8,29 +8,33 @@ use x509_parser::{
     extensions::ParsedExtension, prelude::FromDer, revocation_list::CertificateRevocationList,
 };
 
-/// Notice before a list ends, in seconds; or a quarter of its time, if that is less.
+/// How long before a list expires a warning starts, in seconds. A quarter of the list's lifetime applies if
+/// that is shorter.
 const NOTICE_SECONDS_MAX: i64 = 7 * 24 * 3_600;
 
-/// A list that was read.
+/// A parsed certificate revocation list.
 #[derive(Debug)]
 pub struct RevocationList {
     /// The file it came from.
     pub path: PathBuf,
     pub(crate) parsed: CertRevocationList<'static>,
-    /// For people.
+    /// The issuer's name, for display.
     pub issuer: String,
-    /// Moment of issue, in seconds since the Unix epoch, and the list's number by length and digits: larger is newer.
+    /// A sort key by which a newer list is greater: the issue time in Unix seconds, then the length and bytes
+    /// of the list's number.
     age: (i64, usize, Vec<u8>),
-    /// Seconds since the Unix epoch.
+    /// The time at which the list expires, in Unix seconds.
     next_update: i64,
-    /// The key it is signed with: itself if an authority is known that has it, else its identifier.
+    /// The signer's public key if a known authority signed the list, and otherwise the key identifier, if
+    /// any.
     key: Option<Vec<u8>>,
-    /// An authority is known that signed it.
+    /// True if a known authority signed the list.
     vouched: bool,
 }
 
 impl RevocationList {
-    /// Reads a list. `authorities` are those who may have signed it; another one may as well.
+    /// Parses a list and checks whether one of `authorities` signed it. A list from another signer is also
+    /// accepted.
     pub fn read(
         path: &Path,
         der: &CertificateRevocationListDer<'_>,
@@ -52,7 +56,8 @@ impl RevocationList {
                 signer = Some(authority.public_key().raw.to_vec());
                 break;
             }
-            // One of that name with another key may have signed it; not so if the list names this very key.
+            // An authority with the same name but another key may have signed it, unless the list names this
+            // key.
             let own_id = authority.extensions().iter().find_map(|found| match found.parsed_extension() {
                 ParsedExtension::SubjectKeyIdentifier(id) => Some(id),
                 _ => None,
@@ -73,8 +78,9 @@ impl RevocationList {
         })
     }
 
-    /// Both tell of the same certificates: a later one takes the place of an earlier one. An authority that has renewed its key
-    /// has a list for each, and one may have parted its certificates among several.
+    /// Returns true if both lists cover the same certificates, so that the later supersedes the earlier. One
+    /// authority can have several current lists: one per key after a key renewal, or one per distribution
+    /// point.
     fn same(&self, other: &Self) -> bool {
         self.parsed.issuer() == other.parsed.issuer()
             && self.key.is_some()
@@ -82,22 +88,22 @@ impl RevocationList {
             && self.parsed.issuing_distribution_point() == other.parsed.issuing_distribution_point()
     }
 
-    /// One of the authorities that were named signed it.
+    /// Returns true if one of the configured authorities signed the list.
     pub(crate) fn is_vouched(&self) -> bool {
         self.vouched
     }
 
-    /// `key`: that of an authority, as its certificate has it.
+    /// Returns true if the list was signed with `key`, the public key from an authority's certificate.
     pub(crate) fn is_signed_with(&self, key: &[u8]) -> bool {
         self.vouched && self.key.as_deref() == Some(key)
     }
 
-    /// It takes the other's place.
+    /// Returns true if this list covers the same certificates as `other` and is at least as new.
     pub(crate) fn replaces(&self, other: &Self) -> bool {
         self.same(other) && self.age >= other.age
     }
 
-    /// It was in force before the other, which tells of the same certificates.
+    /// Returns true if this list covers the same certificates as `other` and is older.
     pub(crate) fn is_older(&self, other: &Self) -> bool {
         self.same(other) && self.age < other.age
     }
@@ -106,25 +112,25 @@ impl RevocationList {
         other.age.cmp(&self.age)
     }
 
-    /// Whether it has passed its next update, and nobody is let in by it.
+    /// Returns true if the list has expired. The certificates that it covers are then rejected.
     pub fn is_over(&self, now: i64) -> bool {
         now >= self.next_update
     }
 
-    /// Seconds left, if it ends soon.
+    /// Returns the seconds until expiry, if the list expires soon.
     pub fn ends_soon(&self, now: i64) -> Option<i64> {
         let notice = ((self.next_update - self.age.0) / 4).min(NOTICE_SECONDS_MAX);
         let left = self.next_update.saturating_sub(now);
         (left > 0 && left < notice).then_some(left)
     }
 
-    /// The moment of its next update, for people.
+    /// Formats the list's expiry time for display.
     pub fn until(&self) -> String {
         moment(self.next_update)
     }
 }
 
-/// In words, with the way out.
+/// Describes why a list cannot be used, and how to fix that.
 fn unusable(error: &webpki::Error) -> String {
     match error {
         webpki::Error::UnsupportedDeltaCrl => {

@@ -1,4 +1,4 @@
-//! What the holder of a certificate should know before others refuse it.
+//! Checks a program's own certificate, so that its holder learns of problems before peers reject it.
 
 use crate::{
     facts::{Validity, moment, name_of, parse},
@@ -13,14 +13,14 @@ use std::{
 };
 use x509_parser::extensions::GeneralName;
 
-/// Something that is wrong, or soon will be.
+/// A current or upcoming problem with a certificate, key or revocation list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Remark {
-    /// Others refuse it now; else it is to be looked at.
+    /// True if the problem already causes rejections, and false for a warning.
     pub fault: bool,
-    /// What is wrong, what follows, and the way out; goes behind the name of the file.
+    /// The problem, its consequence and its remedy, worded to follow the file name.
     pub text: String,
-    /// The file, where it is not the one that was asked about.
+    /// The affected file, if it is not the one that was checked.
     pub path: Option<PathBuf>,
 }
 
@@ -48,18 +48,19 @@ impl fmt::Display for Remark {
     }
 }
 
-/// Who presents a certificate.
+/// The role in which a certificate is presented.
 #[derive(Debug, Clone, Copy)]
 pub enum Role<'a> {
-    /// A caller.
+    /// A TLS client.
     Client,
-    /// A listener that is dialled by these names or addresses.
+    /// A TLS server that clients reach at these names or addresses.
     Server { hosts: &'a [String] },
-    /// A member, to members that accept the same authorities.
+    /// A cluster member whose peers trust the same authorities.
     Peer { trust: &'a Trust },
 }
 
-/// What others will find wrong with a certificate, and whether it ends soon. The first of `chain` is the holder's.
+/// Returns the problems for which peers would reject a certificate, and a warning if it expires soon. The
+/// holder's certificate must be first in `chain`.
 pub fn remarks(chain: &[CertificateDer<'_>], role: Role<'_>, now: i64) -> Vec<Remark> {
     let Some((leaf, rest)) = chain.split_first() else { return Vec::new() };
     let Some(parsed) = parse(leaf) else { return vec![Remark::fault("cannot be read")] };
@@ -78,7 +79,7 @@ pub fn remarks(chain: &[CertificateDer<'_>], role: Role<'_>, now: i64) -> Vec<Re
         Role::Server { .. } => (true, false),
         Role::Peer { .. } => (true, true),
     };
-    // Without the extension it may be used for anything.
+    // A certificate without this extension may be used for any purpose.
     if let Ok(Some(usage)) = parsed.extended_key_usage() {
         let usage = usage.value;
         let lacking: Vec<&str> =
@@ -96,11 +97,11 @@ pub fn remarks(chain: &[CertificateDer<'_>], role: Role<'_>, now: i64) -> Vec<Re
     match role {
         Role::Client => {}
         Role::Server { hosts } => remarks.extend(not_dialled(leaf, hosts)),
-        // What is wrong with its time or purpose was said.
+        // Skip this if a problem with validity or purpose was already reported.
         Role::Peer { trust } if remarks.iter().all(|remark| !remark.fault) && counts => {
             let at = UnixTime::since_unix_epoch(Duration::from_secs(u64::try_from(now).unwrap_or_default()));
             match trust.verify(Purpose::Server, leaf, rest, at) {
-                // The fault is one of the revocation lists, and `Trust::remarks` tells of those.
+                // `Other` is a problem with a revocation list, which `Trust::remarks` reports.
                 Ok(()) | Err(Error::InvalidCertificate(CertificateError::Other(_))) => {}
                 Err(error) => remarks.push(Remark::fault(refused(&parsed.issuer().to_string(), &error))),
             }
@@ -123,7 +124,7 @@ fn refused(issuer: &str, error: &Error) -> String {
     }
 }
 
-/// The hosts that the certificate does not name, as one remark.
+/// Returns one problem that lists the hosts which the certificate does not cover, if there are any.
 fn not_dialled(leaf: &CertificateDer<'_>, hosts: &[String]) -> Option<Remark> {
     let named = hosts_of(leaf);
     if named.is_empty() {
@@ -148,7 +149,7 @@ fn not_dialled(leaf: &CertificateDer<'_>, hosts: &[String]) -> Option<Remark> {
     })
 }
 
-/// Names and addresses among the subject alternative names.
+/// Returns the DNS names and IP addresses among the subject alternative names.
 fn hosts_of(leaf: &CertificateDer<'_>) -> Vec<String> {
     let Some(parsed) = parse(leaf) else { return Vec::new() };
     let Ok(Some(names)) = parsed.subject_alternative_name() else { return Vec::new() };
@@ -163,7 +164,8 @@ fn hosts_of(leaf: &CertificateDer<'_>) -> Vec<String> {
     names.value.general_names.iter().filter_map(host).collect()
 }
 
-/// Certificate and key for a handshake; the error goes behind the name of the certificate's file.
+/// Combines a certificate chain and its key for TLS. The error is worded to follow the certificate file's
+/// name.
 pub fn pair(
     chain: Vec<CertificateDer<'static>>,
     key: &PrivateKeyDer<'static>,

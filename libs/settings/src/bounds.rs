@@ -1,9 +1,9 @@
-//! The values that a setting may have.
+//! The allowed ranges of settings.
 
 use crate::Value;
 use std::fmt;
 
-/// From one value to another, both included, and perhaps one value more with a meaning of its own.
+/// An inclusive range of allowed values, optionally with one special value outside it.
 #[derive(Debug, Clone)]
 pub struct Bounds<T> {
     from: Option<T>,
@@ -25,19 +25,19 @@ pub fn at_most<T>(to: T) -> Bounds<T> {
 }
 
 impl<T: Value + PartialOrd> Bounds<T> {
-    /// `value` is allowed too, and means this.
+    /// Also allows the special `value`, whose meaning is described by `means`.
     #[must_use]
     pub fn or(self, value: T, means: &'static str) -> Self {
         Self { or: Some((value, means)), ..self }
     }
 
-    /// The reason, for those who meet the bounds.
+    /// Adds the reason for the bounds, which is shown in errors and in the reference.
     #[must_use]
     pub fn because(self, because: &'static str) -> Self {
         Self { because, ..self }
     }
 
-    /// The error says what was expected.
+    /// Checks a value against the bounds. The error describes the allowed values.
     pub fn check(&self, value: &T) -> Result<(), String> {
         let inside = self.from.as_ref().is_none_or(|from| value >= from)
             && self.to.as_ref().is_none_or(|to| value <= to);

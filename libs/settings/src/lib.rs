@@ -1,10 +1,10 @@
-//! What a setting is: one place says its name, type, default, bounds and meaning. Reading it from a file, checking it, and
-//! its row in `docs/operator/settings.md` follow from that.
+//! Declarative settings. One declaration gives a setting's name, type, default, bounds and description.
+//! Parsing, validation and its row in `docs/operator/settings.md` are derived from that.
 //!
-//! Each part of the program declares its own section of the file with [`section!`], and uses the struct that was read as it
-//! is. The node puts the sections together and reads the file (`node/server/src/settings/`).
+//! Each component declares its own section of the settings file with [`section!`] and uses the parsed struct
+//! directly. The node combines the sections and reads the file (`node/server/src/settings/`).
 //!
-//! [`text`] reads the text files of all programs.
+//! [`text`] reads text files for all Okno programs.
 
 mod bounds;
 pub mod text;
@@ -15,15 +15,15 @@ pub use bytesize::ByteSize;
 pub use text::{decode as decode_text, read_text};
 pub use value::{Bytes, Value, form};
 
-/// A row of the published page.
+/// One setting's row in the generated settings reference.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Row {
-    /// Dotted path below the section.
+    /// The setting's dotted path within its section.
     pub key: String,
-    /// As it would stand in a file; empty: there is none.
+    /// The default value as written in a settings file, or empty if there is none.
     pub default: String,
     pub unit: &'static str,
-    /// Empty: any value of the type.
+    /// The allowed values, or empty if any value of the type is allowed.
     pub bounds: String,
     pub about: String,
 }
@@ -35,12 +35,12 @@ impl Row {
     }
 }
 
-/// A setting whose value cannot be used.
+/// A validation error for one setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wrong {
-    /// Dotted path.
+    /// The setting's dotted path.
     pub key: String,
-    /// What was expected.
+    /// A description of the expected value.
     pub detail: String,
 }
 
@@ -49,18 +49,18 @@ impl Wrong {
         Self { key: key.to_owned(), detail: detail.into() }
     }
 
-    /// The same, seen from the table that holds this one as `key`.
+    /// Prefixes the error's path with the `key` of the enclosing table.
     #[must_use]
     pub fn under(self, key: &str) -> Self {
         Self { key: format!("{key}.{}", self.key), ..self }
     }
 }
 
-/// The unit of a row that stands for a table: its settings follow.
+/// The unit shown for a row that represents a table of settings.
 pub const TABLE: &str = "table";
 
-/// The rows of one field: its own, if there are words for it, and those of the tables in it. `unit`, `bounds` and `about` are
-/// empty where the declaration says nothing.
+/// Returns the reference rows of one field: its own if it has a description, followed by those of nested
+/// settings. `unit`, `bounds` and `about` are empty if the declaration omits them.
 #[doc(hidden)]
 pub fn rows_of<T: Value>(
     key: &str,
@@ -80,7 +80,7 @@ pub fn rows_of<T: Value>(
     own.into_iter().chain(value.rows()).map(|row| row.under(key)).collect()
 }
 
-/// The lines of a doc comment as one text.
+/// Joins the lines of a doc comment into one string.
 #[doc(hidden)]
 pub fn sentence(lines: &[&str]) -> String {
     lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ")

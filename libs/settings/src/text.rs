@@ -1,7 +1,9 @@
-//! Text files as people save them: every text file that a program of ours reads goes through here.
+//! Reads text files in the encodings that users save them in. All Okno programs read text files through this
+//! module.
 //!
-//! UTF-8 and UTF-16 are read as they are marked. An older Russian encoding is read where only one of them gives Russian words;
-//! otherwise the message names those that it may be. A text is never guessed.
+//! UTF-8 and UTF-16 are recognised directly. A legacy Russian encoding is accepted only if it is the only one
+//! that yields plausible Russian words. Otherwise the error lists the candidates, so an ambiguous encoding is
+//! never guessed.
 
 use encoding_rs::{Encoding, IBM866, KOI8_R, UTF_16BE, UTF_16LE, WINDOWS_1251};
 use std::{
@@ -10,11 +12,11 @@ use std::{
     path::Path,
 };
 
-/// What Russian files were saved in before UTF-8, by the names that editors show.
+/// The legacy Russian encodings, with the names that editors use for them.
 const OLDER: [(&str, &Encoding); 3] = [("Windows-1251", WINDOWS_1251), ("KOI8-R", KOI8_R), ("CP866", IBM866)];
 
-/// Reads a text file of at most `bytes_max` bytes, without its byte order mark. Errors say what is wrong with the file, not
-/// its name; `InvalidData`: its text cannot be told.
+/// Reads a text file of at most `bytes_max` bytes and strips its byte order mark. Errors do not include the
+/// file name. `InvalidData` means that the text could not be decoded.
 pub fn read_text(path: &Path, bytes_max: u64) -> Result<String> {
     if path.is_dir() {
         return Err(Error::new(ErrorKind::IsADirectory, "a folder, expected a file"));
@@ -28,10 +30,10 @@ pub fn read_text(path: &Path, bytes_max: u64) -> Result<String> {
     decode(&bytes).map_err(|told| Error::new(ErrorKind::InvalidData, told))
 }
 
-/// The text that these bytes are; the error says what they may be instead.
+/// Decodes text, detecting its encoding. If that is ambiguous, the error names the candidates.
 pub fn decode(bytes: &[u8]) -> std::result::Result<String, String> {
     let marked = Encoding::for_bom(bytes);
-    // Our files begin with a character of ASCII: in UTF-16 a zero stands beside it.
+    // Our files start with an ASCII character, which in UTF-16 has a zero byte beside it.
     let wide = match bytes {
         [0, other, ..] if *other != 0 => Some((UTF_16BE, 0)),
         [other, 0, ..] if *other != 0 => Some((UTF_16LE, 0)),
@@ -48,7 +50,7 @@ pub fn decode(bytes: &[u8]) -> std::result::Result<String, String> {
             Err(_) => older(bytes)?.into(),
         },
     };
-    // Old Macs ended lines with a carriage return alone.
+    // Classic Mac OS ends lines with a lone carriage return.
     let mac = text.contains('\r') && !text.contains('\n');
     Ok(if mac { text.replace('\r', "\n") } else { text.into_owned() })
 }
@@ -58,7 +60,7 @@ fn older(bytes: &[u8]) -> std::result::Result<String, String> {
         let text = encoding.decode_without_bom_handling_and_without_replacement(bytes)?;
         Some((name, russian(&text)?, text.into_owned()))
     };
-    // Small letters of one are capitals of another: names and beginnings of sentences tell them apart.
+    // One encoding's lower-case letters are another's capitals, so capitalised words distinguish them.
     let possible: Vec<_> =
         OLDER.into_iter().filter_map(read).filter(|(_, written, _)| *written >= 0).collect();
     match possible.as_slice() {
@@ -71,8 +73,8 @@ fn older(bytes: &[u8]) -> std::result::Result<String, String> {
     }
 }
 
-/// How many words are written as people write them, less those that nobody writes so. `None`: Russian texts have no such
-/// characters.
+/// Scores how plausible a text is as Russian: the number of capitalised words minus those with implausible
+/// case or mixed alphabets. Returns `None` if it contains characters that Russian text does not.
 fn russian(text: &str) -> Option<i32> {
     const MARKS: &str = "«»„“”‘’–—…•№§°©®±·\u{a0}";
     let is_russian = |letter: char| matches!(letter, 'А'..='я' | 'Ё' | 'ё');

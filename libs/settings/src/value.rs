@@ -1,42 +1,42 @@
-//! The types that settings have, and how each stands in a file.
+//! The value types of settings, and their representation in the settings file.
 
 use crate::{Row, Wrong};
 use bytesize::ByteSize;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned, de::Error as _};
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, time::Duration};
 
-/// The type of a setting, or of a table of them.
+/// A type that can be a setting or a table of settings.
 pub trait Value: Sized {
-    /// What a reader of the page is told to write.
+    /// The unit or format shown in the settings reference.
     const UNIT: &'static str;
 
-    /// The error says what was expected.
+    /// Parses the value. The error describes what was expected.
     fn read<'de, D: Deserializer<'de>>(input: D) -> Result<Self, D::Error>;
 
-    /// Writes what [`Self::read`] gives back exactly.
+    /// Serialises the value so that [`Self::read`] returns it exactly.
     fn write<S: Serializer>(&self, output: S) -> Result<S::Ok, S::Error>;
 
-    /// Nothing stands in the file for this value.
+    /// Returns true if this value is omitted from the file.
     fn is_absent(&self) -> bool {
         false
     }
 
-    /// What a table is for.
+    /// Returns a table's description.
     fn about() -> String {
         String::new()
     }
 
-    /// The settings in a table, with the values of this one as their defaults.
+    /// Returns the reference rows of a table's settings, with this value's fields as their defaults.
     fn rows(&self) -> Vec<Row> {
         Vec::new()
     }
 
-    /// The first setting in a table that cannot be used.
+    /// Validates a table and returns the error of its first invalid setting.
     fn check(&self) -> Result<(), Wrong> {
         Ok(())
     }
 
-    /// As it stands in a file.
+    /// Formats the value as it is written in the settings file.
     fn shown(&self) -> String {
         if self.is_absent() {
             return String::new();
@@ -45,7 +45,7 @@ pub trait Value: Sized {
     }
 }
 
-/// Lets `serde` write a [`Value`].
+/// An adapter that lets `serde` serialise a [`Value`].
 struct Written<'a, T>(&'a T);
 
 impl<T: Value> Serialize for Written<'_, T> {
@@ -54,7 +54,7 @@ impl<T: Value> Serialize for Written<'_, T> {
     }
 }
 
-/// How `serde` reads and writes every field of a section.
+/// The `serde(with)` module used for every field of a section.
 pub mod form {
     use super::Value;
     use serde::{Deserializer, Serializer};
@@ -68,7 +68,8 @@ pub mod form {
     }
 }
 
-/// Makes types settings that stand in a file as `serde` writes them: `plain! { Colour: "red or blue"; }`.
+/// Implements [`Value`] for types that use their own `serde` representation: `plain! { Colour: "red or blue";
+/// }`.
 #[macro_export]
 macro_rules! plain {
     ($($type:ty: $unit:literal;)+) => {$(
@@ -99,7 +100,8 @@ plain! {
     uuid::Uuid: "UUID";
 }
 
-/// Reads one value as it stands in the file; `None` from `take`: it is not what was expected.
+/// Reads one TOML value and converts it with `take`. If that returns `None`, the error names `expected` and
+/// the value found.
 fn read_as<'de, T, D: Deserializer<'de>>(
     input: D,
     expected: &str,
@@ -145,7 +147,7 @@ impl Value for ByteSize {
     }
 
     fn write<S: Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
-        // With a unit if that is exact: it has one decimal place.
+        // The text with a unit has only one decimal place, so use it only if it is exact.
         let text = self.to_string().replace(".0 ", " ");
         if text.parse() == Ok(*self) {
             output.serialize_str(&text)
@@ -155,7 +157,8 @@ impl Value for ByteSize {
     }
 }
 
-/// A size that is printed as a number: version 0.1.0 reads nothing else for some settings.
+/// A size that is always written as a plain number of bytes, because version 0.1.0 accepts nothing else for
+/// some settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Bytes(pub u64);
 
@@ -187,7 +190,7 @@ impl<T: Value + Serialize + DeserializeOwned> Value for Option<T> {
     }
 }
 
-/// An error names the place in the list, from 1.
+/// A list of values. A validation error names the element's position, starting at 1.
 impl<T: Value + Default + Serialize + DeserializeOwned> Value for Vec<T> {
     const UNIT: &'static str = "list";
 
@@ -209,7 +212,7 @@ impl<T: Value + Default + Serialize + DeserializeOwned> Value for Vec<T> {
     }
 }
 
-/// Tables or values under names that the file chooses.
+/// A map of tables or values under names chosen in the file.
 impl<T: Value + Default + Serialize + DeserializeOwned> Value for BTreeMap<String, T> {
     const UNIT: &'static str = crate::TABLE;
 

@@ -1,5 +1,5 @@
-//! RocksDB keeps the engine's contract: the same rows as the in-memory engine, and after a power cut a prefix of
-//! the write order.
+//! Tests that RocksDB meets the engine contract: it stores the same rows as the in-memory engine, and a power
+//! cut leaves a prefix of the write order.
 #![cfg(feature = "rocksdb")]
 
 use crate::common::{self, apply_all, choices, genesis, make_log, open, settle_configuration};
@@ -29,7 +29,7 @@ fn digest(state: &StateStore) -> [u8; 32] {
     state.reader().view().digest().expect("reads")
 }
 
-/// The same log every time.
+/// Builds a deterministic pseudo-random log.
 fn a_log(length: usize) -> Vec<LogEntry> {
     let choices = choices(2).new_tree(&mut TestRunner::deterministic()).expect("makes");
     let first = choices.current();
@@ -63,7 +63,8 @@ proptest! {
     }
 }
 
-/// Random batches of puts, deletes and range deletes, read back by get, scan and scan_back, live and from views.
+/// Writes random batches of puts, deletes and range deletes, and compares `get`, `scan` and `scan_back` with
+/// the in-memory engine, both live and in views.
 #[test]
 fn reads_agree_with_the_memory_engine() {
     let dir = tempfile::tempdir().expect("temporary directory");
@@ -128,7 +129,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// The newest write-ahead log file and its length.
+/// Returns the path and length of the newest write-ahead log file.
 fn newest_wal(dir: &Path) -> (std::path::PathBuf, u64) {
     let wals = fs::read_dir(dir).expect("reads").map(|f| f.expect("reads").path());
     let wal = wals.filter(|p| p.extension().is_some_and(|e| e == "log")).max().expect("there is one");
@@ -136,12 +137,13 @@ fn newest_wal(dir: &Path) -> (std::path::PathBuf, u64) {
     (wal, length)
 }
 
-/// Power cuts: the log file ends anywhere. Log and applied state are a prefix of what was written, the state never
-/// ahead of the log, with or without tables flushed before.
+/// Simulates power cuts by truncating the write-ahead log at various points, with and without an earlier
+/// flush. The log and the applied state must be a prefix of what was written, and the state never ahead of
+/// the log.
 #[test]
 fn a_cut_write_ahead_log_leaves_a_prefix() {
     let log = a_log(240);
-    // Marks of every index, to compare with.
+    // Record the hash chain at every index as a reference.
     let mut reference = open(&MemoryEngine::new());
     let mut chains = vec![genesis().chain];
     for entry in &log {
@@ -181,7 +183,7 @@ fn a_cut_write_ahead_log_leaves_a_prefix() {
             assert!(mark.index == 0 || mark.chain == chains[usize::try_from(mark.index).expect("small")]);
             assert!(keep < length || store.last_index() == synced, "nothing synced is lost");
             seen.push(store.last_index());
-            // What is left goes on to the same end.
+            // Applying the rest of the log must reach the same final state.
             let rest = &log[usize::try_from(mark.index).expect("small")..];
             apply_all(&mut state, rest);
             assert_eq!(digest(&state), digest(&reference));
@@ -190,7 +192,8 @@ fn a_cut_write_ahead_log_leaves_a_prefix() {
     }
 }
 
-/// Rot inside a log file: replay stops there (and `identity` tells that synced entries are missing), or refuses.
+/// With a corrupt write-ahead log, recovery either fails or stops at the corruption. `identity` then reveals
+/// that synced entries are missing.
 #[test]
 fn a_rotten_write_ahead_log_never_gives_wrong_rows() {
     let log = a_log(100);
@@ -211,7 +214,7 @@ fn a_rotten_write_ahead_log_never_gives_wrong_rows() {
         let place = usize::try_from(length * part / 10).expect("small");
         bytes[place] ^= 0x40;
         fs::write(&wal, &bytes).expect("writes");
-        // Looking tells, and leaves everything as it is, also what recovery would throw away.
+        // Inspection reports the corruption and changes nothing, not even data that recovery would discard.
         let tail = RocksEngine::log_tail(&at, &RocksOptions::default());
         assert!(matches!(tail, Ok(LogTail::Damaged(_))), "{tail:?}");
         let looked = RocksEngine::open_read_only(&at, &RocksOptions::default());
@@ -229,7 +232,8 @@ fn a_rotten_write_ahead_log_never_gives_wrong_rows() {
     }
 }
 
-/// Rot in a table is damage, not a disk that fails: the node quarantines instead of ending again and again.
+/// A corrupt or missing table is reported as corruption, not as a disk failure, so that the node quarantines
+/// itself instead of restarting in a loop.
 #[test]
 fn a_rotten_or_missing_table_is_told_as_damage() {
     let dir = tempfile::tempdir().expect("temporary directory");
@@ -297,7 +301,7 @@ fn a_directory_is_opened_once_and_views_keep_it_open() {
     assert!(stat("rocksdb_l0_files_log").is_some() && stat("rocksdb_memtable_bytes").is_some());
 }
 
-/// A MANIFEST that was cut can lose column families; they must not come back empty.
+/// A truncated MANIFEST can lose column families, which must not be recreated empty.
 #[test]
 fn a_database_that_lost_column_families_is_refused() {
     let dir = tempfile::tempdir().expect("temporary directory");
@@ -308,7 +312,7 @@ fn a_database_that_lost_column_families_is_refused() {
         .find(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("MANIFEST")))
         .expect("a MANIFEST");
     let whole = fs::read(&manifest).expect("reads");
-    // At whatever record it ends: the database opens whole or not at all.
+    // Wherever the file is truncated, the database must not open partially.
     let mut refused = 0;
     for length in (0..whole.len()).step_by(7) {
         fs::write(&manifest, &whole[..length]).expect("writes");
@@ -321,11 +325,12 @@ fn a_database_that_lost_column_families_is_refused() {
     assert_eq!(refused, whole.len().div_ceil(7));
 }
 
-/// So many entries are committed together in the tests of copies.
+/// The number of entries committed together in the checkpoint tests.
 const COMMITTED_AT_ONCE: usize = 3;
 
-/// The copy says one applied index, and its rows and journal are those of that index; returns the index. Raft's commit index
-/// is what was known when that entry was applied: it is ahead of it where apply stops at a configuration entry.
+/// Asserts that a checkpoint's rows and journal match its applied index, and returns that index. Its commit
+/// index is the one known when that entry was applied, which is higher if apply stopped at a configuration
+/// entry.
 fn is_of_one_index(copy: &Path, log: &[LogEntry]) -> u64 {
     let copy = open(&rocks(copy));
     let index = copy.mark().index;
@@ -338,7 +343,7 @@ fn is_of_one_index(copy: &Path, log: &[LogEntry]) -> u64 {
     index
 }
 
-/// A copy taken while the owner writes on, whenever that is.
+/// A checkpoint taken at any moment during writes is consistent at one index.
 #[test]
 fn a_checkpoint_is_the_state_at_one_index() {
     let dir = tempfile::tempdir().expect("temporary directory");
@@ -371,7 +376,8 @@ fn a_checkpoint_is_the_state_at_one_index() {
     );
 }
 
-/// Before a configuration entry, between it and the configuration it led to, and after: what a copy may meet by chance above.
+/// Takes checkpoints before a configuration entry, between it and its configuration state, and after both.
+/// The previous test hits these moments only by chance.
 #[test]
 fn a_checkpoint_at_a_configuration_entry_is_before_it_or_after_what_it_led_to() {
     let dir = tempfile::tempdir().expect("temporary directory");
@@ -409,17 +415,18 @@ fn a_checkpoint_at_a_configuration_entry_is_before_it_or_after_what_it_led_to() 
     assert!(ahead > 0 && between > 0, "{ahead} copies behind the commit index, {between} between");
 }
 
-/// Found by measuring a million cases: filters and indexes were read whole, megabytes for each row looked up, once they had
-/// outgrown the cache.
+/// A lookup must not read a table's whole filter and index, which take megabytes, even when they do not fit
+/// in the cache.
 #[test]
 fn a_row_is_found_in_a_large_table_without_reading_all_of_its_filter() {
     use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
     use sha2::{Digest as _, Sha256};
     const ROWS: u64 = 200_000;
-    /// As many as are merged at once.
+    /// The number of level 0 tables that triggers a compaction.
     const FLUSHES: u64 = 8;
     const READS: u64 = 50;
-    /// A block of rows, one of a filter, one of an index, and room for what lies at block borders.
+    /// The read budget of one lookup: a data block, a filter block, an index block, and slack for block
+    /// boundaries.
     const BYTES_A_READ_MAX: u64 = 64 * 1024;
     let key = |number: u64| Sha256::digest(number.to_be_bytes()).to_vec();
     let dir = tempfile::tempdir().expect("temporary directory");
@@ -432,10 +439,10 @@ fn a_row_is_found_in_a_large_table_without_reading_all_of_its_filter() {
             batch.put(Cf::Request, key(number), vec![7; 60]);
         }
         engine.write(batch, Sync::No).expect("writes");
-        // A copy of this moment has everything in tables.
+        // Taking a checkpoint flushes the memtables into tables.
         engine.checkpoint(dir.path().join(format!("copy-{flush}"))).expect("copies");
     }
-    // Tables at the top are pinned; these were merged into the next level.
+    // The filters of level 0 tables are pinned in memory, so wait for their compaction into the next level.
     let until = Instant::now() + Duration::from_secs(60);
     while engine.level_files().iter().any(|(cf, level, files)| (*cf, *level) == ("request", 0) && *files > 0)
     {

@@ -1,4 +1,5 @@
-//! A scrub reads everything, in steps of any size, and finds what is rotten, broken or without an owner.
+//! Tests that a scrub reads everything, in steps of any size, and finds corruption, broken hash chains and
+//! orphaned rows.
 
 use crate::common::{self, apply_all, entity, entry, moving, open, record};
 use okno_storage::{
@@ -12,7 +13,7 @@ use okno_storage::{
 };
 use std::ops::ControlFlow;
 
-/// Twenty cases with a row and a timer each.
+/// Builds a store of twenty cases, each with a row and a timer.
 fn store() -> MemoryEngine {
     let engine = MemoryEngine::new();
     let mut state = open(&engine);
@@ -35,7 +36,7 @@ fn store() -> MemoryEngine {
     engine
 }
 
-/// A whole pass, a view a step.
+/// Runs a complete pass, with a fresh view for each step.
 fn pass(engine: &MemoryEngine, budget: usize) -> Result<Seen, StorageError> {
     let mut pass = Pass::default();
     for _ in 0..10_000 {
@@ -164,7 +165,7 @@ fn rot_in_a_table_file_is_found() {
         let rotten = copy();
         let path = rotten.path().join(&name);
         let mut bytes = std::fs::read(&path).expect("read");
-        // Within the first block, which holds rows: the smallest table has hardly a hundred bytes of them.
+        // Corrupt the first block, which holds rows. The smallest table has barely a hundred bytes of them.
         bytes[10] ^= 1;
         std::fs::write(&path, bytes).expect("written");
         let error = scrub(rotten.path()).expect_err("a block's checksum does not match");

@@ -1,5 +1,5 @@
-//! Copies of a member's state for another: taken, sent, interrupted, damaged, installed; a crash at every step leaves
-//! the old state or the new one whole. The same over memory and over real files.
+//! Tests taking, sending and installing snapshots, with interruptions and corruption, both in memory and on
+//! real files. A crash at any step must leave either the old state or the new one intact.
 
 use crate::common::{apply_all, bare, entry, founded_log, genesis, identity_of, system};
 use okno_storage::{
@@ -29,7 +29,7 @@ fn a_log(length: u64) -> Vec<LogEntry> {
     founded_log(CLUSTER, length, &"text ".repeat(40))
 }
 
-/// A node's stores over a home.
+/// A node's identity, log and state on one database home.
 struct Node {
     home: Box<dyn Home>,
     identity: Identity,
@@ -44,7 +44,7 @@ impl Node {
         Self { home, identity, log, state }
     }
 
-    /// Appends and applies what of the log is not here yet.
+    /// Appends and applies the entries of `log` that this node lacks.
     fn advance(&mut self, log: &[LogEntry]) {
         let last = usize::try_from(self.log.last_index()).expect("small");
         self.log.persist(log[last..].to_vec(), None, true).expect("writes");
@@ -72,7 +72,7 @@ impl Node {
     }
 }
 
-/// Sends up to `chunks` chunks of at most `max` bytes; true when everything is there.
+/// Sends up to `chunks` chunks of at most `max` bytes. Returns true if the transfer is complete.
 fn send(source: &dyn Source, receiver: &mut Receiver, max: usize, chunks: usize) -> bool {
     for _ in 0..chunks {
         let Some(wanted) = receiver.wanted() else { return true };
@@ -83,11 +83,11 @@ fn send(source: &dyn Source, receiver: &mut Receiver, max: usize, chunks: usize)
     receiver.wanted().is_none()
 }
 
-/// A machine: what survives a crash of the process.
+/// A node's host, whose disk survives a crash of the process.
 trait Machine {
     fn start(&self) -> Node;
     fn databases(&self) -> Vec<String>;
-    /// The process ends before it could remove the candidate.
+    /// Simulates a crash that leaves the candidate on disk.
     fn die_with(&self, candidate: Candidate);
 }
 
@@ -157,7 +157,8 @@ mod on_disk {
             names.sort();
             names
         }
-        /// (Leaking it would keep the database locked within this process.)
+        /// Drops the candidate and fakes its directory, because leaking it would keep the database locked in
+        /// this process.
         fn die_with(&self, candidate: Candidate) {
             let manifest = candidate.manifest();
             let (term, index) = (manifest.term, manifest.index);
@@ -219,7 +220,7 @@ fn a_member_that_was_away_gets_the_state_twice_in_a_row() {
                 (sender.digest(), hard_state)
             );
         }
-        // It goes on as if it had never been away.
+        // The receiver continues from the snapshot like any other member.
         let longer = a_log(310);
         sender.advance(&longer);
         receiver.advance(&longer);
@@ -231,7 +232,8 @@ fn a_member_that_was_away_gets_the_state_twice_in_a_row() {
     }
 }
 
-/// An installed copy can raise the level: readers must see the new one, or records go on being written in the older form.
+/// Installing a snapshot can raise the feature level. Readers must see the new level, or records would still
+/// be written in the older format.
 #[test]
 fn a_copy_brings_its_level_along() {
     for (one, two) in pairs() {
@@ -252,7 +254,8 @@ fn a_copy_brings_its_level_along() {
     }
 }
 
-/// Sums vouch for bytes only: what is damaged where the copy is taken would else be found on a member that had no damage.
+/// Taking a snapshot must detect corruption at the sender. File checksums would not, and it would spread to a
+/// healthy member.
 #[test]
 fn damage_is_not_copied() {
     for (one, _) in pairs() {
@@ -281,7 +284,8 @@ fn a_crash_at_every_step_leaves_the_old_state_or_the_new_one() {
         let source = sender.take();
         let bytes = usize::try_from(source.manifest().total_bytes()).expect("small");
         let chunk = bytes / 20 + 1;
-        // Cut off after each chunk, gone on with after a restart; half of the way is never sent twice.
+        // Interrupt the transfer after each chunk and resume it after a restart, without resending what has
+        // arrived.
         let mut rounds = 0;
         loop {
             let receiver = two.start();
@@ -296,14 +300,14 @@ fn a_crash_at_every_step_leaves_the_old_state_or_the_new_one() {
                 break;
             }
         }
-        // Received and opened, and then nothing came of it: discarded.
+        // A candidate that is dropped without being installed is deleted.
         let receiver = two.start();
         let candidate = receiver.home.candidate(receiver.begin(source.manifest())).expect("opens");
         assert_eq!(two.databases().len(), 2);
         drop(candidate);
         assert_eq!(two.databases(), ["db"], "no Ready carried it");
         drop(receiver);
-        // Crashed with a candidate that is open: the start removes it.
+        // A candidate left by a crash is removed at the next start.
         let receiver = two.start();
         let mut transfer = receiver.begin(source.manifest());
         assert!(send(&*source, &mut transfer, chunk, usize::MAX));
@@ -315,8 +319,8 @@ fn a_crash_at_every_step_leaves_the_old_state_or_the_new_one() {
     }
 }
 
-/// Found by the simulator: while a hung disk kept a copy from being installed, the same one came again. Both had one directory, and
-/// what became of the second took the first one's files away, which `identity` named by then.
+/// The same snapshot may arrive again while a hung disk delays its installation. Each must get its own
+/// directory, or discarding one would delete the database that `identity` names.
 #[test]
 fn a_copy_that_comes_again_leaves_alone_the_one_being_installed() {
     for (first_is_installed, dies) in [(true, false), (true, true), (false, false), (false, true)] {
@@ -354,7 +358,8 @@ fn a_copy_that_comes_again_leaves_alone_the_one_being_installed() {
     }
 }
 
-/// The one write of `identity` decides: torn at any byte, the old state; whole, the new one, whatever came after it.
+/// The single write of `identity` is the commit point. If it is torn at any byte, the old state remains; if
+/// it completes, the new one does, whatever happens next.
 #[test]
 fn identity_decides() {
     let log = a_log(60);
@@ -394,16 +399,17 @@ fn damage_is_refused_and_asked_for_again() {
         let mut transfer = receiver.begin(source.manifest());
         let wanted = transfer.wanted().expect("something");
         let data = source.read(wanted.file, wanted.offset, 100).expect("reads");
-        // Damaged on the way.
+        // A chunk corrupted in transit is refused.
         assert!(matches!(transfer.put(wanted, &data, 0).expect("a good disk"), Put::Refused(_)));
-        // Another place than wanted; more than there is.
+        // A chunk at the wrong position is refused.
         let ahead = snapshot::Wanted { offset: wanted.offset + 1, ..wanted };
         assert!(matches!(
             transfer.put(ahead, &data, crc32c::crc32c(&data)).expect("a good disk"),
             Put::Refused(_)
         ));
         assert_eq!(transfer.wanted(), Some(wanted));
-        // Damaged at the sender: the sum of the whole file tells, and the file is wanted from its beginning.
+        // Corruption at the sender is caught by the file's hash, and the file is requested again from its
+        // start.
         let size = usize::try_from(source.manifest().files[0].bytes).expect("small");
         let mut whole = source.read(0, 0, size).expect("reads").to_vec();
         whole[size / 2] ^= 1;
@@ -417,7 +423,7 @@ fn damage_is_refused_and_asked_for_again() {
         assert!(send(&*source, &mut transfer, snapshot::CHUNK_BYTES_MAX, usize::MAX));
         drop(receiver.home.candidate(transfer).expect("opens"));
     }
-    // Rot of what came before a restart.
+    // Data received before a restart is corrupted on disk.
     let (one, two) = (InMemory::new(1), InMemory::new(2));
     let mut sender = one.start();
     sender.advance(&a_log(50));
@@ -473,14 +479,14 @@ fn what_is_not_this_nodes_to_take_is_refused() {
         assert!(Manifest::decode(&encoded).is_err(), "a newer format");
         let upward = other(|m| m.files[0].name = "../identity".into());
         assert!(Manifest::decode(&upward.encode().expect("encodes")).is_err(), "out of its directory");
-        // Right files under wrong words.
+        // The files are intact, but the manifest misdescribes them.
         let source = sender.take();
         let mut said = source.manifest().clone();
         said.chain[0] ^= 1;
         let mut transfer = receiver.begin(&said);
         assert!(send(&*source, &mut transfer, 1 << 16, usize::MAX));
         assert!(matches!(receiver.home.candidate(transfer), Err(SnapshotError::NotAsSaid(_))));
-        // Another history at the applied index: quarantine, and nothing is installed.
+        // A different hash chain at the applied index calls for quarantine, and nothing is installed.
         let mut other_log = a_log(50);
         other_log[4] = entry(5, 1, &bare("case/other", 1, 5, CommitId::NONE));
         let third = InMemory::new(2);
@@ -517,7 +523,7 @@ fn a_copy_holds_neither_log_nor_what_is_the_senders_own() {
     assert_eq!((log.hard_state().expect("reads"), log.last_index()), (HardState::default(), 50));
 }
 
-/// What rots on the receiver's disk after its sums were right is not installed either.
+/// A snapshot that is corrupted on the receiver's disk after its hashes were verified is not installed.
 #[cfg(feature = "rocksdb")]
 #[test]
 fn what_has_rotted_while_it_was_received_is_not_installed() {
@@ -539,7 +545,7 @@ fn what_has_rotted_while_it_was_received_is_not_installed() {
     assert!(refused.is_some(), "{} has rotted", largest.display());
 }
 
-/// Every file below.
+/// Lists all files under a folder, recursively.
 #[cfg(feature = "rocksdb")]
 fn walk(folder: &std::path::Path) -> Vec<std::path::PathBuf> {
     let mut found = Vec::new();

@@ -1,5 +1,4 @@
-//! What the storage tests share: making commits, a naive model of apply to compare with, and logs made from
-//! random choices.
+//! Shared helpers of the storage tests: commit builders, a naive reference model of apply, and random logs.
 
 use bytes::Bytes;
 use okno_storage::{
@@ -38,7 +37,7 @@ pub fn inline(tag: RecordTag, body: impl Into<Vec<u8>>) -> Value {
     Value { tag, body: Body::Inline(Bytes::from(body.into())) }
 }
 
-/// What `identity` says on a member of three that voted for the first and has synced nothing.
+/// Builds the identity of one of three members, which has voted for node 1 and synced nothing.
 pub fn identity_of(cluster: Uuid, node_id: u64) -> IdentityRecord {
     IdentityRecord {
         cluster,
@@ -56,7 +55,7 @@ pub fn identity_of(cluster: Uuid, node_id: u64) -> IdentityRecord {
     }
 }
 
-/// A log that founds and then moves one case after the other.
+/// Builds a log with a founding commit followed by one commit for each of many cases.
 pub fn founded_log(cluster: Uuid, length: u64, text: &str) -> Vec<LogEntry> {
     let found = SystemOp::Found { cluster, members: members() };
     let mut log = vec![entry(1, 1, &system("founding", 1, 1, found))];
@@ -70,12 +69,12 @@ pub fn genesis() -> Genesis {
     Genesis { chain: [7; 32], conf_state: Bytes::from_static(b"conf 0") }
 }
 
-/// A commit without anything in it.
+/// Builds an empty commit.
 pub fn bare(key: &str, term: u64, counter: u64, base: CommitId) -> Commit {
     Commit::bare(entity(key), CommitId { term, counter }, base, 0)
 }
 
-/// A commit with one event and a root.
+/// Builds a commit with one event and a root.
 pub fn moving(key: &str, term: u64, counter: u64, base: CommitId, text: &str) -> Commit {
     let mut commit = bare(key, term, counter, base);
     commit.events = vec![record(EVENT, text)];
@@ -87,14 +86,14 @@ pub fn system(name: &str, term: u64, counter: u64, op: SystemOp) -> Commit {
     Commit { system: Some(op), ..bare(&format!("sys/{name}"), term, counter, CommitId::NONE) }
 }
 
-/// A note to the journal.
+/// Builds a commit that writes a note to the journal.
 pub fn note(name: &str, term: u64, counter: u64, base: CommitId, text: &str) -> Commit {
     let mut commit = moving(&format!("sys/{name}"), term, counter, base, text);
     commit.system = Some(SystemOp::Note { record: commit.events[0].clone() });
     commit
 }
 
-/// A UUIDv7 made at `ms`.
+/// Builds a UUIDv7 with the timestamp `ms`.
 pub fn request_id(ms: i64, n: u64) -> Uuid {
     Uuid::from_u128((ms as u128) << 80 | 7 << 76 | 2 << 62 | u128::from(n))
 }
@@ -104,7 +103,7 @@ pub fn request(ms: i64, n: u64, principal: &str, hash: u8) -> RequestRef {
     RequestRef { key, hash: [hash; 32] }
 }
 
-/// Makes the commit the answer to a request and remembers a reply for it.
+/// Attaches a request to the commit, with a reply to store for it.
 pub fn asked(mut commit: Commit, request: RequestRef, reply: &str) -> Commit {
     commit.origin = Some(Origin {
         principal: request.key.principal.clone(),
@@ -120,7 +119,7 @@ pub fn entry(index: u64, term: u64, commit: &Commit) -> LogEntry {
     LogEntry { index, term, kind: EntryKind::Normal, data }
 }
 
-/// Applies all entries, going on where a slice stopped early, and gives configuration entries their state.
+/// Applies all entries, continuing after slices that end early and completing configuration entries.
 pub fn apply_all(state: &mut StateStore, entries: &[LogEntry]) -> Vec<AppliedEntry> {
     let mut out = Vec::new();
     let mut rest = entries;
@@ -134,7 +133,8 @@ pub fn apply_all(state: &mut StateStore, entries: &[LogEntry]) -> Vec<AppliedEnt
     out
 }
 
-/// If the entry applied last is a configuration entry, does what the raft thread does.
+/// If the entry at `index` is a configuration entry, supplies its configuration state as the raft thread
+/// would.
 pub fn settle_configuration(state: &mut StateStore, entries: &[LogEntry], index: u64) {
     let entry = entries.iter().find(|e| e.index == index).expect("was applied");
     if entry.kind == EntryKind::Configuration {
@@ -146,7 +146,7 @@ pub fn open(engine: &(impl Engine + Clone)) -> StateStore {
     StateStore::open(Arc::new(engine.clone()), genesis()).expect("opens")
 }
 
-/// A naive apply over plain maps, which the real one must agree with.
+/// A naive reference implementation of apply on plain maps.
 #[derive(Default, Clone, Debug, PartialEq)]
 pub struct Model {
     pub heads: BTreeMap<EntityKey, CommitId>,
@@ -259,7 +259,7 @@ impl Model {
         outcome
     }
 
-    /// Asserts that the store holds just this.
+    /// Asserts that the store's contents equal the model's.
     pub fn compare(&self, state: &StateStore) {
         let reader = state.reader();
         let view = reader.view();
@@ -302,7 +302,7 @@ impl Model {
     }
 }
 
-/// One random choice of what comes next in a log. Numbers are taken modulo what there is.
+/// A random choice of the next log entry. Each number is taken modulo the number of options.
 #[derive(Debug, Clone)]
 pub struct Choice {
     pub what: u8,
@@ -325,8 +325,8 @@ fn pick<T: Clone>(all: impl IntoIterator<Item = T>, n: u8) -> Option<T> {
     (!all.is_empty()).then(|| all[usize::from(n) % all.len()].clone())
 }
 
-/// Makes a log: mostly commits that apply, among them every way of not applying. Returns it with what the model
-/// says about each entry, and the model at the end.
+/// Builds a log of mostly valid commits, mixed with every kind that does not apply. Returns it with the
+/// model's outcome for each entry and the model's final state.
 pub fn make_log(choices: &[Choice]) -> (Vec<LogEntry>, Vec<Outcome>, Model) {
     let mut model = Model::default();
     let (mut log, mut outcomes): (Vec<LogEntry>, Vec<Outcome>) = (vec![], vec![]);
@@ -463,7 +463,7 @@ pub fn members() -> Vec<MemberRecord> {
         .collect()
 }
 
-/// Parts, rows, messages, timers and a request, as the flags say.
+/// Adds parts, rows, messages, timers and a request to a commit, as the choice's flags select.
 fn decorate(commit: &mut Commit, c: &Choice, target: &str, model: &Model) {
     let flag = |bit: u16| c.flags & (1 << bit) != 0;
     let name = Bytes::from(vec![b'p', c.pick % 3]);
@@ -503,7 +503,7 @@ fn decorate(commit: &mut Commit, c: &Choice, target: &str, model: &Model) {
     }
     if flag(10) {
         let principal = if flag(11) { "workstation/1" } else { "portal/2" };
-        // Some ids are older than any cache keeps.
+        // Some ids are older than the request filter's window.
         let ms = if flag(12) { commit.time_ms } else { commit.time_ms - 3_000_000 };
         *commit = asked(commit.clone(), request(ms, commit.id.counter, principal, c.pick), "done");
     }
