@@ -1,7 +1,7 @@
-//! Whom a set of authorities and their revocation lists vouch for.
+//! Verifies certificates against a set of authorities and their revocation lists.
 //!
-//! Why not the verifier of rustls: of several lists of one issuer it takes the first, however old, and an authority that has
-//! renewed its key has two that both count, each for the certificates under its key.
+//! The rustls verifier is not used, because it takes the first list of an issuer, however old. An authority
+//! that has renewed its key also has two valid lists, each for the certificates under one key.
 
 use crate::{
     facts::{Validity, moment, name_of, parse},
@@ -20,17 +20,17 @@ use webpki::{
     EndEntityCert, ExpirationPolicy, KeyUsage, RevocationCheckDepth, RevocationOptionsBuilder, VerifiedPath,
 };
 
-/// What a certificate is presented as.
+/// The purpose for which a certificate is verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     Server,
     Client,
 }
 
-/// Authorities, and what they have revoked.
+/// A set of trusted authorities and their revocation lists.
 ///
-/// Invariants: there is at least one authority; of lists that tell of the same certificates only the newest is kept, and newer
-/// lists come first.
+/// Invariants: there is at least one authority. Of lists that cover the same certificates only the newest is
+/// retained, and newer lists come first.
 #[derive(Debug)]
 pub struct Trust {
     authorities: Vec<CertificateDer<'static>>,
@@ -38,7 +38,7 @@ pub struct Trust {
     lists: Vec<RevocationList>,
 }
 
-/// Nobody can say whether a certificate is revoked, so it is refused.
+/// The reason why a certificate's revocation status cannot be determined. Such a certificate is rejected.
 #[derive(thiserror::Error)]
 enum Unclear {
     #[error("no revocation list tells of the certificates of its authority")]
@@ -49,7 +49,7 @@ enum Unclear {
     Other(webpki::Error),
 }
 
-/// rustls shows what is not its own in this form, and people read it in logs.
+/// rustls prints foreign errors with `Debug`, so make that readable in logs.
 impl fmt::Debug for Unclear {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -57,7 +57,7 @@ impl fmt::Debug for Unclear {
 }
 
 impl Trust {
-    /// The error says which certificate is no authority's.
+    /// Creates a trust store. The error names a certificate that cannot be used as an authority.
     pub fn new(
         authorities: Vec<CertificateDer<'static>>,
         mut lists: Vec<RevocationList>,
@@ -82,18 +82,19 @@ impl Trust {
         &self.authorities
     }
 
-    /// The lists that count, newest first.
+    /// Returns the revocation lists in effect, newest first.
     pub fn lists(&self) -> &[RevocationList] {
         &self.lists
     }
 
-    /// A list that is older than one of `before`: a stale copy, which would make revoked certificates valid again.
+    /// Returns a list that is older than its counterpart in `before`, if any. Loading it would make revoked
+    /// certificates valid again.
     pub fn stale_list(&self, before: &Self) -> Option<&RevocationList> {
         self.lists.iter().find(|list| before.lists.iter().any(|former| list.is_older(former)))
     }
 
-    /// Whether a certificate, with the chain that came with it, is vouched for: by an authority, for this purpose, now, and not
-    /// revoked. Whom it names is not looked at.
+    /// Verifies that a certificate chains to a trusted authority, is valid now for this purpose, and is not
+    /// revoked. It does not check the identity in the certificate.
     pub fn verify(
         &self,
         purpose: Purpose,
@@ -123,7 +124,7 @@ impl Trust {
         if self.lists.is_empty() {
             return Ok(());
         }
-        // The newest list that is signed by whoever issued the certificate has the word.
+        // The newest list signed by the certificate's issuer decides.
         let anchor = slice::from_ref(path.anchor());
         for list in self.lists.iter().filter(|list| list.parsed.issuer() == end.issuer()) {
             let lists = [&list.parsed];
@@ -135,7 +136,7 @@ impl Trust {
             });
             match end.verify_for_usage(algorithms, anchor, chain, now, usage, revocation, None) {
                 Ok(_) => return Ok(()),
-                // Of other certificates of this issuer, or under another key of it.
+                // This list covers other certificates of the issuer, or belongs to another of its keys.
                 Err(
                     webpki::Error::UnknownRevocationStatus
                     | webpki::Error::InvalidCrlSignatureForPublicKey
@@ -147,7 +148,7 @@ impl Trust {
         Err(told(webpki::Error::UnknownRevocationStatus))
     }
 
-    /// What is wrong with authorities and lists, or soon will be.
+    /// Returns current and upcoming problems with the authorities and revocation lists.
     pub fn remarks(&self, now: i64) -> Vec<Remark> {
         let mut remarks = Vec::new();
         for authority in &self.authorities {
@@ -168,7 +169,8 @@ impl Trust {
                 self.lists.is_empty() || self.lists.iter().any(of_it)
             });
             if !told {
-                // An authority that may have others below it perhaps issues nothing else.
+                // An authority that may have intermediates might issue nothing directly, so that is only a
+                // warning.
                 let alone = constraints.is_some_and(|found| found.value.path_len_constraint == Some(0));
                 let text = format!(
                     "no revocation list of {name} is named: what it issued itself is refused while any list is"
@@ -196,7 +198,8 @@ impl Trust {
     }
 }
 
-/// As rustls says it, which is also how the caller learns of it: each kind has an alert of its own.
+/// Converts a webpki error to the rustls error that selects the TLS alert, from which the peer learns the
+/// reason.
 fn told(error: webpki::Error) -> CertificateError {
     use webpki::Error as E;
     let unclear = |why| CertificateError::Other(OtherError(Arc::new(why)));
@@ -204,7 +207,7 @@ fn told(error: webpki::Error) -> CertificateError {
         E::CertRevoked => CertificateError::Revoked,
         E::CertExpired { time, not_after } => CertificateError::ExpiredContext { time, not_after },
         E::CertNotValidYet { time, not_before } => CertificateError::NotValidYetContext { time, not_before },
-        // Somebody else's authority may have the very name of ours.
+        // A foreign authority may have the same name as ours.
         E::UnknownIssuer | E::InvalidSignatureForPublicKey => CertificateError::UnknownIssuer,
         E::RequiredEkuNotFoundContext(_) => CertificateError::InvalidPurpose,
         E::BadDer | E::BadDerTime | E::TrailingData(_) => CertificateError::BadEncoding,
@@ -217,11 +220,11 @@ fn told(error: webpki::Error) -> CertificateError {
     }
 }
 
-/// Lets in whom a [`Trust`] vouches for.
+/// A rustls client certificate verifier that accepts the certificates which a [`Trust`] verifies.
 #[derive(Debug)]
 pub struct ClientVerifier {
     trust: Arc<Trust>,
-    /// Tells callers with several certificates which one to show.
+    /// The authorities' names, which tell a client with several certificates which one to present.
     hints: Vec<DistinguishedName>,
 }
 

@@ -1,4 +1,5 @@
-//! Whom authorities and their lists vouch for, files as people save them, and what holders are told of their own.
+//! Tests verification against authorities and revocation lists, the accepted file formats, and the
+//! diagnostics for a certificate's holder.
 
 use okno_pki::{
     Authority, Purpose, Remark, RevocationList, Revoked, Role, Trust, Usage, Wanted, files, now, pair,
@@ -13,13 +14,13 @@ use std::{
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 
-/// An authority that was put away and taken out again.
+/// Creates an authority and reloads it from its PEM form.
 fn authority(name: &str) -> Authority {
     let made = Authority::create("Sample region", name, DAY * 3_650).expect("an authority");
     Authority::open(made.certificate(), &made.key()).expect("what was written")
 }
 
-/// Certificate with its serial number.
+/// An issued certificate with its key and serial number.
 struct Leaf {
     chain: Vec<CertificateDer<'static>>,
     pem: String,
@@ -42,7 +43,7 @@ fn issue(authority: &Authority, usage: Usage, hosts: &[&str]) -> Leaf {
     Leaf { chain, pem: issued.certificate, key: issued.key, serial: issued.serial }
 }
 
-/// A list of these serial numbers, current for a month.
+/// Issues a list that revokes these certificates and is valid for 30 days.
 fn list(authority: &Authority, revoked: &[&Leaf]) -> String {
     let revoked: Vec<Revoked> =
         revoked.iter().map(|leaf| Revoked { serial: leaf.serial.clone(), at: SystemTime::now() }).collect();
@@ -65,7 +66,7 @@ fn trust(authorities: &[&Authority], lists: &[&str]) -> Trust {
     try_trust(authorities, lists).expect("good files")
 }
 
-/// What is said of a caller's certificate; empty: it is accepted.
+/// Verifies a client certificate. Returns the error message, or an empty string if it is accepted.
 fn verdict(trust: &Trust, leaf: &Leaf) -> String {
     let found = trust.verify(Purpose::Client, &leaf.chain[0], &leaf.chain[1..], UnixTime::now());
     found.err().map(|error| error.to_string()).unwrap_or_default()
@@ -256,7 +257,8 @@ fn a_key_belongs_to_the_first_certificate() {
     assert!(wrong(two.chain).contains("does not belong to the key"));
 }
 
-/// The commands of `docs/operator/certificates.md` for a region with an authority of its own.
+/// Runs the `openssl` commands that `docs/operator/certificates.md` gives for a region with its own
+/// authority.
 #[test]
 fn the_example_with_openssl_makes_what_nodes_accept() {
     if Command::new("openssl").arg("version").output().is_err() {

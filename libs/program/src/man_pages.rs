@@ -1,11 +1,12 @@
-//! Manual pages and completion scripts, made from the command line itself so that they say what it does.
+//! Generates man pages and shell completion scripts from a program's command-line definition, so that they
+//! always match it.
 
 use clap::Command;
 use clap_complete::{Shell, generate_to};
 use std::{fs, io, path::Path};
 
-/// Writes a page for the command and for each of its commands into `into/man`, and scripts into
-/// `into/completion`; hidden commands have none.
+/// Writes man pages for the command and its subcommands to `into/man`, and completion scripts to
+/// `into/completion`. Hidden commands get no page.
 pub fn write(mut command: Command, into: &Path) -> io::Result<()> {
     let (pages, scripts) = (into.join("man"), into.join("completion"));
     fs::create_dir_all(&pages)?;
@@ -18,7 +19,8 @@ pub fn write(mut command: Command, into: &Path) -> io::Result<()> {
     write_pages(&command, &pages)
 }
 
-/// `clap_mangen` alone would write a page for every `help` as well, some hundred of them.
+/// Writes the pages recursively, skipping `help` subcommands, for which `clap_mangen` would write about a
+/// hundred pages.
 fn write_pages(command: &Command, into: &Path) -> io::Result<()> {
     let shown = |command: &&Command| !command.is_hide_set() && command.get_name() != "help";
     for below in command.get_subcommands().filter(shown) {

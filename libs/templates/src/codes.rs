@@ -1,25 +1,28 @@
-//! Filters for numbers: `barcode` (Code 128), `qr` and `payment_qr` draw them as inline SVG, `grouped` spaces them for people.
+//! Template filters for codes. `barcode` (Code 128), `qr` and `payment_qr` draw inline SVG, and `grouped`
+//! adds spaces to a case number.
 
 use barcoders::sym::code128::Code128;
 use minijinja::{Error, ErrorKind, State, Value};
 use qrcode::{Color, EcLevel, QrCode, Version, bits::Bits};
 
-/// Characters of a barcode: more would not fit a sheet.
+/// The maximum number of characters in a barcode. More would not fit on a page.
 const BARCODE_MAX: usize = 40;
-/// Bytes of a QR code: an address.
+/// The maximum number of bytes in a QR code, enough for a URL.
 const QR_MAX: usize = 200;
-/// Fuel for choosing a QR code's mask, which takes as long as thousands of instructions.
+/// The template fuel charged for a QR code. Choosing its mask takes as long as thousands of instructions.
 const QR_FUEL: u64 = 20_000;
-/// The largest code of a payment: 1,370 bytes in 137 modules a side, which a telephone still reads from 50 mm.
+/// The largest QR version for a payment: 1,370 bytes in 137 modules per side, which a phone can still read at
+/// 50 mm.
 const PAYMENT_VERSION_MAX: i16 = 30;
-/// Blank modules on both sides of the bars; scanners need ten.
+/// The quiet zone on each side of a barcode, in modules. Scanners need ten.
 const QUIET: usize = 10;
 
 fn invalid(expected: &'static str) -> Error {
     Error::new(ErrorKind::InvalidOperation, expected)
 }
 
-/// Nothing for an empty text. A module is one unit of the picture; the style says how wide that is.
+/// Renders a Code 128 barcode as SVG, or nothing for an empty text. A module is one SVG unit, and the style
+/// sheet sets its width.
 pub fn barcode(text: &str) -> Result<Value, Error> {
     if text.is_empty() {
         return Ok(Value::from(""));
@@ -28,7 +31,8 @@ pub fn barcode(text: &str) -> Result<Value, Error> {
     if text.len() > BARCODE_MAX || !text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) {
         return Err(expected());
     }
-    // The library is told the character set by a letter: Ɓ is B, for any text; Ć is C, two digits a symbol.
+    // The library selects a code set by a prefix letter: Ɓ for set B (any text) and Ć for set C (two digits
+    // per symbol).
     let sets = match (text.bytes().all(|byte| byte.is_ascii_digit()), text.len()) {
         (true, length) if length % 2 == 0 => format!("Ć{text}"),
         (true, 3..) => format!("Ɓ{}Ć{}", &text[..1], &text[1..]),
@@ -45,7 +49,7 @@ pub fn barcode(text: &str) -> Result<Value, Error> {
     Ok(picture("barcode", at + QUIET, 1, &bars))
 }
 
-/// Nothing for an empty text. The blank border is left to the style.
+/// Renders a QR code as SVG, or nothing for an empty text. The style sheet must add the quiet zone.
 pub fn qr(state: &State<'_, '_>, text: &str) -> Result<Value, Error> {
     if text.is_empty() {
         return Ok(Value::from(""));
@@ -56,8 +60,8 @@ pub fn qr(state: &State<'_, '_>, text: &str) -> Result<Value, Error> {
     Ok(squares(&code))
 }
 
-/// The code of a line of [`crate::payment`]. All of it goes as bytes: left to itself, the library takes some pairs of Russian
-/// letters' bytes for Kanji, and readers then give other text back.
+/// Renders a [`crate::payment`] string as a QR code. It forces byte mode, because the library would encode
+/// some byte pairs of Russian text as Kanji, which scanners decode differently.
 pub fn payment_qr(state: &State<'_, '_>, line: &str) -> Result<Value, Error> {
     state.consume_fuel(4 * QR_FUEL)?;
     let bytes = crate::payment::bytes(line);
@@ -84,7 +88,7 @@ fn picture(class: &str, width: usize, height: usize, path: &str) -> Value {
     ))
 }
 
-/// A case's number as it is read aloud: `100 0000 0018`. Other texts stay as they are.
+/// Formats an 11-digit case number in groups, as in `100 0000 0018`. Other text is returned unchanged.
 pub fn grouped(number: &str) -> String {
     if number.len() != 11 || !number.is_ascii() {
         return number.to_owned();

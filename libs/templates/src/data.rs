@@ -1,5 +1,6 @@
-//! What templates are given. Every field is always there; what is not known is an empty text. Days are written `25.12.2026`,
-//! moments `25.12.2026 14:05`, in the office's time. Templates of regions rest on these names: they only grow.
+//! The data passed to templates. Every field is always present, and an unknown value is an empty string.
+//! Dates are formatted as `25.12.2026` and times as `25.12.2026 14:05`, in the office's time zone. Regions'
+//! templates depend on these field names, so fields may be added but never renamed or removed.
 
 use serde::Serialize;
 
@@ -9,28 +10,28 @@ pub struct Office {
     pub address: String,
 }
 
-/// Who did something at a window.
+/// The time, officer and window of an action, such as accepting a case.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Act {
-    /// A moment.
+    /// The date and time of the action.
     pub at: String,
     pub officer: String,
     pub post: String,
     pub window: String,
 }
 
-/// A ticket of the queue.
+/// The data of a queue ticket.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Ticket {
     pub office: Office,
     pub number: String,
     /// The service, or the purpose of the visit.
     pub service: String,
-    /// A moment.
+    /// The date and time at which the ticket was taken.
     pub taken_at: String,
-    /// How many wait before it, or where it is awaited, in words.
+    /// A phrase that says how many visitors are ahead, or where this one is expected.
     pub ahead: String,
-    /// The visitor chose English.
+    /// True if the visitor chose English.
     pub english: bool,
 }
 
@@ -39,33 +40,33 @@ pub struct Service {
     pub code: String,
     pub name: String,
     pub authority: String,
-    /// How long it takes, in words.
+    /// The service's processing time, as a phrase.
     pub term: String,
-    /// The act and clause that the term rests on.
+    /// The legal act and clause that set the processing time.
     pub act: String,
-    /// The term could not be checked against its act.
+    /// True if the processing time could not be verified against that act.
     pub term_estimated: bool,
 }
 
-/// What a visitor takes home from a consultation.
+/// The data of the memo that a visitor gets after a consultation.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Consultation {
     pub office: Office,
     pub number: String,
     pub printed: Act,
-    /// Empty for advice without a service.
+    /// The service discussed. Its fields are empty for general advice.
     pub service: Service,
     pub documents: Vec<Needed>,
     pub note: String,
 }
 
-/// A document that a service asks for.
+/// A document that a service requires.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Needed {
     pub name: String,
-    /// Original or copy, in words.
+    /// A phrase that says whether an original or a copy is needed.
     pub form: String,
-    /// Whether it must be brought, in words.
+    /// A phrase that says whether the applicant must bring the document.
     pub need: String,
 }
 
@@ -75,7 +76,7 @@ pub struct Party {
     pub name: String,
     pub birth_date: String,
     pub birth_place: String,
-    /// Kind, series, number, when and by whom it was issued.
+    /// The identity document: its kind, series, number, date of issue and issuer.
     pub identity: String,
     pub snils: String,
     pub inn: String,
@@ -88,127 +89,128 @@ pub struct Party {
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Applicant {
-    /// Whose service it is.
+    /// The person or organisation that receives the service.
     #[serde(flatten)]
     pub party: Party,
-    /// Who acts for them; its name is empty when nobody does.
+    /// The applicant's representative. The name is empty if there is none.
     pub representative: Party,
-    /// By what right: a power of attorney, a position.
+    /// The basis of the representative's authority, such as a power of attorney or a position.
     pub acts_by: String,
-    /// The name of who stands at the window.
+    /// The name of the person who is at the window and signs.
     pub signs: String,
 }
 
-/// A document that was taken in.
+/// A document accepted from the applicant.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Document {
     pub name: String,
     pub reference: String,
-    /// Original or copy, in words.
+    /// A phrase that says whether it is an original or a copy.
     pub form: String,
     pub sheets: u32,
-    /// The moment, if it came after the acceptance.
+    /// The date and time at which the document was added, if that was after the case's acceptance.
     pub added_at: String,
 }
 
-/// What the authority answered.
+/// The authority's decision on a case.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Outcome {
-    /// A result or a refusal, in words.
+    /// A phrase that says whether the decision is a result or a refusal.
     pub name: String,
-    /// Its number and date.
+    /// The decision's number and date.
     pub reference: String,
-    /// Of a refusal.
+    /// The reason for a refusal.
     pub reason: String,
 }
 
-/// The electronic document that a paper copy is made of.
+/// The electronic document of which a paper copy is printed.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Original {
     pub name: String,
-    /// It is an extract from an authority's information system.
+    /// True if the document is an extract from an authority's information system.
     pub extract: bool,
-    /// Of its bytes, in hex.
+    /// The SHA-256 of the document's bytes, in hex.
     pub sha256: String,
-    /// Addresses of the pictures of its pages.
+    /// The URLs of the images of its pages.
     pub pages: Vec<String>,
-    /// What it says, where it is a text.
+    /// The document's contents, if it is a text.
     pub text: String,
-    /// Of the certificate that it was signed with, as the officer read them: whose it is, its serial number, its validity.
+    /// The holder of the signing certificate, as entered by the officer. The next two fields are its serial
+    /// number and validity period.
     pub signer: String,
     pub certificate: String,
     pub valid: String,
 }
 
-/// All forms of a case are given the same.
+/// The data passed to every form that is printed for a case.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Case {
     pub office: Office,
-    /// Digits; empty before acceptance.
+    /// The case number in digits. It is empty before acceptance.
     pub number: String,
-    /// With the number it opens the page at `status_address`.
+    /// The access code that, together with the number, opens the status page at `status_address`.
     pub code: String,
     pub status_address: String,
     pub service: Service,
     pub applicants: Vec<Applicant>,
     pub documents: Vec<Document>,
-    /// Names of required documents that were not brought.
+    /// The names of required documents that the applicant did not submit.
     pub missing: Vec<String>,
-    /// The day on which the result is due.
+    /// The date on which the result is due.
     pub ready_by: String,
     pub accepted: Act,
     pub issued: Act,
     pub printed: Act,
     pub outcome: Outcome,
-    /// Name and identity document of who took the result.
+    /// The name and identity document of the person who collected the result.
     pub received_by: String,
-    /// What the officer added when printing.
+    /// The note that the officer added when printing.
     pub note: String,
-    /// Of a paper copy only.
+    /// The source document. It is filled in only for a paper copy.
     pub original: Original,
 }
 
-/// A register of cases that go to an authority, or of results that nobody came for.
+/// The data of a register of cases transferred to an authority, or of unclaimed results.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Register {
     pub number: String,
     pub date: String,
     pub office: Office,
     pub authority: String,
-    /// Empty where its cases are of several.
+    /// The service's name, or empty if the cases belong to several services.
     pub service: String,
     pub officer: String,
     pub note: String,
-    /// Up to 500 fit a sheet.
+    /// The register's cases. Up to 500 fit within the size limit of a form.
     pub rows: Vec<RegisterRow>,
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct RegisterRow {
-    /// Of the case, in digits.
+    /// The case number in digits.
     pub number: String,
     pub applicant: String,
     pub address: String,
     pub contacts: String,
     pub service: String,
-    /// What its set holds, in words.
+    /// A description of the documents in the case's set.
     pub documents: String,
     pub note: String,
 }
 
-/// A document by which a charge of GIS GMP is paid. Sums are written `1 300,00 руб.`.
+/// The data of a payment document for a GIS GMP charge. Amounts are formatted as `1 300,00 руб.`.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Payment {
     pub office: Office,
-    /// Of the case.
+    /// The case number.
     pub number: String,
     pub printed: Act,
-    /// A moment: when GIS GMP said so.
+    /// The date and time at which GIS GMP reported the charge.
     pub known_at: String,
-    /// The charge came from a test environment.
+    /// True if the charge came from a test environment.
     pub test: bool,
     pub uin: String,
-    /// The day of the charge.
+    /// The date of the charge.
     pub date: String,
     pub amount: String,
     pub to_pay: String,
@@ -217,13 +219,13 @@ pub struct Payment {
     pub oktmo: String,
     pub payer: Payer,
     pub payee: Payee,
-    /// For the filter `payment_qr`.
+    /// The payment string to pass to the `payment_qr` filter.
     pub code: String,
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Payer {
-    /// As GIS GMP knows them.
+    /// The payer's identifier in GIS GMP.
     pub id: String,
     pub name: String,
 }

@@ -1,44 +1,48 @@
-//! Rendering, bounded in time, memory and output. The bounds hold for the language of `language`, and are counted in steps,
-//! not by a clock: what renders on one node renders on all.
+//! Template rendering with limits on time, memory and output size. The limits hold for the Jinja subset that
+//! `language` enforces. They count steps rather than elapsed time, so a template that renders on one node
+//! renders on all.
 
 use crate::{Error, codes, language, markup};
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, syntax::SyntaxConfig, value::Serde};
 use serde::Serialize;
 use std::{io, thread};
 
-/// Of a template, in UTF-8: room for a coat of arms as a `data:` picture.
+/// The maximum size of a template in UTF-8 bytes. It leaves room for a coat of arms as a `data:` image.
 pub const TEMPLATE_BYTES_MAX: usize = 48 * 1024;
-/// Of a rendered form: a register of 500 cases, each with its barcode.
+/// The maximum size of a rendered form, enough for a register of 500 cases with a barcode each.
 pub const SHEET_BYTES_MAX: usize = 1024 * 1024;
-/// Of a rendered text.
+/// The maximum size of a rendered plain text.
 pub const TEXT_BYTES_MAX: usize = 8 * 1024;
-/// Depth of macros and loops, as the engine counts it.
+/// The maximum nesting depth of macros and loops, as minijinja counts it.
 const DEPTH_MAX: usize = 60;
-/// An overflowing stack would end the process. Only what is touched of it takes memory.
+/// The stack size of the rendering thread. It is large because an overflow would end the process, and
+/// untouched stack uses no memory.
 const STACK_BYTES: usize = 64 * 1024 * 1024;
-/// What every shipped template includes as "style".
+/// The style sheet that every default template includes as "style".
 const STYLE: &str = include_str!("../templates/style.css");
 
 struct Bounds {
-    /// One is an instruction, or 64 bytes that are made.
+    /// The fuel budget. One unit pays for one instruction or 64 bytes of generated text.
     fuel: u64,
     bytes: usize,
     html: bool,
 }
 
-/// At most 16 MB.
+/// The limits for an HTML form. Its fuel allows at most 16 MB of generated text.
 const SHEET: Bounds = Bounds { fuel: 250_000, bytes: SHEET_BYTES_MAX, html: true };
 const TEXT: Bounds = Bounds { fuel: 10_000, bytes: TEXT_BYTES_MAX, html: false };
 
-/// A whole HTML document that loads nothing from elsewhere and runs nothing, wherever it is opened. All data are escaped; a
-/// variable that is not there is an error. Blocks: about a millisecond as a rule, some tens for a template that never ends.
+/// Renders a complete HTML document that runs no scripts and loads no external resources, wherever it is
+/// opened. All data is escaped, and an undefined variable is an error. The call blocks, typically for a
+/// millisecond, or some tens of milliseconds for a runaway template.
 pub fn render_html(source: &str, data: &impl Serialize) -> Result<String, Error> {
     let body = render(source, data, &SHEET)?;
     markup::check(&body, source)?;
     Ok(format!("{}{body}\n", markup::OPENING))
 }
 
-/// A plain text, in which nothing is escaped; a variable that is not there is an error. Blocks for some milliseconds at most.
+/// Renders plain text without escaping. An undefined variable is an error. The call blocks for a few
+/// milliseconds at most.
 pub fn render_text(source: &str, data: &impl Serialize) -> Result<String, Error> {
     render(source, data, &TEXT)
 }
@@ -91,7 +95,7 @@ fn run(source: &str, data: Value, bounds: &Bounds) -> Result<String, Error> {
     }
 }
 
-/// Takes so many bytes and no more.
+/// An output buffer that fails writes beyond its size limit.
 struct Output {
     bytes: Vec<u8>,
     room: usize,

@@ -1,12 +1,12 @@
-//! Why a template gives nothing, in words for whoever wrote it.
+//! Template errors, worded for the template's author.
 
 use minijinja::ErrorKind;
 use std::fmt;
 
-/// A fault of a template. Shown in English by `Display`.
+/// An error in a template, with messages in Russian and English. `Display` shows the English one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Error {
-    /// Of the template, from 1; `None`: no single line is to blame.
+    /// The template line, starting at 1, or `None` if no single line is at fault.
     pub line: Option<usize>,
     pub ru: String,
     pub en: String,
@@ -17,18 +17,19 @@ impl Error {
         Self { line, ru: ru.into(), en: en.into() }
     }
 
-    /// At the line that holds this byte of the source.
+    /// Creates an error at the line that contains this byte offset of the source.
     pub(crate) fn at(source: &str, byte: usize, ru: impl Into<String>, en: impl Into<String>) -> Self {
         let before = source.bytes().take(byte).filter(|byte| *byte == b'\n').count();
         Self::new(Some(before + 1), ru, en)
     }
 
-    /// In Russian, with the line.
+    /// Returns the Russian message with the line number.
     pub fn russian(&self) -> String {
         self.line.map_or_else(|| self.ru.clone(), |line| format!("строка {line}: {}", self.ru))
     }
 
-    /// What the engine says of the template `source`. Its own details are English only.
+    /// Converts a minijinja error in the template `source`. minijinja's own details are available only in
+    /// English.
     pub(crate) fn of(error: &minijinja::Error, source: &str) -> Self {
         let (ru, en) = match error.kind() {
             ErrorKind::SyntaxError | ErrorKind::BadEscape => ("ошибка в записи шаблона", "syntax error"),

@@ -1,4 +1,5 @@
-//! Made-up data for previews. They fill what they can, so that a preview passes through most of a template.
+//! Fictional sample data for previews. It fills in as many fields as possible, so that a preview exercises
+//! most of a template.
 
 use crate::{
     Form,

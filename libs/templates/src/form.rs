@@ -1,10 +1,10 @@
-//! The forms there are.
+//! The list of printed forms.
 
 use crate::{Error, examples, render_html};
 
 macro_rules! forms {
     ($($Form:ident $code:literal $ru:literal $en:literal;)+) => {
-        /// A kind of printed paper.
+        /// A kind of printed document.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Form {
             $(#[doc = $en] $Form,)+
@@ -13,17 +13,17 @@ macro_rules! forms {
         impl Form {
             pub const ALL: &'static [Self] = &[$(Self::$Form,)+];
 
-            /// As the contract and stored records name it.
+            /// Returns the form's code, as used in the API and in stored records.
             pub const fn code(self) -> &'static str {
                 match self { $(Self::$Form => $code,)+ }
             }
 
-            /// In Russian and in English.
+            /// Returns the form's Russian and English names.
             pub const fn names(self) -> (&'static str, &'static str) {
                 match self { $(Self::$Form => ($ru, $en),)+ }
             }
 
-            /// The template that comes with this release.
+            /// Returns the default template shipped with this release.
             pub const fn shipped(self) -> &'static str {
                 match self { $(Self::$Form => include_str!(concat!("../templates/", $code, ".html")),)+ }
             }
@@ -50,7 +50,7 @@ impl Form {
         Self::ALL.iter().copied().find(|form| form.code() == code)
     }
 
-    /// It is printed for one case, and given [`crate::data::Case`].
+    /// Returns true if the form is printed for one case, with [`crate::data::Case`] as its data.
     pub const fn is_of_case(self) -> bool {
         !matches!(
             self,
@@ -62,7 +62,7 @@ impl Form {
         )
     }
 
-    /// A template of this form, filled with made-up data.
+    /// Renders the template `source` with sample data for this form.
     pub fn preview(self, source: &str) -> Result<String, Error> {
         match self {
             Self::Ticket => render_html(source, &examples::ticket()),

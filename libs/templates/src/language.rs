@@ -1,18 +1,20 @@
-//! The part of Jinja that templates may use: that for which the engine's fuel really bounds time and memory.
+//! Restricts templates to the subset of Jinja for which minijinja's fuel really bounds time and memory.
 //!
-//! Fuel in minijinja 3 pays for instructions, for bytes of texts and for items that filters visit. It does not pay for:
-//! - compiling: constants are folded without fuel (`1 in [0] * 99999999`), and a chain like `a.a.a…` is walked by recursion;
-//! - lists that are repeated or joined: they are lazy and free, until one is written out at once (`a + a`, forty times);
-//! - containers in containers: comparing two of them pays for their first level only, and dropping them is recursive.
+//! Fuel in minijinja 3 is charged for instructions, bytes of text and items that filters visit. It does not
+//! cover:
+//! - Compilation. Constants are folded for free (`1 in [0] * 99999999`), and a chain like `a.a.a…` is
+//!   compiled recursively.
+//! - Repeated or concatenated lists. They are lazy and free until one is materialised (`a + a`, forty times).
+//! - Nested containers. Comparing them is charged only for the first level, and dropping them is recursive.
 //!
-//! So a template cannot build containers, but for flat lists of constants, and its tags are short and few. It cannot switch
-//! escaping off either.
+//! A template therefore cannot build containers other than flat lists of constants, and its tags are limited
+//! in length and number. It also cannot turn off escaping.
 
 use crate::Error;
 
-/// Tags of one template; chains of `elif` are compiled by recursion.
+/// The maximum number of tags in a template. It is limited because `elif` chains are compiled recursively.
 const TAGS_MAX: usize = 2_000;
-/// Words and signs of one tag: bounds the depth of an expression.
+/// The maximum number of tokens in a tag, which bounds the depth of an expression.
 const TOKENS_MAX: usize = 200;
 const STATEMENTS: &[&str] =
     &["if", "elif", "else", "endif", "for", "endfor", "set", "endset", "macro", "endmacro", "include"];
@@ -40,22 +42,22 @@ const FILTERS: &[&str] = &[
     "trim",
     "upper",
 ];
-/// After these an expression begins: a bracket there is no call and no index.
+/// The keywords that are followed by an expression. A bracket after one is neither a call nor an index.
 const OPERATORS: &[&str] = &["if", "elif", "else", "in", "and", "or", "not", "for", "set", "include"];
-/// They hold other values, a loop or a macro even itself.
+/// Forbidden names that can hold other values, or let a loop or macro hold itself.
 const HOLDERS: &[&str] = &["namespace", "dict", "debug", "changed", "varargs", "kwargs", "caller"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Token<'a> {
     Word(&'a str),
-    /// A number or a text in quotes.
+    /// A number or a quoted string.
     Constant {
         number: bool,
     },
     Sign(u8),
 }
 
-/// What an open bracket begins.
+/// The construct that an opening bracket starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Bracket {
     Call,
@@ -63,7 +65,8 @@ enum Bracket {
     List,
 }
 
-/// Refuses what lies outside of the language. What is no Jinja at all is left to the engine, which says it better.
+/// Rejects a template that goes beyond the allowed subset. Invalid Jinja is left to minijinja, which reports
+/// it better.
 pub fn check(source: &str) -> Result<(), Error> {
     let bytes = source.as_bytes();
     let (mut at, mut tags) = (0, 0);
@@ -88,7 +91,8 @@ pub fn check(source: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// The tokens of a tag that begins at `at`, without its marks for white space, and where the tag ends.
+/// Tokenises the tag whose contents start at `at`, skipping whitespace control markers. Returns the tokens
+/// and the offset of the tag's end.
 fn tokens<'a>(source: &'a str, mut at: usize, close: &[u8]) -> (Vec<Token<'a>>, usize) {
     let bytes = source.as_bytes();
     let mut found = Vec::new();
@@ -122,7 +126,8 @@ fn tokens<'a>(source: &'a str, mut at: usize, close: &[u8]) -> (Vec<Token<'a>>, 
     (found, bytes.len())
 }
 
-/// These begin with a number that no filter turns into something else.
+/// Returns true if the tokens start with a number that no filter, attribute, index or call turns into
+/// something else.
 fn is_bare_number(tokens: &[Token<'_>]) -> bool {
     match tokens {
         [Token::Constant { number: true }] => true,
@@ -132,7 +137,7 @@ fn is_bare_number(tokens: &[Token<'_>]) -> bool {
     }
 }
 
-/// The fault of one tag, in Russian and in English.
+/// Validates one tag. The error holds the Russian and English messages.
 fn tag(tokens: &[Token<'_>], statement: bool) -> Result<(), (String, String)> {
     let fault = |ru: &str, en: &str| Err((ru.to_owned(), en.to_owned()));
     let unknown = |word: &str, known: &[&str]| {
@@ -157,7 +162,7 @@ fn tag(tokens: &[Token<'_>], statement: bool) -> Result<(), (String, String)> {
     for (place, token) in tokens.iter().enumerate().take(TOKENS_MAX) {
         let before = place.checked_sub(1).map(|before| tokens[before]);
         let follows_name = matches!(before, Some(Token::Word(word)) if !OPERATORS.contains(&word));
-        // `x is eq [a]` and `x is eq (a, a)` give a test an argument.
+        // In `x is eq [a]` and `x is eq (a, a)`, the bracket starts the test's argument.
         let follows_test = matches!(
             tokens[..place],
             [.., Token::Word("is"), Token::Word(_)]
@@ -206,7 +211,7 @@ fn tag(tokens: &[Token<'_>], statement: bool) -> Result<(), (String, String)> {
     if tokens.len() > TOKENS_MAX {
         return fault("слишком длинное выражение", "the expression is too long");
     }
-    // The engine would read on, where this has taken the rest for text.
+    // With an unclosed bracket, minijinja would keep parsing what this check has treated as plain text.
     if !open.is_empty() {
         return fault("скобка не закрыта", "a bracket is not closed");
     }

@@ -1,10 +1,13 @@
-//! Printed forms and texts of notices, from templates that a region may change (`docs/administrator/forms.md`).
+//! Renders printed forms and notice texts from templates that a region may customise
+//! (`docs/administrator/forms.md`).
 //!
-//! - [`Form`]: the forms there are, each with its shipped template and a made-up example · [`data`]: what templates are given
-//! - `engine`: rendering within bounds · `language`: the part of Jinja that those bounds hold for
-//! - `markup`: what a sheet may not hold · `codes`: barcodes and QR codes · [`payment`]: what the code of a payment says
+//! - [`Form`]: the available forms, each with its default template and sample data.
+//! - [`data`]: the data passed to templates.
+//! - `engine`: rendering with resource limits. `language`: the subset of Jinja for which those limits hold.
+//! - `markup`: HTML that a form may not contain.
+//! - `codes`: barcodes and QR codes. [`payment`]: the contents of a payment QR code.
 //!
-//! Nothing here reads a clock, a file or the network: one template and the same data give the same bytes.
+//! The crate uses no clock, files or network, so the same template and data always give the same bytes.
 
 mod codes;
 pub mod data;

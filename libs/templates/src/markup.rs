@@ -1,21 +1,24 @@
-//! What a sheet may not hold, and its words without markup.
+//! Checks a rendered form for forbidden HTML, and extracts its plain text.
 //!
-//! The guard is the browser's: the policy in [`OPENING`], and the sandbox in which pages show a sheet. The check here tells the
-//! author at once what would not work, and keeps out the few elements that no policy governs.
+//! The real protection is the browser's: the Content Security Policy in [`OPENING`], and the sandbox in which
+//! pages display a form. This check tells the author at once what would not work, and blocks the few elements
+//! that no policy governs.
 
 use crate::Error;
 
-/// How every sheet begins. A policy that comes later can only forbid more.
+/// The preamble of every rendered form, with its Content Security Policy. A later policy can only add
+/// restrictions.
 pub const OPENING: &str = "<!DOCTYPE html>\n<html lang=\"ru\"><meta charset=\"utf-8\">\n\
     <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'; \
     img-src 'self' data:; base-uri 'none'; form-action 'none'\">\n";
 
 const FORBIDDEN: &[&str] = &["<script", "<link", "<iframe", "<frame", "<object", "<embed", "<base", "<form"];
 
-/// Data are escaped, so every `<` of a sheet is its template's.
+/// Rejects a rendered form that contains forbidden elements. Data is escaped, so every `<` comes from the
+/// template.
 pub fn check(sheet: &str, source: &str) -> Result<(), Error> {
     let sheet = sheet.to_ascii_lowercase();
-    // Editors write `<meta charset>` and the like; only an order to go elsewhere does harm.
+    // Editors add harmless tags such as `<meta charset>`. Only a refresh redirect is forbidden.
     let mut metas = sheet.split("<meta").skip(1).map(|rest| rest.split('>').next().unwrap_or_default());
     let leaves = metas.any(|meta| meta.contains("http-equiv") && meta.contains("refresh"));
     let found = FORBIDDEN.iter().copied().find(|tag| sheet.contains(tag)).or(leaves.then_some("refresh"));
@@ -29,7 +32,8 @@ pub fn check(sheet: &str, source: &str) -> Result<(), Error> {
     })
 }
 
-/// The words of a sheet, a line for each paragraph or row: for a terminal, not for a printer.
+/// Converts a rendered form to plain text, with one line per paragraph or table row. It is meant for
+/// terminals, not for printing.
 pub fn text_of(sheet: &str) -> String {
     let (mut text, mut unseen) = (String::new(), false);
     for piece in sheet.split('<').skip(1) {

@@ -1,33 +1,36 @@
-//! The line in the QR code of a payment document, by ГОСТ Р 56042-2014.
+//! Builds the payment string for a payment document's QR code, as specified by ГОСТ Р 56042-2014.
 //!
-//! `ST0001`, a digit for the encoding, a separator, then `Key=Value` pairs with the separator behind each. The five pairs that
-//! name the payee's account come first and take at most 300 bytes.
+//! The string is `ST0001`, an encoding digit and a separator, followed by `Key=Value` pairs that each end
+//! with the separator. The five pairs that identify the payee's account come first and may take at most 300
+//! bytes.
 
-/// Bytes of the head and the five pairs.
+/// The maximum size of the header and the five account pairs, in bytes.
 const ACCOUNT_BYTES_MAX: usize = 300;
-/// Characters of the payee's and of the bank's name. Banks go by the numbers, so a longer name is cut.
+/// The maximum lengths of the payee's and the bank's names, in characters. Longer names are truncated, since
+/// banks rely on the numbers.
 const NAME_MAX: usize = 160;
 const BANK_MAX: usize = 45;
-/// Characters of any other value: the purpose, which is the longest, has so many.
+/// The maximum length of any other value, in characters. It is the limit of the longest field, the payment
+/// purpose.
 const VALUE_MAX: usize = 210;
-/// The first that no value holds is taken.
+/// The candidate separators. The first that occurs in no value is used.
 const SEPARATORS: [char; 6] = ['|', '#', ';', '^', '~', '@'];
 const IN_UTF8: &str = "ST00012";
 const IN_1251: &str = "ST00011";
 
-/// Whose account is paid to.
+/// The payee's bank account.
 #[derive(Debug, Clone, Copy)]
 pub struct Account<'a> {
     pub name: &'a str,
     pub number: &'a str,
     pub bank: &'a str,
     pub bik: &'a str,
-    /// Empty: the bank has none.
+    /// The bank's correspondent account, or empty if it has none.
     pub correspondent: &'a str,
 }
 
-/// The line for an account and further pairs, of which those without a value are left out. It is in UTF-8, unless the names are
-/// so long that they fit only in Windows-1251; [`bytes`] encodes it as its head says.
+/// Builds the payment string for an account and further pairs, omitting those with empty values. It declares
+/// UTF-8, or Windows-1251 if the names would not fit otherwise; [`bytes`] encodes it accordingly.
 pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
     let plain = |text: &str, max: usize| -> String {
         let words = text
@@ -36,7 +39,7 @@ pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
         words.collect::<Vec<_>>().join(" ").chars().take(max).collect()
     };
     let correspondent = if account.correspondent.is_empty() { "0" } else { account.correspondent };
-    // GIS GMP need not name the bank, but the code must.
+    // GIS GMP may omit the bank's name, but the QR code requires one.
     let bank = if account.bank.trim().is_empty() {
         format!("БИК {}", account.bik)
     } else {
@@ -64,7 +67,7 @@ pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
     format!("{head}{separator}{}", pairs.collect::<String>())
 }
 
-/// A line in the encoding that it names.
+/// Encodes a payment string in the encoding that its header declares.
 pub fn bytes(line: &str) -> Vec<u8> {
     if !line.starts_with(IN_1251) {
         return line.as_bytes().to_vec();

@@ -1,4 +1,4 @@
-//! The QR code of a payment document: what its line says, and that a reader of codes gets that line back.
+//! Tests the payment string, and that a QR scanner reads it back from a payment document.
 
 use okno_templates::{
     Form, data,
@@ -15,14 +15,14 @@ const ACCOUNT: Account<'static> = Account {
     correspondent: "",
 };
 
-/// What `zbarimg` reads from the code on the shipped form.
+/// Renders the default payment form and returns what `zbarimg` reads from its QR code.
 fn scanned(code: &str, name: &str) -> Vec<u8> {
     let data = data::Payment { code: code.to_owned(), ..Default::default() };
     let sheet = render_html(Form::Payment.shipped(), &data).expect("a sheet");
     let path = sheet.split("<path d=\"").nth(1).and_then(|rest| rest.split('"').next()).expect("a code");
     let squares = path.split('M').filter_map(|square| square.split('h').next()?.split_once(' '));
     let dark: Vec<[usize; 2]> = squares.map(|(x, y)| [x, y].map(|n| n.parse().expect("a number"))).collect();
-    // Four points a module, and four blank modules around.
+    // Use four pixels per module and a quiet zone of four modules.
     let side = 4 * (dark.iter().map(|[x, _]| x + 1).max().expect("squares") + 8);
     let mut points = vec![255; side * side];
     for ([x, y], within) in dark.iter().flat_map(|square| (0..16).map(move |within| (square, within))) {
@@ -54,7 +54,7 @@ fn a_reader_of_codes_gets_the_line_back_in_both_encodings() {
     let usual = line(ACCOUNT, &[("Purpose", &purpose), ("UIN", "18810000000000000001")]);
     assert_eq!(String::from_utf8_lossy(&scanned(&usual, "usual")), usual);
 
-    // Names too long for 300 bytes of UTF-8.
+    // These names exceed 300 bytes in UTF-8.
     let (name, bank) = ("Ёж «я» ".repeat(40), "Банк ".repeat(20));
     let long =
         line(Account { name: &name, bank: &bank, correspondent: "40102810000000000001", ..ACCOUNT }, &[]);

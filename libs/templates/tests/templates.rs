@@ -1,4 +1,4 @@
-//! Shipped templates, and what bad ones get.
+//! Tests the default templates and the errors for invalid ones.
 
 use okno_templates::{Error, Form, data, render_html, render_text, text_of};
 use serde_json::json;
@@ -27,7 +27,7 @@ fn every_shipped_form_prints_its_example() {
         let sheet = form.preview(form.shipped()).unwrap_or_else(|error| panic!("{form:?}: {error}"));
         assert!(text_of(&sheet).contains(words), "{form:?}: {}", text_of(&sheet));
         assert_eq!(Form::parse(form.code()), Some(*form));
-        // For whoever wants to look at them.
+        // Save the rendered forms for manual inspection.
         let path = format!("{}/{}.html", env!("CARGO_TARGET_TMPDIR"), form.code());
         std::fs::write(path, sheet).expect("a folder to write in");
     }
@@ -93,7 +93,7 @@ fn what_would_never_end_or_fill_the_memory_is_refused() {
         let error = refused(&source);
         assert!(error.en.contains(words), "{}: {error}", source.chars().take(90).collect::<String>());
     }
-    // The deepest that is allowed fits the stack.
+    // The deepest allowed nesting fits on the stack.
     let chain = format!("{{% if 0 %}}{}{{% else %}}end{{% endif %}}", "{%elif 0%}".repeat(1_990));
     assert_eq!(render_text(&chain, &json!({})).as_deref(), Ok("end"));
     let long = render_text("{% for a in range(999) %}0123456789{% endfor %}", &json!({}));
@@ -140,7 +140,8 @@ fn the_longest_register_fits() {
     assert_eq!(sheet.matches("<svg class=\"barcode\"").count(), 500);
 }
 
-/// Widths of bars and gaps by the table of ISO/IEC 15417: start B, "1", code C, 23, check symbol, stop.
+/// Checks the bar and gap widths against the table of ISO/IEC 15417: start B, "1", code C, 23, check symbol,
+/// stop.
 #[test]
 fn a_barcode_is_code_128() {
     let sheet = render_html("{{ '123' | barcode }}", &json!({})).expect("renders");
