@@ -1,6 +1,6 @@
 //! Tests that background work lowers its priority, and that in a sandbox which forbids this everything still
-//! works and one warning is logged. It is a separate binary, because neither the sandbox nor the one-time
-//! warning can be undone.
+//! works and one warning is logged. Neither the sandbox, which applies to the test's thread, nor the
+//! once-per-process warning can be undone.
 
 use okno_storage::{
     priority,
