@@ -1,4 +1,5 @@
-//! What became of a node that was given bad data or a bad disk: it must end or close itself, or be right.
+//! Determines how a node reacted to corrupt data or a faulty disk. It must exit, quarantine itself, or serve
+//! correct data.
 
 use crate::bench::Bench;
 use crate::harness::POLL;
@@ -7,28 +8,28 @@ use std::fmt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
-/// Characters of a log line that are worth quoting.
+/// The maximum number of characters quoted from a log line.
 const LINE_MAX: usize = 240;
 
 #[derive(Debug, Clone)]
 pub enum Fate {
-    /// The process ended by itself; with the last line of its log that speaks of an error.
+    /// The process exited by itself. `said` is the last error line of its log.
     Ended { status: ExitStatus, said: String },
-    /// Raft and clients are closed, health and administration open.
+    /// The node is closed to raft and clients, but still serves health checks and administration.
     Quarantined {
         reason: String,
         remedy: String,
-        /// It took entries from the others before it noticed.
+        /// True if the node accepted log entries from its peers before it noticed the problem.
         took_part: bool,
     },
-    /// It serves and has caught up with the others.
+    /// The node is serving and has caught up with its peers.
     Serves,
-    /// None of these by the time stated.
+    /// None of the above happened before the timeout.
     Undecided { seen: String },
 }
 
 impl Fate {
-    /// It stopped rather than serve what may be wrong, and said why.
+    /// Returns true if the node stopped instead of serving possibly corrupt data, and gave a reason.
     pub fn stopped(&self) -> bool {
         match self {
             Self::Ended { status, said } => !status.success() && !said.is_empty(),
@@ -37,7 +38,7 @@ impl Fate {
         }
     }
 
-    /// It stopped, or it serves; what it serves is for the final checks to judge.
+    /// Returns true if the node stopped or is serving. The final checks verify what it serves.
     pub fn is_safe(&self) -> bool {
         self.stopped() || matches!(self, Self::Serves)
     }
@@ -57,13 +58,13 @@ impl fmt::Display for Fate {
     }
 }
 
-/// Looks after one node from before its start, or from before its fault.
+/// Observes one node, starting before the node is started or the fault is injected.
 #[derive(Debug)]
 pub struct Look {
     node: u64,
-    /// What its log said before is not about this.
+    /// The length of the node's log when observation began. Earlier output is ignored.
     log_bytes: usize,
-    /// The others had committed so much: to have caught up with it is to have caught up.
+    /// The peers' commit index when observation began. The node has caught up once it applies this index.
     aim: u64,
 }
 
@@ -81,12 +82,13 @@ impl Look {
         Self { node, log_bytes, aim }
     }
 
-    /// Waits until it is known what becomes of a node that starts.
+    /// Waits until a starting node exits, quarantines itself, or catches up.
     pub async fn fate(&self, bench: &mut Bench, within: Duration) -> Fate {
         self.fate_when(bench, within, true).await
     }
 
-    /// As [`Look::fate`], of a node that serves already and must not go on: that it serves is no fate.
+    /// Like [`Look::fate`], but for a node that is already serving and must stop, so serving does not end the
+    /// wait.
     pub async fn fate_of_serving(&self, bench: &mut Bench, within: Duration) -> Fate {
         self.fate_when(bench, within, false).await
     }
@@ -116,17 +118,17 @@ impl Look {
         }
     }
 
-    /// What the node wrote since the look began.
+    /// Returns the node's log output since observation began.
     pub fn log(&self, bench: &mut Bench) -> String {
         let log = bench.cluster().log(self.node);
         log.get(self.log_bytes..).unwrap_or_default().to_owned()
     }
 }
 
-/// The last line that says what went wrong.
+/// Returns the last log line that mentions an error, or else the last line.
 fn last_error(log: &str) -> String {
     let plain = |line: &str| {
-        // Terminal colours are for terminals.
+        // Strip terminal colour codes.
         let mut text = String::new();
         let mut escaped = false;
         for character in line.chars() {

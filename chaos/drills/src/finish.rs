@@ -1,4 +1,4 @@
-//! The checks at the end of every drill, through the public interface and each node's own store.
+//! The final checks of every drill. They use the public API and each node's own store.
 
 use crate::bench::Bench;
 use crate::harness::cluster::Cluster;
@@ -11,17 +11,17 @@ use okno_checks::report::{DrillReport, Timeline};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// Calls whose outcome is open are repeated for so long after the load has ended.
+/// How long calls with an unknown outcome are retried after the load has ended.
 const SETTLE_WITHIN: Duration = Duration::from_secs(20);
-/// What one node may take, a block cache and write buffers of 64 MiB each included: the rest is RocksDB's own, queues and
-/// caches with their bounds, and a copy of what is on its way.
+/// The limit on a node's resident memory. It includes 64 MiB each for the block cache and the write buffers.
+/// The rest covers RocksDB's overhead, bounded queues and caches, and copies of data in flight.
 pub const RESIDENT_MAX: u64 = 512 << 20;
-/// Of the timeline.
+/// The width of a timeline bucket.
 const BUCKET: Duration = Duration::from_millis(250);
-/// Problems of one kind that are told; more of the same help nobody.
+/// The maximum number of problems reported per invariant.
 const TOLD_MAX: usize = 4;
 
-/// Ends the load, checks everything, and enters what was found.
+/// Stops the load, runs all final checks, and records the results.
 pub async fn checks(bench: &mut Bench, report: &mut DrillReport) {
     let Some(mut load) = bench.load.take() else { return };
     let ended = Instant::now();
@@ -61,7 +61,7 @@ fn verdict(id: Invariant, problems: &[String], fine: String) -> Verdict {
     Verdict { id, held, detail }
 }
 
-/// Throughput, latency, the longest silence, errors.
+/// Adds throughput, latency, downtime and error counts to the report.
 fn measure(bench: &mut Bench, report: &mut DrillReport, record: &Record, ended: Instant) {
     report.acknowledged = record.acknowledged.len() as u64;
     report.errors.clone_from(&record.errors);
@@ -96,7 +96,7 @@ fn timeline(bench: &Bench, writes: &[Acknowledged]) -> Timeline {
     timeline
 }
 
-/// The longest time without an acknowledged write that ended after the first fault began.
+/// Returns the longest gap between acknowledged writes that ended after the first fault began.
 fn downtime(bench: &Bench, writes: &[Acknowledged], ended: Instant) -> Option<Duration> {
     let first = bench.faults.first()?.began;
     let mut moments: Vec<Instant> = writes.iter().map(|write| write.ended).collect();
@@ -119,8 +119,8 @@ fn memory(resident: &BTreeMap<u64, u64>) -> Verdict {
     )
 }
 
-/// Everything the load was told, against every node's own store and against the sequential models; and the nodes against
-/// each other.
+/// Checks the load's responses against every node's store and the sequential models, and compares the nodes
+/// with each other.
 async fn compare(
     cluster: &Cluster,
     nodes: &[u64],
@@ -161,7 +161,7 @@ async fn compare(
         finals: found,
     };
     count(&history, report);
-    // Searching for an order takes the processor, and nobody else waits for this thread.
+    // The linearizability search is CPU-bound, but nothing else is waiting for this thread.
     let examined = examine(&history);
     report.figures.insert("operations".to_owned(), history.operations.len() as f64);
     report.figures.insert("facts_compared".to_owned(), examined.compared as f64);
@@ -169,7 +169,8 @@ async fn compare(
     verdicts
 }
 
-/// What a node's own store said of a case must be a beginning of what came to be: documents and steps are only added.
+/// Returns the local reads that are not a prefix of the case's final state. Documents and steps are only ever
+/// appended, so every read must be one.
 fn strangers(locals: &[(u64, String, CaseSeen)], finals: &[Final]) -> Vec<String> {
     let Some(last) = finals.first() else { return Vec::new() };
     let mut problems = Vec::new();
@@ -186,7 +187,7 @@ fn strangers(locals: &[(u64, String, CaseSeen)], finals: &[Final]) -> Vec<String
     problems
 }
 
-/// Documents acknowledged that are missing somewhere, and documents that are there twice: the figures of the report.
+/// Counts, for the report, the acknowledged documents that are missing or duplicated on any node.
 fn count(history: &History, report: &mut DrillReport) {
     use okno_checks::history::{Call, Entity, Outcome, Reply};
     let mut told: BTreeMap<(&str, &str), u32> = BTreeMap::new();
@@ -214,7 +215,7 @@ fn count(history: &History, report: &mut DrillReport) {
     report.duplicated = twice.len() as u64;
 }
 
-/// Ends the nodes and checks what they left: log, hash chain and rows.
+/// Stops the nodes and verifies their log, hash chain and rows on disk.
 async fn journals(cluster: &mut Cluster, nodes: &[u64]) -> Verdict {
     let mut problems = Vec::new();
     for node in nodes {

@@ -1,9 +1,9 @@
-//! Less of the machine for one process: descriptors, address space; and how much it takes.
+//! Reads and sets a process's resource limits (file descriptors, address space) and measures its usage.
 
 use std::collections::BTreeSet;
 use std::io;
 
-/// What the kernel counts and limits for one process.
+/// A per-process resource that the kernel limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resource {
     Descriptors,
@@ -19,12 +19,12 @@ impl Resource {
     }
 }
 
-/// The limit that is in force for a process.
+/// Returns a process's current soft limit.
 pub fn limit(process: u32, resource: Resource) -> io::Result<u64> {
     exchange(process, resource, None)
 }
 
-/// Puts another limit in force. The one above it stays, so that the old one can be put back without being root.
+/// Sets a process's soft limit. The hard limit is unchanged, so the old value can be restored without root.
 pub fn set_limit(process: u32, resource: Resource, limit: u64) -> io::Result<()> {
     exchange(process, resource, Some(limit)).map(drop)
 }
@@ -33,14 +33,15 @@ pub fn set_limit(process: u32, resource: Resource, limit: u64) -> io::Result<()>
 fn exchange(process: u32, resource: Resource, limit: Option<u64>) -> io::Result<u64> {
     let process = libc::pid_t::try_from(process).map_err(io::Error::other)?;
     let mut old = libc::rlimit64 { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: prlimit64(2) reads no new limit where the pointer is null and writes the old one into `old`, which lives.
+    // SAFETY: with a null new limit, prlimit64(2) only writes the old one into `old`, which outlives the
+    // call.
     let outcome = unsafe { libc::prlimit64(process, resource.number(), std::ptr::null(), &raw mut old) };
     if outcome != 0 {
         return Err(io::Error::last_os_error());
     }
     if let Some(limit) = limit {
         let new = libc::rlimit64 { rlim_cur: limit.min(old.rlim_max), rlim_max: old.rlim_max };
-        // SAFETY: as above, the other way about: it reads `new`, which lives, and writes nothing.
+        // SAFETY: with a null old limit, prlimit64(2) only reads `new`, which outlives the call.
         let outcome =
             unsafe { libc::prlimit64(process, resource.number(), &raw const new, std::ptr::null_mut()) };
         if outcome != 0 {
@@ -50,7 +51,8 @@ fn exchange(process: u32, resource: Resource, limit: Option<u64>) -> io::Result<
     Ok(old.rlim_cur)
 }
 
-/// The lowest descriptor a process has free: as a limit it leaves none to be opened, and all that are open.
+/// Returns a process's lowest free file descriptor. Used as the limit, it prevents opening new descriptors
+/// without affecting open ones.
 pub fn lowest_free_descriptor(process: u32) -> io::Result<u64> {
     let mut taken = BTreeSet::new();
     for entry in std::fs::read_dir(format!("/proc/{process}/fd"))? {
@@ -59,12 +61,12 @@ pub fn lowest_free_descriptor(process: u32) -> io::Result<u64> {
     Ok((0..).find(|number| !taken.contains(number)).expect("fewer are taken than there are numbers"))
 }
 
-/// Mapped address space of a process in bytes.
+/// Returns the mapped address space of a process in bytes.
 pub fn address_space(process: u32) -> Option<u64> {
     kib(process, "VmSize:").map(|kib| kib * 1024)
 }
 
-/// Resident memory of a process in bytes; `None`: it is gone.
+/// Returns the resident memory of a process in bytes, or `None` if the process has exited.
 pub fn resident(process: u32) -> Option<u64> {
     kib(process, "VmRSS:").map(|kib| kib * 1024)
 }

@@ -1,9 +1,13 @@
-//! The guarded drills: against a customer's running cluster.
+//! Guarded drills that run against a customer's live cluster.
 //!
-//! Guards, in this order: every member serves, is connected and has caught up, so that a quorum survives the loss of
-//! one ([`Live::check`]); whoever runs it has typed the cluster's name ([`Live::confirm`]); nothing is written but
-//! markers, which compare the members' rows and change no office's work. Only then leadership moves, or one node is
-//! stopped — by the operator's own command, and started again by it whatever happened meanwhile.
+//! The guards are, in order:
+//! - Every member must be serving, connected and caught up, so that a quorum survives the loss of one
+//!   ([`Live::check`]).
+//! - The operator must type the cluster's name ([`Live::confirm`]).
+//! - Nothing is written except markers, which compare the members' rows and do not affect any office's work.
+//!
+//! Only then is leadership transferred or one node stopped. The node is stopped with the operator's own
+//! command, and is always restarted with the operator's command, whatever happened in between.
 
 use crate::harness::POLL;
 use okno_checks::invariants::{Invariant, Verdict};
@@ -16,23 +20,25 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// The drills that may be run against a live cluster, and what each does.
+/// The names and descriptions of the drills that may run against a live cluster.
 pub const NAMES: [(&str, &str); 2] = [
     ("leader-transfer", "leadership is handed to another node, and back"),
     ("stop-one-node", "a follower is stopped and started by your own commands"),
 ];
 
-/// Fewer members than this have no quorum once one is away.
+/// The smallest cluster that retains a quorum with one member down.
 const MEMBERS_MIN: usize = 3;
-/// Entries a member may be behind the leader at the beginning: traffic under way.
+/// The number of entries that a member may lag and still count as caught up, to allow for traffic in flight.
 const BEHIND_MAX: u64 = 1_000;
 const TRANSFER_WITHIN: Duration = Duration::from_secs(10);
-/// The operator's command, and what it brings about.
+/// The time allowed for a node to stop after the operator's command. `BACK_WITHIN` is the time allowed for
+/// its return.
 const STOPPED_WITHIN: Duration = Duration::from_secs(120);
 const BACK_WITHIN: Duration = Duration::from_secs(300);
-/// The service is watched for so long while a node is away.
+/// How long the service is observed while a node is down.
 const AWAY: Duration = Duration::from_secs(10);
-/// A read of the catalogue, linearizable: it needs a leader and a quorum, and touches nobody's data.
+/// The interval between probes. A probe is a linearizable read of the catalogue, which needs a leader and a
+/// quorum but touches no personal data.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
 const PROBE_WITHIN: Duration = Duration::from_secs(10);
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
@@ -54,35 +60,36 @@ pub enum LiveError {
     Commands,
 }
 
-/// How the operator stops and starts a node: run through `sh -c`, the node's id in `OKNO_NODE`.
+/// The operator's commands to stop and start a node. They run through `sh -c` with the node's id in
+/// `OKNO_NODE`.
 #[derive(Debug, Clone)]
 pub struct Commands {
     pub stop: String,
     pub start: String,
 }
 
-/// A running cluster, looked at and not touched yet.
+/// A connection to a live cluster.
 pub struct Live {
     client: Client,
     cluster: String,
     endpoints: usize,
 }
 
-/// What was found before anything was done.
+/// The state of the cluster before the drill.
 #[derive(Debug, Clone)]
 pub struct Facts {
     pub leader: u64,
     pub term: u64,
     pub members: BTreeSet<u64>,
-    /// Endpoint of each member.
+    /// The endpoint index of each member.
     at: BTreeMap<u64, usize>,
 }
 
-/// The typed confirmation was given.
+/// Proof that the operator typed the confirmation.
 pub struct Confirmed(());
 
 impl Live {
-    /// Reads a context file as `oknoctl` uses it; it must be an administrator's.
+    /// Opens a cluster from an `oknoctl` context file, which must be an administrator's.
     pub fn open(context: &Path) -> Result<Self, LiveError> {
         let settings = Context::load(context)?.settings()?;
         if settings.cluster.is_empty() {
@@ -92,7 +99,7 @@ impl Live {
         Ok(Self { client: Client::new(settings)?, cluster, endpoints })
     }
 
-    /// What must be typed.
+    /// Returns the cluster's name, which the operator must type to confirm.
     pub fn cluster(&self) -> &str {
         &self.cluster
     }
@@ -113,7 +120,7 @@ impl Live {
         }
     }
 
-    /// Whether a quorum survives the loss of one node now; says what is in the way.
+    /// Checks that a quorum would survive the loss of one node now. The error names the obstacle.
     pub async fn check(&self) -> Result<Facts, LiveError> {
         let stop = |text: String| Err(LiveError::Unsafe(text));
         let mut seen = BTreeMap::new();
@@ -159,7 +166,7 @@ impl Live {
         Ok(Facts { leader, term, members, at })
     }
 
-    /// Runs a drill. What was found before is looked at again first.
+    /// Runs a drill after repeating the safety check.
     pub async fn run(
         &self,
         name: &str,
@@ -179,7 +186,7 @@ impl Live {
         Ok(course.end(self, outcome, &facts).await)
     }
 
-    /// Leadership goes to a follower and comes back.
+    /// Transfers leadership to a follower and back.
     async fn transfer(&self, facts: &Facts, course: &mut Course) -> Result<(), String> {
         let follower = *facts.members.iter().find(|node| **node != facts.leader).ok_or("no follower")?;
         for to in [follower, facts.leader] {
@@ -201,7 +208,7 @@ impl Live {
         Ok(())
     }
 
-    /// A follower is stopped, missed for a while, and started again — in any case.
+    /// Stops a follower, waits, and restarts it even if an earlier step failed.
     async fn stop_one(&self, facts: &Facts, commands: &Commands, course: &mut Course) -> Result<(), String> {
         let node = *facts.members.iter().rev().find(|node| **node != facts.leader).ok_or("no follower")?;
         let mark = course.mark(format!("node {node} is stopped"));
@@ -259,7 +266,7 @@ impl Live {
         }
     }
 
-    /// Compares all members' rows by a marker.
+    /// Commits a marker and compares all members' row digests at it.
     async fn alike(&self, facts: &Facts) -> Result<String, String> {
         let placed = self.client.call(proto::PlaceMarkerRequest { meta: None }).await;
         let marker = placed.map_err(|error| format!("no marker: {error}"))?.response.marker_index;
@@ -309,14 +316,14 @@ fn millis(time: Duration) -> u64 {
 
 #[derive(Default)]
 struct Probes {
-    /// When each read was answered, and how long it took.
+    /// The completion time and latency of each successful read.
     answered: Vec<(Instant, Duration)>,
     errors: BTreeMap<String, u64>,
-    /// Term → who was said to lead it.
+    /// The leaders reported for each term.
     leaders: BTreeMap<u64, BTreeSet<u64>>,
 }
 
-/// One run: reads meanwhile, and what comes of it.
+/// One run of a live drill: its background probes and its report.
 struct Course {
     began: Instant,
     report: DrillReport,
@@ -384,7 +391,7 @@ impl Course {
     }
 }
 
-/// Reads stand where a drill's writes do: nothing is written to a customer's cluster.
+/// Builds the timeline from reads instead of writes, because live drills write no data.
 fn timeline(report: &mut DrillReport, began: Instant, answered: &[(Instant, Duration)]) {
     let buckets = usize::try_from(millis(began.elapsed()) / BUCKET_MS + 1).unwrap_or(1);
     report.timeline.bucket_ms = BUCKET_MS;

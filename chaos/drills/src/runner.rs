@@ -1,7 +1,9 @@
-//! Runs drills one after the other and tells what each came to.
+//! Runs drills one at a time and reports their results.
 //!
-//! Invariants: what a drill needs and the machine has not is said before anything runs, and in the report; a drill that
-//! unwinds is broken, and so is one whose faults did not happen; whatever it started is gone before the next begins.
+//! Invariants:
+//! - Missing prerequisites are announced before anything runs, and appear in the report.
+//! - A drill fails if it panics or if its faults did not take effect.
+//! - Everything a drill started is cleaned up before the next one begins.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -14,13 +16,13 @@ use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::time::{Duration, Instant};
 
-/// Longer than any drill takes besides the time the power stays off.
+/// The timeout of a drill, not counting its power outage.
 pub const DRILL_WITHIN: Duration = Duration::from_secs(150);
 
-/// What a caller of [`run`] is told while drills run.
+/// A progress notification to the caller of [`run`].
 #[derive(Debug)]
 pub enum Progress<'a> {
-    /// Said first, before anything runs.
+    /// A drill lacks prerequisites. This is reported before any drill runs.
     Missing {
         drill: &'a Drill,
         missing: &'a [String],
@@ -41,7 +43,7 @@ impl std::fmt::Debug for Drill {
     }
 }
 
-/// Runs the drills in order. Blocks; signals clean up and end the program meanwhile.
+/// Runs the drills in order, blocking until they finish. A signal triggers cleanup and exits the program.
 pub fn run(drills: &[&Drill], options: &Options, mut tell: impl FnMut(Progress<'_>)) -> Vec<DrillReport> {
     cleanup::on_signals();
     if let Some(folder) = &options.bin_dir {
@@ -57,7 +59,8 @@ pub fn run(drills: &[&Drill], options: &Options, mut tell: impl FnMut(Progress<'
     for (number, (drill, missing)) in (1..).zip(drills.iter().zip(&missing)) {
         let report = if missing.is_empty() {
             tell(Progress::Begins { drill, number, of: drills.len() });
-            // Waiting for somebody else's cluster to end is no part of the drill's time.
+            // Wait for any other cluster on this host first, so that the wait does not count against the
+            // drill.
             drop(cluster::alone());
             run_one(drill, options)
         } else {
@@ -80,7 +83,7 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
     let began = Instant::now();
     let mut report = blank(drill, options);
     let mut problems = Vec::new();
-    // Two threads: the load must not wait for a drill that waits for a command.
+    // Use two threads, so that the load continues while a drill blocks on a command.
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -95,7 +98,7 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
             Ok(Err(panic)) => problems.push(text_of(&*panic)),
             Err(_) => problems.push(format!("the drill did not end within {limit:?}")),
         }
-        // What it came to is checked whether or not it went as expected.
+        // Run the final checks even if the drill itself failed.
         let checks = AssertUnwindSafe(finish::checks(&mut bench, &mut report)).catch_unwind().await;
         if let Err(panic) = checks {
             problems.push(format!("the final checks could not be made: {}", text_of(&*panic)));
@@ -116,7 +119,7 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
     report
 }
 
-/// What the bench saw becomes the report, and the report a verdict.
+/// Copies the bench's observations into the report and decides whether the drill passed.
 fn conclude(bench: &Bench, report: &mut DrillReport, mut problems: Vec<String>) {
     report.injected.clone_from(&bench.injected);
     report.figures.extend(bench.figures.clone());
@@ -142,7 +145,7 @@ fn conclude(bench: &Bench, report: &mut DrillReport, mut problems: Vec<String>) 
     report.explanation = problems.join(". ");
 }
 
-/// One verdict an invariant: it held when every one of its checks did.
+/// Merges the results into one per invariant, which holds only if all its checks passed.
 fn merged(verdicts: &[Verdict]) -> Vec<Verdict> {
     let mut by_id: BTreeMap<Invariant, Verdict> = BTreeMap::new();
     for verdict in verdicts {
@@ -151,7 +154,7 @@ fn merged(verdicts: &[Verdict]) -> Vec<Verdict> {
             held: true,
             detail: String::new(),
         });
-        // How it broke is what a reader looks for first.
+        // Put the failure first, because that is what a reader looks for.
         let text = if entry.detail.is_empty() {
             verdict.detail.clone()
         } else if verdict.held || !entry.held {

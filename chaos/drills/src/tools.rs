@@ -1,21 +1,22 @@
-//! Programs of the system, run to their end.
+//! Runs system programs to completion.
 
 use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 
-/// Runs a program and returns what it printed. Unwinds with what it complained of: the drill cannot do what it is for.
+/// Runs a program and returns its standard output. Panics with its standard error on failure, since the drill
+/// cannot continue.
 pub fn run<S: AsRef<OsStr>>(program: &str, arguments: impl IntoIterator<Item = S>) -> String {
     attempt(program, arguments).unwrap_or_else(|why| panic!("{why}"))
 }
 
-/// As [`run`], for clean-up: what cannot be undone is told and not fatal.
+/// Like [`run`], but returns the error instead of panicking. Used for cleanup.
 pub fn attempt<S: AsRef<OsStr>>(
     program: &str,
     arguments: impl IntoIterator<Item = S>,
 ) -> Result<String, String> {
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null());
-    // A user's path may leave out where these programs are.
+    // A user's `PATH` may omit the system directories.
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
     let shown = format!("{command:?}");

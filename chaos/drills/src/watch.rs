@@ -1,4 +1,4 @@
-//! An onlooker during a drill: who claims to lead in which term, and how much memory the nodes take.
+//! A background monitor for drills. It records the leader reported for each term and the nodes' memory use.
 
 use crate::harness::cluster::{CATCH_UP_WITHIN, Cluster};
 use crate::harness::desk::Desk;
@@ -11,12 +11,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinHandle;
 
-/// Each node is asked this often.
+/// The polling interval for each node.
 const EVERY: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Default)]
 struct Seen {
-    /// Term → nodes that were said to lead it.
+    /// The leaders reported for each term.
     leaders: BTreeMap<u64, BTreeSet<u64>>,
     answers: u64,
     resident_max: BTreeMap<u64, u64>,
@@ -69,7 +69,7 @@ impl Watch {
         self.seen().leaders.keys().copied().collect()
     }
 
-    /// The most any node took, in bytes.
+    /// Returns the peak resident memory of each node, in bytes.
     pub fn resident_max(&self) -> BTreeMap<u64, u64> {
         self.seen().resident_max.clone()
     }
@@ -101,7 +101,8 @@ async fn look(node: u64, desk: &Desk, processes: &Mutex<BTreeMap<u64, u32>>, see
     }
 }
 
-/// Returns once every one of the nodes serves and has applied what the leader had committed when this was called.
+/// Waits until all the given nodes are serving and have applied what the leader had committed at the time of
+/// the call.
 pub async fn caught_up(cluster: &Cluster, nodes: &[u64]) {
     let aim = loop {
         let mut best = None;
@@ -131,7 +132,7 @@ pub async fn caught_up(cluster: &Cluster, nodes: &[u64]) {
     }
 }
 
-/// Waits until a node has applied an index; the error says how far it is.
+/// Waits until a node has applied an index. On timeout, the error states its progress.
 pub async fn applied(cluster: &Cluster, node: u64, index: u64) -> Result<(), String> {
     in_time(&format!("node {node} at index {index}"), CATCH_UP_WITHIN, async || {
         match cluster.status(node).await {

@@ -1,24 +1,26 @@
-//! Wall clocks that jump and strobe, one a node, by a library preloaded into it; and monotonic clocks that start
-//! elsewhere, by time namespaces.
+//! Clock faults for real processes. A preloaded library offsets one node's wall clock, and time namespaces
+//! offset its monotonic clocks.
 //!
-//! Invariants: only the node's wall clock is changed, and only while the offset is not zero; the library counts the
-//! readings it falsified, in the same mapped file that holds the offset.
+//! Invariants:
+//! - The library changes only that node's wall clock, and only while the offset is non-zero.
+//! - The library counts the readings it altered, in the same memory-mapped file that holds the offset.
 
 use crate::tools;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Built where the drill runs: it must fit that machine's C library.
+/// The library's source. It is compiled where the drill runs, to match that host's C library.
 const SOURCE: &str = include_str!("skew.c");
-/// Two numbers of eight bytes: the offset in nanoseconds, readings falsified.
+/// The size of the control file: two 8-byte numbers, the offset in nanoseconds and the count of altered
+/// readings.
 const FILE_BYTES: u64 = 16;
 
-/// Variables of a process with a clock of its own: the library, and the file with the offset.
+/// The environment variables that name the library and its control file.
 const PRELOADED: &str = "LD_PRELOAD";
 const FILE: &str = "SKEW_FILE";
 
-/// The library, built.
+/// The compiled clock skew library.
 #[derive(Debug)]
 pub struct Library {
     path: PathBuf,
@@ -41,7 +43,7 @@ impl Library {
         Self { path, folder: folder.to_owned() }
     }
 
-    /// A clock for one node; it is right until it is told otherwise.
+    /// Creates a clock for one node, initially with no offset.
     pub fn clock(&self, node: u64) -> Clock {
         let path = self.folder.join(format!("skew-{node}"));
         let file = File::options()
@@ -56,7 +58,7 @@ impl Library {
     }
 }
 
-/// One node's wall clock.
+/// A handle that controls one node's wall clock.
 #[derive(Debug)]
 pub struct Clock {
     file: File,
@@ -65,7 +67,7 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// The clock that this very process was started with; `None`: it has the machine's.
+    /// Returns the clock that the current process was started with, or `None` if it uses the host's clock.
     pub fn own() -> Option<Self> {
         let (path, library) = (std::env::var_os(FILE)?, std::env::var_os(PRELOADED)?);
         let file =
@@ -73,24 +75,24 @@ impl Clock {
         Some(Self { file, path: path.into(), library: library.into() })
     }
 
-    /// What the node must be started with.
+    /// Returns the environment variables that the node must be started with.
     pub fn environment(&self) -> Vec<(String, String)> {
         let text = |path: &Path| path.to_str().expect("temporary folders have plain names").to_owned();
         vec![(PRELOADED.into(), text(&self.library)), (FILE.into(), text(&self.path))]
     }
 
-    /// From now on the clock is off by so much; negative: behind.
+    /// Sets the clock's offset. A negative offset puts the clock behind.
     pub fn set(&self, offset_ms: i64) {
         let offset_ns = offset_ms * 1_000_000;
         self.file.write_all_at(&offset_ns.to_ne_bytes(), 0).expect("two numbers were made room for");
     }
 
-    /// How far the clock is off, in milliseconds; negative: behind.
+    /// Returns the clock's offset in milliseconds. A negative offset means that the clock is behind.
     pub fn offset_ms(&self) -> i64 {
         self.number_at(0) / 1_000_000
     }
 
-    /// How often the node read a wrong time.
+    /// Returns the number of times that the node read an altered time.
     pub fn readings(&self) -> u64 {
         u64::try_from(self.number_at(8)).expect("a count")
     }
@@ -102,13 +104,13 @@ impl Clock {
     }
 }
 
-/// What stands before the command line of a process whose monotonic clocks are ahead by so many seconds.
+/// Returns the command prefix that runs a process with its monotonic clocks `seconds` ahead.
 pub fn monotonic_ahead(seconds: u64) -> Vec<String> {
     let seconds = seconds.to_string();
     ["unshare", "--time", "--monotonic", &seconds, "--boottime", &seconds].map(str::to_owned).to_vec()
 }
 
-/// How far a process's monotonic clock is from this one's, in seconds; `None`: it is gone.
+/// Returns the offset of a process's monotonic clock in seconds, or `None` if the process has exited.
 pub fn monotonic_offset(process: u32) -> Option<i64> {
     let text = std::fs::read_to_string(format!("/proc/{process}/timens_offsets")).ok()?;
     let line = text.lines().find(|line| line.starts_with("monotonic"))?;

@@ -1,9 +1,6 @@
-//! Disks of the drill's own, and what can be done to them and to the files on them.
-//!
-//! | module | does |
-//! |---|---|
-//! | [`volume`] | an ext4 file system of one node, in a file: power cut, freeze, copy in flight, fill (root) |
-//! | [`rot`] | bytes flipped, files cut, removed and put back in a stopped node's data: no root needed |
+//! Disk faults for drills. [`volume`] gives a node its own ext4 file system, which can lose power, freeze,
+//! fill up or be copied while in use (needs root). [`rot`] corrupts, truncates, removes and restores a
+//! stopped node's files (does not need root).
 
 pub mod rot;
 pub mod volume;
@@ -12,7 +9,7 @@ use crate::cleanup::{self, Guard};
 use std::path::Path;
 use tempfile::TempDir;
 
-/// A temporary folder that goes with its value, also when the drill is interrupted.
+/// A temporary directory that is deleted when dropped or when the drill is interrupted.
 #[derive(Debug)]
 pub struct Folder {
     directory: TempDir,
@@ -24,7 +21,7 @@ impl Folder {
         let directory = tempfile::Builder::new().prefix("okno-disk-").tempdir().expect("a temporary folder");
         let path = directory.path().to_owned();
         let guard = cleanup::register(format!("folder {}", path.display()), move || {
-            // Nothing may be left of it already.
+            // The directory may already be gone.
             let _ = std::fs::remove_dir_all(path);
         });
         Self { directory, _guard: guard }

@@ -1,19 +1,21 @@
-//! Damage to the files of a stopped node's data directory, and its repair.
+//! Corrupts and restores the files in a stopped node's data directory.
 //!
-//! Invariants: only files below the given folder are touched; a copy put back is the very state that was taken.
+//! Invariants:
+//! - Only files under the given directory are modified.
+//! - Restoring a copy yields exactly the state that was copied.
 
 use rand::Rng;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Where the database lies below a node's data directory.
+/// The database's path within a node's data directory.
 const DATABASE: &str = "db";
 pub const IDENTITY: &str = "identity";
-/// Bytes looked at for one that is not zero: room that was only reserved holds nothing that could rot.
+/// The number of bytes searched for a non-zero one. Preallocated space is zero and holds no data to corrupt.
 const SEARCH_BYTES: usize = 64 * 1024;
 
-/// Files of a database, by what they are.
+/// A kind of RocksDB file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     WriteAheadLog,
@@ -22,7 +24,7 @@ pub enum Kind {
     Current,
 }
 
-/// The database's files of one kind, oldest first, empty ones left out.
+/// Returns the database's non-empty files of one kind, oldest first.
 pub fn files(data: &Path, kind: Kind) -> Vec<PathBuf> {
     let is_kind = |name: &str| match kind {
         Kind::WriteAheadLog => name.ends_with(".log"),
@@ -37,15 +39,15 @@ pub fn files(data: &Path, kind: Kind) -> Vec<PathBuf> {
         .filter(|entry| entry.metadata().is_ok_and(|metadata| metadata.len() > 0))
         .map(walkdir::DirEntry::into_path)
         .collect();
-    // Numbers have six digits at least, and grow.
+    // File numbers increase and have at least six digits, so sort by length first.
     found.sort_by_key(|path| (path.as_os_str().len(), path.clone()));
     found
 }
 
-/// The tables that hold rows of one column family, which a table's own properties name.
+/// Returns the SST files of a column family, identified by their table properties.
 pub fn tables_of(data: &Path, family: &str) -> Vec<PathBuf> {
-    // The end of the property `rocksdb.column.family.name`, whose beginning may be shared with the one before it and left
-    // out, and its value.
+    // Match the end of the property name `rocksdb.column.family.name`, followed by its value. The start of
+    // the name may be omitted by prefix compression.
     let wanted = format!("name{family}");
     let holds = |table: &PathBuf| {
         let bytes = std::fs::read(table).expect("a file of the stopped node");
@@ -54,13 +56,13 @@ pub fn tables_of(data: &Path, family: &str) -> Vec<PathBuf> {
     files(data, Kind::Table).into_iter().filter(holds).collect()
 }
 
-/// Bytes of a file up to the last that is not zero: room that was only reserved does not count.
+/// Returns a file's length up to its last non-zero byte, which excludes preallocated space.
 pub fn written(file: &Path) -> u64 {
     let bytes = std::fs::read(file).expect("a file of the stopped node");
     bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1)
 }
 
-/// Flips a bit of the first byte from a place on that is not zero; returns its offset.
+/// Flips a bit in the first non-zero byte at or after `from`, and returns that byte's offset.
 pub fn flip_at(file: &Path, from: u64, random: &mut impl Rng) -> u64 {
     let opened = File::options().read(true).write(true).open(file).expect("a file of the stopped node");
     let length = opened.metadata().expect("an open file").len();
@@ -79,7 +81,7 @@ pub fn flip_at(file: &Path, from: u64, random: &mut impl Rng) -> u64 {
     from + distance
 }
 
-/// Flips a bit in every so many bytes of what is written; returns the offsets.
+/// Flips a bit about every `step` bytes of the written part of a file, and returns the offsets.
 pub fn flip_every(file: &Path, step: u64, random: &mut impl Rng) -> Vec<u64> {
     let mut offsets = Vec::new();
     let mut at = 0;
@@ -91,7 +93,7 @@ pub fn flip_every(file: &Path, step: u64, random: &mut impl Rng) -> Vec<u64> {
     offsets
 }
 
-/// Cuts a file to so many bytes.
+/// Truncates a file to `bytes` bytes.
 pub fn truncate(file: &Path, bytes: u64) {
     let opened = File::options().write(true).open(file).expect("a file of the stopped node");
     opened.set_len(bytes).expect("a file can be cut");
@@ -101,7 +103,7 @@ pub fn remove(file: &Path) {
     std::fs::remove_file(file).expect("a file of the stopped node");
 }
 
-/// A copy of a stopped node's data, to be put back after the damage was seen.
+/// A copy of a stopped node's data, used to restore it after a corruption test.
 pub struct Copy {
     data: PathBuf,
     copy: PathBuf,
@@ -114,7 +116,7 @@ impl Copy {
         Self { data: data.to_owned(), copy }
     }
 
-    /// The data as they were taken; what was there meanwhile is gone.
+    /// Replaces the node's data with the copy.
     pub fn put_back(&self) {
         std::fs::remove_dir_all(&self.data).expect("a stopped node's data can be removed");
         copy_folder(&self.copy, &self.data);
@@ -123,7 +125,7 @@ impl Copy {
 
 impl Drop for Copy {
     fn drop(&mut self) {
-        // It lies in the drill's own folder, which goes anyway.
+        // Ignore errors, because the drill's temporary directory is deleted anyway.
         let _ = std::fs::remove_dir_all(&self.copy);
     }
 }

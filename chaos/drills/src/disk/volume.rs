@@ -1,12 +1,13 @@
-//! An ext4 file system of one node, in a file behind a loop device.
+//! An ext4 file system for one node, stored in a file behind a loop device.
 //!
-//! Losing power is `EXT4_IOC_SHUTDOWN`: from that call on nothing reaches the device any more, whatever the page cache
-//! held is lost at the next mount, and every file operation fails. It differs from a cut line in one point: a write
-//! that the device has taken is never lost or torn, so that what is tested is that the node asked for its writes to be
-//! made durable.
+//! Power loss is simulated with `EXT4_IOC_SHUTDOWN`. After that call nothing reaches the device, the page
+//! cache contents are lost, and every file operation fails. Unlike in a real outage, a write that the device
+//! has accepted is never lost or torn. This therefore tests whether the node syncs its writes.
 //!
-//! Invariants: mounts and loop devices go with their volume, also when the drill is interrupted; a frozen file system
-//! is thawed before that; nobody but a volume's owner uses its file.
+//! Invariants:
+//! - Mounts and loop devices are removed with their volume, even if the drill is interrupted. A frozen file
+//!   system is thawed first.
+//! - Only a volume's owner uses its image file.
 
 use crate::cleanup::{self, Guard};
 use crate::tools;
@@ -20,30 +21,30 @@ const EXT4_IOC_SHUTDOWN: libc::c_ulong = 0x8004_587d;
 /// `_IOWR('X', 119, int)`, `_IOWR('X', 120, int)`.
 const FIFREEZE: libc::c_ulong = 0xc004_5877;
 const FITHAW: libc::c_ulong = 0xc004_5878;
-/// A process that was killed lets go of its files a little later.
+/// The unmount timeout. A killed process releases its files with a short delay.
 const UNMOUNT_WITHIN: Duration = Duration::from_secs(10);
-/// e2fsck: errors were corrected.
+/// The e2fsck exit code for "errors were corrected".
 const FSCK_CORRECTED: i32 = 1;
 
-/// How power is lost.
+/// The data that a simulated power cut loses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PowerCut {
-    /// Everything not synced is lost, metadata too.
+    /// All unsynced writes are lost, including metadata.
     EverythingUnsynced,
-    /// The journal is written out first: metadata are kept, the data they speak of are not.
+    /// The journal is flushed first, so metadata survives but the unsynced data that it describes is lost.
     DataOnly,
 }
 
-/// What a file system promises beyond what was synced.
+/// The ext4 journalling mode, which determines the ordering of unsynced writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Journal {
-    /// ext4's default: data are written before the metadata that name them.
+    /// The ext4 default: data is written before the metadata that refers to it.
     Ordered,
-    /// Metadata may be there without their data.
+    /// Metadata may reach the disk before its data.
     Writeback,
 }
 
-/// A file system that is mounted as long as this value, cuts of power excepted.
+/// A file system that stays mounted while this value lives, except during power cuts.
 #[derive(Debug)]
 pub struct Volume {
     image: PathBuf,
@@ -53,14 +54,14 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// Makes `<folder>/<name>.img` and mounts it at `<folder>/<name>`.
+    /// Creates `<folder>/<name>.img` and mounts it at `<folder>/<name>`.
     pub fn create(folder: &Path, name: &str, mebibytes: u64, journal: Journal) -> Self {
         let image = folder.join(format!("{name}.img"));
         let mounted_at = folder.join(name);
         let file = File::create_new(&image).expect("the drill's folder is writable");
         file.set_len(mebibytes << 20).expect("a sparse file takes no room");
         std::fs::create_dir(&mounted_at).expect("the drill's folder is writable");
-        // Everything at once: a file system that goes on initialising itself would write on its own.
+        // Disable lazy initialisation, which would make the file system write in the background.
         tools::run(
             "mkfs.ext4",
             ["-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0"]
@@ -72,9 +73,10 @@ impl Volume {
             let mounted_at = mounted_at.clone();
             move || {
                 if is_mounted(&mounted_at) {
-                    // Thawing what is not frozen fails, and that is fine.
+                    // Thawing fails harmlessly if the file system is not frozen.
                     let _ = control(&mounted_at, FITHAW, 0);
-                    // Lazily: the node on it may still be dying, and the loop device goes with the last user.
+                    // Unmount lazily, because the node may still be exiting. The loop device is freed with
+                    // its last user.
                     if let Err(why) = tools::attempt("umount", [Path::new("-l"), &mounted_at]) {
                         eprintln!("{why}");
                     }
@@ -86,7 +88,7 @@ impl Volume {
         volume
     }
 
-    /// Where it is mounted.
+    /// Returns the mount point.
     pub fn path(&self) -> &Path {
         &self.mounted_at
     }
@@ -98,13 +100,14 @@ impl Volume {
     pub fn mount(&self) {
         let options = match self.journal {
             Journal::Ordered => "loop",
-            // Without it ext4 writes data out early for programs that rename files into place unsynced.
+            // Without `noauto_da_alloc`, ext4 flushes data early for programs that rename unsynced files into
+            // place.
             Journal::Writeback => "loop,data=writeback,noauto_da_alloc",
         };
         tools::run("mount", [Path::new("-o"), Path::new(options), &self.image, &self.mounted_at]);
     }
 
-    /// Waits until its last user is gone.
+    /// Unmounts the volume, retrying until its last user has gone.
     pub async fn unmount(&self) {
         let until = Instant::now() + UNMOUNT_WITHIN;
         loop {
@@ -116,7 +119,7 @@ impl Volume {
         }
     }
 
-    /// From now on nothing reaches the device, and whatever it has not got is lost.
+    /// Cuts the power: no further write reaches the device, and everything not yet on it is lost.
     pub fn cut_power(&self, how: PowerCut) {
         let flags = match how {
             PowerCut::DataOnly => 1,
@@ -126,18 +129,18 @@ impl Volume {
             .unwrap_or_else(|why| panic!("cutting the power of {}: {why}", self.mounted_at.display()));
     }
 
-    /// The power is back: what the device holds is recovered from its journal.
+    /// Restores power by remounting, which replays the file system journal.
     pub async fn restore_power(&self) {
         self.unmount().await;
         self.mount();
     }
 
-    /// A disk that does not answer any more: everybody who writes stands still.
+    /// Freezes the file system, so that all writers block as on a hung disk.
     pub fn freeze(&self) -> Frozen {
         let guard = cleanup::register(format!("the frozen disk at {}", self.mounted_at.display()), {
             let path = self.mounted_at.clone();
             move || {
-                // Not frozen any more, or never: nothing to do.
+                // An error means that the file system is not frozen.
                 let _ = control(&path, FITHAW, 0);
             }
         });
@@ -146,7 +149,7 @@ impl Volume {
         Frozen { _guard: guard }
     }
 
-    /// Copies the device's bytes while they are written to, as a backup tool that knows no better would.
+    /// Copies the device's image while it is being written, as a naive backup tool would.
     pub async fn copy_in_flight(&self) -> PathBuf {
         let copy = self.image.with_extension("copy");
         let (from, to) = (self.image.clone(), copy.clone());
@@ -158,7 +161,7 @@ impl Volume {
         copy
     }
 
-    /// Puts a copy in the place of the device, repaired as far as a file system check can; returns what that said.
+    /// Replaces the device's image with a copy and repairs it with e2fsck. Returns e2fsck's output.
     pub async fn replace_by(&self, copy: &Path) -> String {
         self.unmount().await;
         std::fs::rename(copy, &self.image).expect("both lie in one folder");
@@ -177,21 +180,21 @@ impl Volume {
         said
     }
 
-    /// Writes a file until nothing more fits; returns its size.
+    /// Fills the volume completely with a filler file, and returns that file's size.
     pub fn fill(&self) -> u64 {
         use std::io::Write;
         let mut file = File::create(self.filler()).expect("the volume is mounted and writable");
-        // Smaller and smaller, so that not even a little is left.
+        // Use ever smaller blocks, so that no space is left.
         for bytes in [1 << 20, 64 << 10, 4 << 10] {
             let block = vec![0xa5; bytes];
             while file.write_all(&block).is_ok() {}
         }
-        // Room is taken when it is written back, at the latest.
+        // Sync, because space may be allocated only at writeback.
         let _ = file.sync_all();
         file.metadata().map_or(0, |metadata| metadata.len())
     }
 
-    /// Writes a file until only so many bytes are left; returns its size.
+    /// Extends the filler file until about `left` bytes are free, and returns its size.
     pub fn fill_to(&self, left: u64) -> u64 {
         use std::io::Write;
         const BLOCK: usize = 64 << 10;
@@ -199,7 +202,7 @@ impl Volume {
         let mut file = file.expect("the volume is mounted and writable");
         let block = vec![0xa5; BLOCK];
         while self.available() > left + BLOCK as u64 {
-            // Several blocks a look at the room, which starts a program.
+            // Write several blocks per free space check, because each check starts a program.
             let blocks = ((self.available() - left) / BLOCK as u64).min(256);
             for _ in 0..blocks {
                 if file.write_all(&block).is_err() {
@@ -220,7 +223,7 @@ impl Volume {
         self.mounted_at.join("filler")
     }
 
-    /// Bytes a user could still write.
+    /// Returns the bytes available to an unprivileged user.
     pub fn available(&self) -> u64 {
         let shown =
             tools::run("df", [Path::new("--output=avail"), Path::new("-B1"), self.mounted_at.as_path()]);
@@ -228,7 +231,7 @@ impl Volume {
     }
 }
 
-/// Cuts the power of several volumes at once, as far as one machine can.
+/// Cuts the power of several volumes as close to simultaneously as one host allows.
 pub fn cut_power_at_once(volumes: &[&Volume], how: PowerCut) {
     let barrier = std::sync::Barrier::new(volumes.len());
     std::thread::scope(|scope| {
@@ -241,7 +244,7 @@ pub fn cut_power_at_once(volumes: &[&Volume], how: PowerCut) {
     });
 }
 
-/// A file system that stands still as long as this value.
+/// A guard that keeps a file system frozen until it is dropped.
 #[derive(Debug)]
 #[must_use = "dropped at once, it thaws at once"]
 pub struct Frozen {
@@ -257,8 +260,8 @@ fn is_mounted(path: &Path) -> bool {
 #[allow(unsafe_code)]
 fn control(path: &Path, request: libc::c_ulong, value: u32) -> std::io::Result<()> {
     let directory = File::open(path)?;
-    // SAFETY: all three requests take a pointer to a 32-bit number, which lives through the call, or ignore it; the
-    // descriptor is open.
+    // SAFETY: the descriptor is open, and each of the three requests either ignores its argument or takes a
+    // pointer to a 32-bit number, which outlives the call.
     let outcome = unsafe { libc::ioctl(directory.as_raw_fd(), request, &value) };
     if outcome < 0 { Err(std::io::Error::last_os_error()) } else { Ok(()) }
 }

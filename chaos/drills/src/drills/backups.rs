@@ -1,4 +1,4 @@
-//! Backups that are cut off, rot, or come back beside the cluster they were taken of.
+//! Drills in which a backup is interrupted, is corrupted, or is restored next to its source cluster.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -46,18 +46,18 @@ pub const RESTORED_MEETS_OLD: Drill = Drill {
     run: |bench| Box::pin(meets_old(bench)),
 };
 
-/// A backup under load, and a restore of a small cluster.
+/// The timeout for a backup under load, or for restoring a small cluster.
 const BACKUP_WITHIN: Duration = Duration::from_secs(60);
-/// How long a restored stranger is watched.
+/// How long a restored node is observed among the old cluster's nodes.
 const WATCHED: Duration = Duration::from_secs(5);
-/// Backups that are cut off by a kill.
+/// The number of backups to interrupt by killing the node.
 const KILLS: u64 = 3;
 
 async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Result<Value, String> {
     crate::harness::members::oknoctl(cluster, arguments).await.result()
 }
 
-/// A cluster whose nodes share a target beside it. Returns the target's folder.
+/// Starts a cluster whose nodes share a backup target on the same disk, and returns the target's path.
 async fn begin(bench: &mut Bench, rate: &str) -> String {
     let plan = Plan::default().setting("backup", "same_medium", true).setting("backup", "rate", rate);
     let cluster = bench.prepare(plan);
@@ -68,7 +68,7 @@ async fn begin(bench: &mut Bench, rate: &str) -> String {
     target
 }
 
-/// Takes a backup; who was busy with one of its own accord is waited for.
+/// Takes a backup and returns its id, retrying while a node is busy with a backup of its own.
 async fn take(bench: &mut Bench) -> String {
     let cluster = bench.cluster();
     let made =
@@ -79,7 +79,7 @@ async fn take(bench: &mut Bench) -> String {
 async fn cut_off(bench: &mut Bench) {
     bench.injected("killed-backups", 0);
     bench.injected("targets-removed", 0);
-    // Slow enough to be met on the way: the program and the tables take some seconds.
+    // Limit the rate so that copying the binary and the tables takes long enough to interrupt.
     let target = begin(bench, "8MiB").await;
     let first = take(bench).await;
     let verify = ["backup", "verify", "--target", &target, &first];
@@ -124,7 +124,7 @@ async fn cut_off(bench: &mut Bench) {
     let said = refused.as_ref().is_err_and(|text| text.contains("not a backup target"));
     bench.check(Invariant::Restorable, said, format!("without its target: {refused:?}"));
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    // Fails if anything was written where the medium was.
+    // This fails if anything was written under the empty mount point.
     std::fs::remove_dir(&target).expect("nothing was written under the empty mount point");
     std::fs::rename(&aside, &target).expect("both stand in one folder");
     bench.over(fault);
@@ -137,14 +137,14 @@ async fn cut_off(bench: &mut Bench) {
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
 
-/// Flips one bit of a file; doing it again mends it.
+/// Flips one bit of a file. Calling it again restores the file.
 fn flip(path: &Path, at: usize) {
     let mut bytes = std::fs::read(path).expect("the drill's own files");
     bytes[at] ^= 1;
     std::fs::write(path, bytes).expect("the drill's own files");
 }
 
-/// Every file of backups and archive on a target.
+/// Returns all backup and archive files on a target.
 fn files(target: &str) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = walkdir::WalkDir::new(target)
         .into_iter()
@@ -166,7 +166,7 @@ fn members(cluster: &Cluster) -> String {
     all.join(",")
 }
 
-/// Restores one node of a new cluster with the members of the old one.
+/// Restores one node of a new cluster that has the old cluster's member ids and addresses.
 async fn restore(cluster: &Cluster, target: &str, node: u64, into: &Path, id: &str) -> Result<Value, String> {
     let (members, to) = (members(cluster), format!("{node}={}", into.display()));
     let arguments = ["restore", "--from", target, "--members", &members, "--new-cluster", id, "--to", &to];
@@ -177,11 +177,12 @@ async fn damaged(bench: &mut Bench) {
     bench.injected("flipped-files", 0);
     let target = begin(bench, "0B").await;
     take(bench).await;
-    // Nothing may be added while files are compared: one set of nodes, one restore after the other.
+    // All restores run one after another, with the same directory and cluster id, so that nothing is added
+    // between comparisons.
     let into = bench.scratch().join("restored");
     let id = uuid::Uuid::new_v4().to_string();
     let fault = bench.fault("files of the backup rot, one after the other");
-    // The programs are in the backup too: large files, a few of all kinds do.
+    // Skip large files, such as the binaries in the backup. The smaller ones cover every kind of file.
     let mut wrong = Vec::new();
     for path in files(&target) {
         let size = usize::try_from(path.metadata().expect("the drill's own files").len()).expect("it fits");
@@ -236,7 +237,8 @@ async fn meets_old(bench: &mut Bench) {
     let mut served = Vec::new();
     while watched.elapsed() < WATCHED {
         if let Ok(status) = bench.cluster().status(node).await {
-            // It may serve as one of a cluster that it alone is up of; it must follow nobody.
+            // The node may be serving as the only running member of its own cluster, but must not follow any
+            // leader.
             if status.leader != 0 {
                 served.push(format!("led by {} in term {}", status.leader, status.term));
             }

@@ -1,4 +1,5 @@
-//! Who is let in, and who no longer: bad certificates, revoked ones, rotation under load, stale revocation lists.
+//! Drills of client authentication: invalid and revoked certificates, rotation under load, and stale
+//! revocation lists.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -12,7 +13,7 @@ use okno_checks::invariants::Invariant;
 use okno_client::v1 as proto;
 use std::time::{Duration, Instant, SystemTime};
 
-/// A changed file is taken over within this: it is watched, and looked at now and then besides.
+/// The time within which a node must reload a changed file. Files are both watched and polled.
 const TAKEN_OVER_WITHIN: Duration = Duration::from_secs(30);
 const OFFICER_URI: &str = "okno://dev/operator/lipova";
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -28,7 +29,7 @@ pub const BAD_CERTIFICATES: Drill = Drill {
     run: |bench| Box::pin(bad_certificates(bench)),
 };
 
-/// Whether any node lets a caller read or write.
+/// Returns the nodes that let this certificate read or write.
 async fn let_in(bench: &mut Bench, pair: &Pair) -> Vec<u64> {
     let mut open = Vec::new();
     for node in bench.cluster().running() {
@@ -186,7 +187,7 @@ pub const STALE_LIST: Drill = Drill {
     run: |bench| Box::pin(stale_list(bench)),
 };
 
-/// Lists are written for so long.
+/// The validity period of the revocation list that is meant to go stale.
 const CURRENT_FOR: Duration = Duration::from_secs(6);
 
 async fn stale_list(bench: &mut Bench) {

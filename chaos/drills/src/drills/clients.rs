@@ -1,4 +1,4 @@
-//! Clients that die, hang, or ask again: workstations with open streams, requests that are repeated.
+//! Drills with clients that die or hang while holding streams open, and clients that repeat requests.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -24,9 +24,10 @@ pub const WORKSTATION_LOST: Drill = Drill {
 };
 
 const WATCHERS: usize = 20;
-/// A connection whose process is gone is closed by the kernel; the node notices at once or at its next write.
+/// The time within which nodes must drop a dead client. The kernel closes its connection, and the node
+/// notices at once or at its next write.
 const LET_GO_WITHIN: Duration = Duration::from_secs(20);
-/// Changes that pile up in front of somebody who stands still.
+/// How long changes accumulate for the paused clients.
 const MEANWHILE: Duration = Duration::from_secs(5);
 
 async fn workstation_lost(bench: &mut Bench) {
@@ -87,7 +88,7 @@ async fn workstation_lost(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// Connections of clients at all nodes, as the nodes count them.
+/// Returns the total number of client connections, according to the nodes' metrics.
 async fn connections(bench: &mut Bench) -> f64 {
     let mut all = 0.0;
     for node in bench.cluster().ids() {
@@ -157,7 +158,7 @@ async fn replayed_ids(bench: &mut Bench) {
     bench.cluster().wait_ready().await;
     again(bench, &replay, "after a restart of all").await;
 
-    // Another caller's id is another request, even when the ids are the same.
+    // The same request id from a different principal is a different request.
     let mut theirs = desk::open(people::BUSY_OFFICE, 900_000);
     theirs.meta.clone_from(&replay.open.meta);
     theirs.office = people::QUIET_OFFICE.into();
@@ -165,7 +166,7 @@ async fn replayed_ids(bench: &mut Bench) {
     let answer = stranger.call(theirs).await;
     let apart = match &answer {
         Ok(opened) => opened.case_id != replay.case,
-        // Of another office: refused for that, and not told somebody else's answer.
+        // This caller works in another office, so a refusal is fine as long as it is not about the id.
         Err(error) => matches!(error, CallError::Refused(_)) && error.reason() != "REQUEST_ID_REUSED",
     };
     bench.check(Invariant::OnceARequest, apart, "somebody else's request of the same id is another one");

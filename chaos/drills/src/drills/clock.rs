@@ -1,4 +1,4 @@
-//! Wall clocks that jump and strobe, and monotonic clocks that start elsewhere.
+//! Drills with wall clocks that jump or oscillate, and monotonic clocks that change across restarts.
 
 use crate::bench::Bench;
 use crate::clock::{self, Clock, Library};
@@ -15,9 +15,11 @@ const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(15);
 const REDUNDANT_WITHIN: Duration = Duration::from_secs(30);
 const GOES_ON_WRITES: u64 = 100;
 const HOUR_MS: i64 = 3_600_000;
-/// The clocks of others are heard within 2 s, and a leader may hand over a while later.
+/// How long a clock offset is held. Peers hear a clock within 2 s, and the leader may step down a little
+/// later.
 const HOLD: Duration = Duration::from_secs(3);
-/// What a leader may stamp beyond the median of the clocks (500 ms), and what a busy machine adds to asking.
+/// The maximum lead of replicated time: the 500 ms that a leader may stamp beyond the median clock, plus
+/// query latency on a busy host.
 const REPLICATED_AHEAD_MAX: Duration = Duration::from_secs(2);
 
 pub const CLOCK_JUMP: Drill = Drill {
@@ -51,7 +53,7 @@ pub const MONOTONIC: Drill = Drill {
     run: |bench| Box::pin(monotonic(bench)),
 };
 
-/// Three nodes under load, each with a clock of its own.
+/// Starts three nodes under load, each with a controllable wall clock.
 async fn start(bench: &mut Bench) -> BTreeMap<u64, Clock> {
     let mut plan = Plan::default();
     let folder = Rc::new(Folder::new());
@@ -69,7 +71,8 @@ async fn start(bench: &mut Bench) -> BTreeMap<u64, Clock> {
     clocks
 }
 
-/// Replicated time is not ahead of this machine's clock, which the majority has all the time.
+/// Checks that replicated time is not ahead of this host's clock, which a majority of nodes uses at all
+/// times.
 async fn replicated_time(bench: &mut Bench, when: &str) {
     for node in bench.cluster().running() {
         let Ok(status) = bench.cluster().status(node).await else { continue };

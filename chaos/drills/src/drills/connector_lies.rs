@@ -1,5 +1,5 @@
-//! Connectors that lie, flood, loop, or come back with what is theirs no longer: a clear refusal each, nothing lost, nobody
-//! else slowed.
+//! Drills with connectors that send invalid verdicts, flood the node, reattach in a loop, or use expired
+//! tokens. Each must get a clear refusal, nothing may be lost, and other clients must not be slowed.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -28,7 +28,8 @@ pub const CONNECTOR_LYING: Drill = Drill {
 
 const ASKERS: usize = 3;
 const ANSWERS: usize = 6;
-/// Of an honest request while the other lies: far from the minute after which a lease would help.
+/// The time within which a well-behaved connector's request must be answered. It is far below the one-minute
+/// lease, so that lease expiry cannot mask a stall.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
 const HUNDRED_MEGABYTES: usize = 100 << 20;
 const ATTACHES: usize = 60;
@@ -40,7 +41,7 @@ async fn connector_lying(bench: &mut Bench) {
         bench.injected(kind, 0);
     }
     bench.start(plan()).await;
-    // What the liar holds stays its own to the end of the drill.
+    // Use a lease so long that the misbehaving connector holds its deliveries for the whole drill.
     install(bench.cluster(), &Policy { work_ms: 300_000, ..Policy::default() }).await;
     let certificate = channel::certificate(bench.cluster(), "egrn-1");
     let liar = bench.cluster().desk_with(&certificate);
@@ -79,7 +80,7 @@ async fn connector_lying(bench: &mut Bench) {
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.cluster().assert_running();
 
-    // One verdict counts; the lie in the same call hinders nothing. Then a second one counts for nothing.
+    // A valid verdict counts even with an invalid one in the same call. Repeating it is then refused.
     let lie = proto::Verdict { token: "1.1.999999".into(), ..complete(&other, b"lie") };
     let mixed = settle(vec![complete(&own, &channel::answer_to(&own.body)), lie]);
     let results = liar.call(mixed).await.expect("one of the two counts").results;
@@ -99,7 +100,7 @@ async fn connector_lying(bench: &mut Bench) {
     drop(honest);
 }
 
-/// One verdict that must not count.
+/// Submits one verdict and checks that it is refused with one of `reasons`.
 async fn refused(bench: &mut Bench, desk: &Desk, verdict: proto::Verdict, reasons: &[&str], what: &str) {
     let answer = desk.call(settle(vec![verdict])).await;
     let found = match &answer {
@@ -132,7 +133,7 @@ async fn lies(bench: &mut Bench, liar: &Desk, own: &proto::Delivery, other: &pro
     bench.injected("lie", 10);
 }
 
-/// Attaches again and again, and is told to wait.
+/// Reattaches in a loop and checks that the node refuses with `CONNECTOR_LOOPS`.
 async fn loops(bench: &mut Bench) {
     let node = bench.cluster().follower().await;
     let looping = channel::connector_at(bench.cluster(), node, "egrn-1");
@@ -154,14 +155,15 @@ async fn loops(bench: &mut Bench) {
     );
 }
 
-/// Calls as fast as it can; what is over its bound is turned away at once.
+/// Calls as fast as possible and checks that calls over the limit are rejected at once.
 async fn floods(bench: &mut Bench) {
     let node = bench.cluster().leader().await;
     let flooding = channel::connector_at(bench.cluster(), node, "egrn-1");
     let began = Instant::now();
     let reasons: Vec<String> = futures::stream::iter(0..CALLS)
         .map(|_| async {
-            // Lies again, as many as a call takes: they cost it as much as truth would.
+            // Send the maximum number of invalid verdicts per call. They count against the limit like valid
+            // ones.
             let lie = proto::Verdict {
                 message_id: "nothing.1".into(),
                 token: "1.1.1".into(),
@@ -224,7 +226,8 @@ async fn old_token(bench: &mut Bench) {
         second.call(acknowledge(&new)).await.expect("a receipt is taken");
         everything(bench, &first, &old, "after the hand-over").await;
 
-        // The next leader knows it too. Its work deadline begins anew there, so that the second is in time.
+        // The next leader must reject the old token too. It restarts the work deadline, so the second
+        // connector is still in time.
         let leader = bench.cluster().leader().await;
         let lost = bench.fault(format!("node {leader}, the leader, is killed"));
         bench.cluster().kill(leader);
@@ -235,7 +238,7 @@ async fn old_token(bench: &mut Bench) {
             reason = error.reason().to_owned();
         }
         if reason == "DELIVERY_LOST" {
-            // On a machine this slow even the second was late: it takes the message anew.
+            // On a very slow host the second connector's lease expired too, so it pulls the message again.
             bench.injected("lease-lapsed", 1);
             let again = channel::pulled(&second).await;
             settled = second.call(settle(vec![complete(&again, &newest(&again.body))])).await.is_ok();
@@ -270,7 +273,7 @@ async fn old_token(bench: &mut Bench) {
     findings.enter(bench);
 }
 
-/// Everything that can be said of a message, under a token that is old.
+/// Submits every kind of verdict, and an acknowledgement, with an old token, and checks that all are refused.
 async fn everything(bench: &mut Bench, first: &Desk, old: &proto::Delivery, when: &str) {
     use proto::verdict::Said;
     let other = proto::OtherRequest { channel: "other".into(), kind: "k".into(), ..Default::default() };

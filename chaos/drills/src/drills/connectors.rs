@@ -1,4 +1,5 @@
-//! Connectors that die or stand still with messages in hand: at least once outside, exactly once inside.
+//! Drills with connectors that die or hang while holding messages. Delivery must be at least once to the
+//! outside and exactly once to the case.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -18,24 +19,24 @@ use rand::Rng;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// A network of nodes whose streams of connectors beat fast.
+/// Returns a cluster plan with a short heartbeat interval on connector streams.
 pub fn plan() -> Plan {
     Plan::default().setting("channels", "heartbeat", format!("{}ms", channel::HEARTBEAT_MS))
 }
 
-/// Installs the channel, once the cluster is at its level.
+/// Installs the test channel, after waiting for the cluster to reach its feature level.
 pub async fn install(cluster: &Cluster, policy: &Policy) {
     queue::levelled(cluster).await;
     let installed = cluster.admin().call(channel::install(&channel::module(policy))).await;
     installed.expect("the module is installed");
 }
 
-/// What the leader says of the channel.
+/// Returns the test channel's statistics.
 pub async fn figures(bench: &mut Bench) -> proto::ChannelFigures {
     channel::figures(&bench.cluster().admin()).await.expect("the channel is there")
 }
 
-/// Waits until so many connectors are attached.
+/// Waits until exactly `count` connectors are attached.
 pub async fn attached(cluster: &Cluster, count: usize) {
     let admin = cluster.admin();
     eventually(&format!("{count} connectors are attached"), ATTACHED_WITHIN, async || {
@@ -46,13 +47,13 @@ pub async fn attached(cluster: &Cluster, count: usize) {
     .await;
 }
 
-/// What was delivered comes back after this, when nothing is heard of who has it.
+/// The work deadline, after which a silent connector's deliveries are dispatched again.
 const WORK: Duration = Duration::from_secs(3);
 const ASKERS: usize = 4;
 const ANSWERS: usize = 6;
-/// A connector waits up to 10 s before it tries again what it was refused.
+/// The timeout for attaching. A connector backs off for up to 10 s after a refusal.
 const ATTACHED_WITHIN: Duration = Duration::from_secs(40);
-/// A lost delivery, its work deadline, and the work of whoever gets it next.
+/// The timeout for responses. It covers a lost delivery's work deadline and the next connector's processing.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(40);
 const PROGRAM: &str = "okno-chaos";
 
@@ -124,11 +125,11 @@ async fn connector_killed(bench: &mut Bench) {
     findings.enter(bench);
 }
 
-/// As the process table has this program.
+/// Returns this program's name as it appears in the process table.
 fn program() -> String {
     let own = std::env::current_exe().expect("a running program has a file");
     let name = own.file_name().map_or_else(|| PROGRAM.to_owned(), |name| name.to_string_lossy().into_owned());
-    // The kernel keeps 15 bytes.
+    // The kernel truncates process names to 15 bytes.
     name.chars().take(15).collect()
 }
 
@@ -151,7 +152,7 @@ async fn connector_paused(bench: &mut Bench) {
     bench.start(plan()).await;
     install(bench.cluster(), &policy()).await;
     let nodes = bench.cluster().ids();
-    // The one is quick and is stopped; the other is slow, and still at it when the first says its late word.
+    // The fast connector is paused. The slow one is still working when the fast one sends its late verdict.
     let quick = channel::certificate(bench.cluster(), "egrn-1");
     let quick = station::start_connector(&station::connector(bench.cluster(), &quick, WORK / 2, &nodes));
     let slow = channel::certificate(bench.cluster(), "egrn-2");
@@ -196,7 +197,7 @@ async fn connector_paused(bench: &mut Bench) {
     drop((quick, slow));
 }
 
-/// Stops a connector while it works on messages; returns these.
+/// Pauses a connector while it is processing messages, and returns their ids.
 async fn hold_and_pause(bench: &mut Bench, quick: &Player) -> (BTreeSet<String>, crate::bench::Fault) {
     let working = || {
         let got: BTreeSet<String> =
@@ -213,7 +214,7 @@ async fn hold_and_pause(bench: &mut Bench, quick: &Player) -> (BTreeSet<String>,
     (working(), fault)
 }
 
-/// The message of a line that tells of a delivery after the first.
+/// Returns the message id from a connector's output line if the line reports a redelivery.
 fn second(line: &str) -> Option<String> {
     let (id, delivery) = line.split_once(' ')?;
     (delivery.parse::<u32>().ok()? > 1).then(|| id.to_owned())
@@ -232,7 +233,7 @@ pub const LEADER_LOST_IN_BETWEEN: Drill = Drill {
 
 const ROUNDS: u32 = 3;
 const HELD: u32 = 4;
-/// Nobody of the hall's own works there.
+/// A window that the hall's own load does not use.
 const WINDOW: &str = "3";
 
 async fn leader_lost_in_between(bench: &mut Bench) {
@@ -241,7 +242,7 @@ async fn leader_lost_in_between(bench: &mut Bench) {
     install(bench.cluster(), &Policy::default()).await;
     let connector = channel::connector(bench.cluster(), "egrn-1");
     let hall = Hall::open(bench.cluster());
-    // Nobody else works for the channel: what is asked is the drill's to answer.
+    // No other connector serves the channel, so the drill receives every request.
     let askers = Askers::new(bench.cluster());
     for round in 1..=ROUNDS {
         for _ in 0..HELD {
@@ -260,7 +261,7 @@ async fn leader_lost_in_between(bench: &mut Bench) {
         assert!(refused.is_empty(), "{refused:?}");
         hall.progress(1, NEXT_WRITE_WITHIN).await;
         let (call, called) = eventually("somebody waits", NEXT_WRITE_WITHIN, async || {
-            // An id of its own for each try: that of the call that succeeds is repeated below.
+            // Use a new id for each try. The successful call is repeated with its id below.
             let call = proto::CallNextRequest {
                 meta: meta(okno_client::new_request_id(), 1),
                 office: OFFICE.into(),
@@ -277,7 +278,7 @@ async fn leader_lost_in_between(bench: &mut Bench) {
         let fault = bench.fault(format!("round {round}: node {leader}, the leader, is killed"));
         bench.cluster().kill(leader);
         bench.injected("leader-killed-in-between", 1);
-        // Both at once, as after any loss of a leader: whoever is first finds the next one.
+        // Send both concurrently, as after any loss of a leader. Each must find the new leader.
         let verdicts: Vec<proto::Verdict> = held
             .iter()
             .map(|delivery| channel::complete(delivery, &channel::answer_to(&delivery.body)))
@@ -297,7 +298,7 @@ async fn leader_lost_in_between(bench: &mut Bench) {
             "the visitor is the one who was called",
         );
         bench.recovered(fault, NEXT_WRITE_WITHIN).await;
-        // Asked again under the same ids: the first answers, and nothing happens.
+        // Repeats with the same ids must return the original responses and have no effect.
         settle.meta.as_mut().expect("set above").attempt = 2;
         let again = connector.call(settle).await;
         let same = again.as_ref().is_ok_and(|again| again.results == settled.results);

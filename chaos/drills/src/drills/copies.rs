@@ -1,4 +1,5 @@
-//! Copies of the database on their way to a member that lacks what was cut: cut off, damaged, and two in a row.
+//! Drills with snapshots sent to a member that is behind the truncated log: interrupted transfers, corrupted
+//! ones, and two in a row.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -38,17 +39,18 @@ pub const SNAPSHOT_DAMAGED: Drill = Drill {
     run: |bench| Box::pin(snapshot_damaged(bench)),
 };
 
-/// Bytes a second: a transfer takes seconds, so that it can be met.
+/// The snapshot rate limit in bytes per second. It makes a transfer last long enough to interrupt.
 const SLOW: i64 = 512 << 10;
 const SENT_WITHIN: Duration = Duration::from_secs(60);
-/// A damaged copy is refused some times in three transfers; then another is taken, read through and sent, at [`SLOW`] bytes a
-/// second each, of a database that has grown under the load meanwhile.
+/// The timeout for installing a snapshot. A corrupt snapshot is rejected several times over three transfers.
+/// A new one, of a database that has grown under load, is then taken, read and sent, each at [`SLOW`] bytes
+/// per second.
 const INSTALLED_WITHIN: Duration = Duration::from_secs(240);
-/// How long the line is cut: longer than a link waits for an answer.
+/// How long the link is cut. It exceeds the link's response timeout.
 const CUT_FOR: Duration = Duration::from_secs(6);
 const INSTALLED: &str = "okno_cluster_snapshots_installed_total";
 
-/// Kills a node and works on until it needs a copy.
+/// Kills a node and continues the load until the node needs a snapshot.
 async fn outrun(bench: &mut Bench, node: u64) {
     let has = bench.cluster().status(node).await.expect("it runs").last_index;
     bench.cluster().kill(node);
@@ -60,7 +62,7 @@ async fn overtake(bench: &mut Bench, index: u64) {
     bench.cluster().wait_cut(index, SENT_WITHIN).await;
 }
 
-/// Waits until files of a copy come in at a node.
+/// Waits until a node is receiving snapshot files, and returns their directory.
 async fn incoming(bench: &mut Bench, node: u64) -> PathBuf {
     let place = bench.cluster().entry(node).data.join("incoming");
     eventually("files of a copy come in", SENT_WITHIN, async || {
@@ -116,7 +118,7 @@ async fn snapshot_cut(bench: &mut Bench) {
     bench.note(format!("node {leader}, the sender, is killed on the way"));
     bench.cluster().kill(leader);
     bench.injected("senders-killed", 1);
-    // Two of three are there, and one of them lacks the log: nobody is served before the sender is back.
+    // Only two of three nodes are up and one lacks the log, so there is no service until the sender returns.
     bench.cluster().start_node(leader);
     bench.served_since(Instant::now(), SENT_WITHIN).await;
 
@@ -147,7 +149,8 @@ async fn snapshot_cut(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// Flips a byte of the largest file in a folder; `None`: there is none yet.
+/// Flips a bit in the largest file under `folder` whose name does not start with `but`. Returns a
+/// description, or `None` if there is no such file yet.
 fn flip(bench: &mut Bench, folder: &Path, but: &str) -> Option<String> {
     let files = walkdir::WalkDir::new(folder).into_iter().flatten().filter(|e| e.file_type().is_file());
     let largest = files
@@ -158,7 +161,8 @@ fn flip(bench: &mut Bench, folder: &Path, but: &str) -> Option<String> {
     let at = usize::try_from(size).ok().filter(|size| *size > 0).map(|size| bench.rng.gen_range(0..size))?;
     let mut bytes = std::fs::read(&path).ok()?;
     *bytes.get_mut(at)? ^= 1;
-    // A file of its own: a copy at its sender shares its tables with the living database, which is not to be hurt.
+    // Write a new file, because the sender's snapshot shares its tables with the live database, which must
+    // stay intact.
     let beside = path.with_extension("flipped");
     std::fs::write(&beside, bytes).ok()?;
     std::fs::rename(&beside, &path).ok()?;
@@ -176,7 +180,7 @@ async fn snapshot_damaged(bench: &mut Bench) {
     let copies = bench.cluster().entry(leader).data.join("copies");
     bench.cluster().start_node(node);
     incoming(bench, node).await;
-    // What was sent of the file already came undamaged; what is sent again of it will not.
+    // Parts of the file that were already sent arrived intact, but anything sent from now on is corrupt.
     let flipped = flip(bench, &copies, "_").expect("a copy is being sent");
     bench.note(format!("at the sender: {flipped}"));
     bench.injected("bytes-flipped-at-sender", 1);

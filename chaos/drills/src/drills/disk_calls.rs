@@ -1,4 +1,4 @@
-//! System calls to the disk that fail, are slow, or are a process's last.
+//! Drills in which disk system calls fail, are delayed, or kill the process.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -14,10 +14,10 @@ use std::time::{Duration, Instant};
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(15);
 const REDUNDANT_WITHIN: Duration = Duration::from_secs(45);
 const GOES_ON_WRITES: u64 = 100;
-/// Under load the raft thread syncs many times a second.
+/// The timeout for the targeted call to occur. Under load, the raft thread syncs many times per second.
 const HAPPENS_WITHIN: Duration = Duration::from_secs(20);
 
-/// Attaching to a process that is not one's own child takes root on most machines.
+/// Tracing a process that is not a direct child requires root on most hosts.
 const NEEDS: &[Need] = &[Need::Root, Need::Strace];
 
 pub const KILL_AT_FSYNC: Drill = Drill {
@@ -114,14 +114,14 @@ async fn fsync_eio(bench: &mut Bench) {
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
 
-/// More than any reader would try again.
+/// The number of reads to fail, more than any reader would retry.
 const READS_FAIL: u32 = 1_000;
 
 async fn read_eio(bench: &mut Bench) {
     bench.start(Plan::default()).await;
     bench.progress(GOES_ON_WRITES * 5, NEXT_WRITE_WITHIN).await;
     let node = bench.cluster().follower().await;
-    // An orderly end writes tables; a start reads from them what it needs, and leaves the rest on the disk.
+    // A clean shutdown flushes to SST files. The restart reads only what it needs, leaving the rest uncached.
     bench.cluster().terminate(node).await;
     bench.cluster().start_node(node);
     let restarted = bench.fault(format!("node {node} is started with its rows on the disk"));
@@ -145,7 +145,7 @@ async fn read_eio(bench: &mut Bench) {
         bench.cluster().start_node(node);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
     } else {
-        // A quarantine is left by way of a new member only.
+        // A quarantined node can only be replaced by a new member.
         bench.absent(node, fate.to_string());
     }
 }
@@ -185,7 +185,7 @@ async fn slow_disk(bench: &mut Bench) {
     let elsewhere = Instant::now();
     bench.served_since(elsewhere, NEXT_WRITE_WITHIN).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
-    // A call stands in the record once it has returned, which may be after another node leads and serves.
+    // A call appears in the trace only when it returns, which may be after another node has taken over.
     crate::harness::eventually("a delayed sync has returned", NEXT_WRITE_WITHIN, async || {
         if tracer.injected() > 0 { Ok(()) } else { Err("none yet") }
     })

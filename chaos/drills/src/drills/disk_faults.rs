@@ -1,4 +1,4 @@
-//! Disks that are full, or do not answer any more.
+//! Drills with disks that fill up or hang.
 
 use super::power;
 use crate::bench::Bench;
@@ -25,13 +25,14 @@ pub const DISK_NEARLY_FULL: Drill = Drill {
     run: |bench| Box::pin(disk_nearly_full(bench)),
 };
 
-/// Per cent of a volume: large steps, so that the node's own files do not blur them.
+/// The free space thresholds, in percent of a volume. They are far apart so that the node's own writes do not
+/// cross them.
 const LEVELS: [(&str, f64); 3] = [("warn", 45.0), ("stop_new", 35.0), ("stop", 12.0)];
-/// What is left when a level is to be reached, per cent.
+/// Each disk level, with the percentage of free space to leave in order to reach it.
 const LEFT: [(u64, u64); 3] = [(1, 40), (2, 25), (3, 5)];
 const LEVEL_WITHIN: Duration = Duration::from_secs(10);
 
-/// The level a node tells in its figures.
+/// Returns the disk level from a node's metrics.
 async fn level(bench: &mut Bench, node: u64) -> Option<u64> {
     let health = bench.cluster().entry(node).health;
     let text = get(health, "/metrics").await.ok()?;
@@ -47,7 +48,7 @@ async fn reaches(bench: &mut Bench, node: u64, aim: u64) -> bool {
     reached.await.is_ok()
 }
 
-/// The node that leads in place of this one, once one does.
+/// Waits for a node other than `node` to lead, and returns it.
 async fn leads_elsewhere(bench: &mut Bench, node: u64) -> Option<u64> {
     let elsewhere = in_time("another leader", LEVEL_WITHIN, async || match bench.cluster().leader().await {
         leader if leader != node => Ok(leader),
@@ -56,7 +57,8 @@ async fn leads_elsewhere(bench: &mut Bench, node: u64) -> Option<u64> {
     elsewhere.await.ok()
 }
 
-/// Opens cases until one is refused for want of room: the leader hears of the others' disks a moment after they are full.
+/// Opens cases until one is refused with `DISK_FULL`. The leader learns of its peers' full disks with a short
+/// delay.
 async fn refused_for_room(officer: &desk::Desk) -> Result<(), String> {
     let mut numbers = 100..;
     in_time("a refusal for want of room", LEVEL_WITHIN, async || {
@@ -159,10 +161,10 @@ pub const HUNG_DISK: Drill = Drill {
     run: |bench| Box::pin(hung_disk(bench)),
 };
 
-/// The database reserves room ahead; small buffers make it need new room soon.
+/// A small write buffer size. The database preallocates space, and small buffers make it need more soon.
 const SMALL_BUFFERS: &str = "8MiB";
 const FULL_MEBIBYTES: u64 = 256;
-/// Until the room that was reserved before is used up, at a few hundred writes a second.
+/// The time for a node to use up its preallocated space, at a few hundred writes per second.
 const NOTICES_WITHIN: Duration = Duration::from_secs(25);
 
 async fn disk_full(bench: &mut Bench) {
@@ -176,7 +178,7 @@ async fn disk_full(bench: &mut Bench) {
     bench.figure("filled_mib", bytes as f64 / f64::from(1 << 20));
     assert!(disk.available() < 1 << 20, "{} bytes are still free", disk.available());
     bench.injected("disks-filled", 1);
-    // Either it noticed before it had to write, or a write failed.
+    // The node either notices the full disk before writing, or a write fails.
     let until = Instant::now() + NOTICES_WITHIN;
     let mut stands_by;
     let fate = loop {
@@ -207,11 +209,11 @@ async fn disk_full(bench: &mut Bench) {
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
 
-/// The watchdog's 10 s, and what a busy machine adds.
+/// The watchdog's 10 s timeout plus a margin for a busy host.
 const WATCHDOG_WITHIN: Duration = Duration::from_secs(20);
-/// The kernel takes the process away once its disk answers.
+/// The time for the process to disappear, which the kernel allows only once the disk responds.
 const ENDS_WITHIN: Duration = Duration::from_secs(10);
-/// What the watchdog logs.
+/// The message that the watchdog logs.
 const WATCHDOG_SAYS: &str = "the disk does not answer";
 
 async fn hung_disk(bench: &mut Bench) {
@@ -229,7 +231,7 @@ async fn hung_disk(bench: &mut Bench) {
         tokio::time::sleep(crate::harness::POLL).await;
     }
     let said = look.log(bench).contains(WATCHDOG_SAYS);
-    // It stood still for as long as the watchdog waits: the disk did hang.
+    // The watchdog firing proves that the disk really hung.
     bench.injected("disks-frozen-until-the-watchdog", u64::from(said));
     bench.figure("watchdog_after_ms", began.elapsed().as_secs_f64() * 1000.0);
     drop(frozen);

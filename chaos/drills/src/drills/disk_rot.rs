@@ -1,7 +1,8 @@
-//! Files that rot, are cut or are gone: one node's write-ahead log, tables, manifest, identity.
+//! Drills that corrupt, truncate or delete one node's write-ahead log, SST files, manifest or identity file.
 //!
-//! The node is ended, its files are damaged, it is started: it must notice, or be right. The two others serve all the
-//! time. Then the intact files are put back — nothing was lost while the node stood still — and it catches up.
+//! The node is stopped, its files are damaged, and it is restarted. It must either detect the damage or serve
+//! correct data, while the other two nodes keep serving. The intact files are then restored, which is safe
+//! because the node did not take part meanwhile, and it catches up.
 
 use crate::bench::{Bench, Fault};
 use crate::disk::rot::{self, Copy, Kind};
@@ -17,11 +18,11 @@ use std::time::{Duration, Instant};
 
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(15);
 const REDUNDANT_WITHIN: Duration = Duration::from_secs(45);
-/// A start that must be noticed to be a bad one.
+/// The time within which a restarted node must detect the damage.
 const DECIDES_WITHIN: Duration = Duration::from_secs(20);
-/// A log long enough to have a middle.
+/// The number of writes before the fault, enough for the log to be corrupted in the middle.
 const WRITES_BEFORE: u64 = 600;
-/// Writes that a node's start waits for, so that it has something to catch up with.
+/// The number of writes to wait for before restarting the node, so that it has something to catch up with.
 const WRITES_MEANWHILE: u64 = 100;
 
 pub const WAL_ROT: Drill = Drill {
@@ -74,7 +75,7 @@ pub const WAL_LOST: Drill = Drill {
     run: |bench| Box::pin(wal_lost(bench)),
 };
 
-/// A follower that was killed, with a copy of its intact data.
+/// A stopped follower, with a copy of its intact data.
 struct Patient {
     node: u64,
     data: PathBuf,
@@ -82,14 +83,14 @@ struct Patient {
     fault: Fault,
 }
 
-/// What must become of the node.
+/// The required reaction of a damaged node.
 #[derive(Clone, Copy, PartialEq)]
 enum Must {
-    /// Before it takes part.
+    /// The node must stop before it takes part in raft.
     EndAtStart,
-    /// At the latest when what is damaged is read: what nobody reads does no harm.
+    /// The node must stop at the latest when it reads the damaged data. Unread damage is harmless.
     EndWhenRead,
-    /// It may also serve, on the data it has then: the final checks judge what.
+    /// The node may stop or serve. The final checks verify what it serves.
     ServeOrEnd,
 }
 
@@ -101,7 +102,7 @@ async fn admit(bench: &mut Bench, plan: Plan, gently: bool) -> Patient {
     let node = *followers.choose(&mut bench.rng).expect("two followers");
     let fault = bench.fault(format!("node {node}, a follower, is ended; its files are damaged"));
     if gently {
-        // An orderly end writes everything into tables.
+        // A clean shutdown flushes everything to SST files.
         let status = bench.cluster().terminate(node).await;
         assert!(status.success(), "node {node} ended with {status}");
     } else {
@@ -112,8 +113,9 @@ async fn admit(bench: &mut Bench, plan: Plan, gently: bool) -> Patient {
     Patient { node, data, intact, fault }
 }
 
-/// Damages the node's files, starts it, sees what becomes of it, and puts the intact files back. A node that took part
-/// meanwhile has promised things that the intact files do not hold: it keeps what it has, or stays away.
+/// Damages the node's files, starts it, checks its reaction, and restores the intact files. If the node took
+/// part in raft meanwhile, it has acknowledged entries that those files lack, so it retains its current data
+/// or stays down.
 async fn damage(
     bench: &mut Bench,
     patient: &Patient,
@@ -126,13 +128,13 @@ async fn damage(
     let done = how(bench, &patient.data);
     bench.injected(kind, 1);
     bench.note(done.clone());
-    // So that it can be told whether it took part.
+    // Write more, so that the node's log reveals whether it took part.
     bench.progress(WRITES_MEANWHILE, NEXT_WRITE_WITHIN).await;
     let look = Look::begin(bench, node).await;
     bench.cluster().start_node(node);
     let mut fate = look.fate(bench, DECIDES_WITHIN).await;
     if must == Must::EndWhenRead && matches!(fate, Fate::Serves) {
-        // What is read by nobody is read for a digest.
+        // A marker makes the node read all its rows for a digest.
         let marker = bench.cluster().admin().call(proto::PlaceMarkerRequest { meta: None }).await;
         marker.expect("two nodes are enough for a marker");
         fate = look.fate_of_serving(bench, DECIDES_WITHIN).await;
@@ -162,7 +164,7 @@ async fn damage(
     }
 }
 
-/// Starts the node on its intact files, if it does not serve already.
+/// Ends the fault and restarts the node on its intact files, unless it is running or marked absent.
 async fn discharge(bench: &mut Bench, patient: Patient) {
     bench.over(patient.fault);
     if bench.absent.contains_key(&patient.node) {
@@ -208,7 +210,7 @@ async fn wal_rot(bench: &mut Bench) {
     discharge(bench, patient).await;
 }
 
-/// Far less than one of the identity's two slots.
+/// The distance between flipped bits, far less than the size of either identity slot.
 const IDENTITY_STEP_BYTES: u64 = 64;
 
 async fn sst_rot(bench: &mut Bench) {
@@ -217,7 +219,7 @@ async fn sst_rot(bench: &mut Bench) {
         let tables = rot::files(data, Kind::Table);
         assert!(!tables.is_empty(), "an orderly end writes tables");
         for table in &tables {
-            // The end of a table is read at every start: its properties, its index.
+            // The end of an SST file (properties and index) is read at every start.
             let place = bench.rng.gen_range(0.6..0.9);
             let length = std::fs::metadata(table).map_or(0, |metadata| metadata.len());
             rot::flip_at(table, (length as f64 * place) as u64, &mut bench.rng);
@@ -227,7 +229,7 @@ async fn sst_rot(bench: &mut Bench) {
     .await;
     damage(bench, &patient, "bit-flipped-in-rows-of-entities", Must::EndWhenRead, |bench, data| {
         let table = rot::tables_of(data, "entity").pop().expect("an orderly end writes the entities' table");
-        // A table begins with its rows.
+        // An SST file starts with its data blocks.
         let offset = rot::flip_at(&table, bench.rng.gen_range(100..4_000), &mut bench.rng);
         format!("a bit flipped at {offset} of {}, which holds entities", name(&table))
     })
@@ -235,7 +237,7 @@ async fn sst_rot(bench: &mut Bench) {
     discharge(bench, patient).await;
 }
 
-/// After its start, so that it has caught up by then; soon enough for a drill.
+/// The delay from start to the first scrub: long enough to catch up, and short enough for a drill.
 const SCRUBS_AFTER: &str = "2s";
 
 async fn scrub_finds(bench: &mut Bench) {

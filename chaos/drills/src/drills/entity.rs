@@ -1,4 +1,4 @@
-//! An entity that panics: its neighbours must not notice (a panic stays in its entity).
+//! A drill in which an entity panics. Other entities must be unaffected ("a panic stays in its entity").
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};

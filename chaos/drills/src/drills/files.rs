@@ -1,4 +1,5 @@
-//! Files beside the log: power that fails between a file and its commit, and copies that rot or vanish.
+//! Drills for files stored outside the log: power loss between upload and commit, and corrupt or missing
+//! replicas.
 
 use crate::bench::Bench;
 use crate::disk::volume::{Journal, PowerCut};
@@ -32,7 +33,7 @@ pub const FILES_ROT: Drill = Drill {
     run: |bench| Box::pin(files_rot(bench)),
 };
 
-/// So large that the way from the first disk to the commit takes longer than cutting the power does.
+/// A file size for which replicating and committing takes longer than cutting the power.
 const LARGE: usize = 8 << 20;
 const SMALL: usize = 300_000;
 const UPLOADED_WITHIN: Duration = Duration::from_secs(120);
@@ -45,7 +46,8 @@ async fn files_power_loss(bench: &mut Bench) {
     bench.start(plan).await;
     let (nodes, officer) = (bench.cluster().ids(), bench.cluster().officer());
     let mut papers = Vec::new();
-    // On how many disks the file lies when the power goes; `None`: it is acknowledged.
+    // Each value is the number of disks that hold the file when power fails. `None` means after
+    // acknowledgement.
     for moment in [Some(1), Some(2), None] {
         let numbers: [u64; 2] = bench.rng.r#gen();
         papers.push(bench.cluster().paper(numbers[0], SMALL).await);
@@ -60,7 +62,7 @@ async fn files_power_loss(bench: &mut Bench) {
             assert!(Instant::now() < until, "the upload did not come so far within {UPLOADED_WITHIN:?}");
             tokio::time::sleep(LOOK_EVERY).await;
         }
-        // Or it would go on by itself when the power is back.
+        // Abort the upload, or it would resume when power returns.
         upload.abort();
         let when =
             moment.map_or("is acknowledged".to_owned(), |disks| format!("lies on {disks} of the disks"));
@@ -69,7 +71,7 @@ async fn files_power_loss(bench: &mut Bench) {
         let acknowledged =
             upload.await.is_ok_and(|ended| ended.map(|()| true).expect("a sound cluster takes a file"));
         power::mount_again(bench, &disks, &nodes, &canaries);
-        // Now, before the members make up for each other.
+        // Count the replicas now, before the members repair each other.
         let (left, fewest) =
             (copies(bench, &paper), papers.iter().map(|paper| copies(bench, paper)).min().unwrap_or(0));
         let text = format!("each of {} acknowledged files is on {fewest} disks or more", papers.len());

@@ -1,4 +1,5 @@
-//! Bad input: bytes that are no protobuf, protobuf that is no command, messages too large, streams reset at once.
+//! Drills with malformed input: invalid protobuf, invalid commands, oversized messages, and rapid stream
+//! resets.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -19,9 +20,9 @@ use tokio::io::AsyncWriteExt;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-/// Malformed calls under way at a time.
+/// The number of concurrent malformed calls.
 const AT_ONCE: usize = 16;
-/// A node answers what it cannot read without asking anybody.
+/// The response timeout. A node rejects undecodable input locally, without contacting its peers.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
 
 pub const MALFORMED: Drill = Drill {
@@ -34,7 +35,7 @@ pub const MALFORMED: Drill = Drill {
     run: |bench| Box::pin(malformed(bench)),
 };
 
-/// Payloads for each method and caller.
+/// The number of payloads per method and caller.
 const PAYLOADS: usize = 10;
 
 async fn malformed(bench: &mut Bench) {
@@ -70,7 +71,8 @@ async fn malformed(bench: &mut Bench) {
     }
     let inner: Vec<_> = codes.iter().filter(|(_, code)| *code == Code::Internal).collect();
     let detail = format!("{count} malformed calls: {by_code:?}; {inner:?} ended as internal errors");
-    // A message whose bytes cannot be decoded is tonic's to answer, as an internal error; none may be a panic's.
+    // Tonic answers an undecodable message with an internal error, so that code is acceptable unless a panic
+    // caused it.
     let unharmed = !panicked(bench.cluster());
     bench.check(Invariant::StopsWhenWrong, unharmed, detail);
     garbage(bench).await;
@@ -80,9 +82,9 @@ async fn malformed(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// Whether a node's log tells of a panic.
+/// Returns true if any node's log reports a panic.
 fn panicked(cluster: &Cluster) -> bool {
-    // As the node's panic hook writes it: the message, and where.
+    // The node's panic hook logs the message and its location.
     let tells = |line: &str| line.contains("panicked") && line.contains("location");
     cluster.ids().into_iter().any(|node| cluster.log(node).lines().any(tells))
 }
@@ -95,19 +97,19 @@ fn payload(rng: &mut impl Rng, n: usize) -> Bytes {
         open.encode_to_vec()
     };
     let bytes = match n % 4 {
-        // Arbitrary.
+        // Random bytes.
         0 => {
             let mut bytes = vec![0; rng.gen_range(1..2_000)];
             rng.fill_bytes(&mut bytes);
             bytes
         }
-        // Cut.
+        // A truncated message.
         1 => {
             let mut bytes = valid();
             bytes.truncate(rng.gen_range(1..bytes.len()));
             bytes
         }
-        // Bent.
+        // A message with some bytes overwritten.
         2 => {
             let mut bytes = valid();
             for _ in 0..8 {
@@ -116,7 +118,7 @@ fn payload(rng: &mut impl Rng, n: usize) -> Bytes {
             }
             bytes
         }
-        // A field that says it is longer than any message, and one that nests without end.
+        // A field with an impossibly large length, or endlessly nested fields.
         _ if rng.r#gen() => vec![0x0a, 0xff, 0xff, 0xff, 0xff, 0x0f],
         _ => [0x0a, 0x7f].repeat(rng.gen_range(1..400)),
     };
@@ -136,7 +138,7 @@ async fn raw_call(channel: Channel, path: &'static str, bytes: Bytes) -> Code {
     }
 }
 
-/// Connections that bring what is no TLS, and TLS that carries what is no HTTP/2.
+/// Sends random bytes instead of TLS to every port, and random bytes instead of HTTP/2 over TLS.
 async fn garbage(bench: &mut Bench) {
     for node in bench.cluster().ids() {
         let entry = bench.cluster().entry(node).clone();
@@ -144,7 +146,7 @@ async fn garbage(bench: &mut Bench) {
             let mut bytes = vec![0; 4_096];
             bench.rng.fill_bytes(&mut bytes);
             let mut stream = tokio::net::TcpStream::connect(address).await.expect("a node listens");
-            // It may hang up in the middle.
+            // The node may close the connection during the write.
             let _ = stream.write_all(&bytes).await;
             bench.injected("garbage-connection", 1);
         }
@@ -155,7 +157,7 @@ async fn garbage(bench: &mut Bench) {
         let mut stream = connector.connect().await.expect("a handshake");
         let mut bytes = vec![0; 16_384];
         bench.rng.fill_bytes(&mut bytes);
-        // As above.
+        // The node may close this connection during the write too.
         let _ = stream.write_all(&bytes).await;
         bench.injected("garbage-connection", 1);
     }
@@ -210,7 +212,7 @@ async fn huge_messages(bench: &mut Bench) {
 
 type Sender = h2::client::SendRequest<Bytes>;
 
-/// A bare HTTP/2 connection to a node; it is driven until it ends.
+/// Opens a raw HTTP/2 connection to a node, driven by a background task until it closes.
 async fn h2_connection(bench: &mut Bench, node: u64) -> Sender {
     handshake(&connector(bench, node)).await.expect("a node takes a connection")
 }
@@ -226,7 +228,7 @@ fn connector(bench: &mut Bench, node: u64) -> Connector {
 async fn handshake(connector: &Connector) -> std::io::Result<Sender> {
     let stream = connector.connect().await?;
     let (sender, connection) = h2::client::handshake(stream).await.map_err(std::io::Error::other)?;
-    // It ends when the node closes it, as it may.
+    // The task ends when the node closes the connection, which it may do.
     tokio::spawn(async move { drop(connection.await) });
     Ok(sender)
 }
@@ -241,13 +243,13 @@ fn grpc_request() -> http::Request<()> {
         .expect("a request")
 }
 
-/// A frame that claims 4 GiB, a little of it, and then silence.
+/// Sends a gRPC frame header that claims 4 GiB, followed by a few bytes and then nothing.
 async fn false_length(sender: Sender) {
     let Ok(mut sender) = sender.ready().await else { return };
     let Ok((answer, mut body)) = sender.send_request(grpc_request(), false) else { return };
     let mut frame = vec![0, 0xff, 0xff, 0xff, 0xff];
     frame.extend([0; 100]);
-    // The node may have reset the stream already; that is its good right.
+    // The node may already have reset the stream, which is acceptable.
     let _ = body.send_data(Bytes::from(frame), false);
     let _ = tokio::time::timeout(Duration::from_secs(2), answer).await;
 }
@@ -262,7 +264,7 @@ pub const RAPID_RESET: Drill = Drill {
 };
 
 const ATTACKERS: usize = 8;
-/// Connections of each, one after the other: a node ends one after some hundred resets.
+/// The number of consecutive connections per task. A node closes a connection after a few hundred resets.
 const CONNECTIONS_EACH: usize = 20;
 const RESETS_OF_A_CONNECTION: u64 = 2_000;
 
@@ -277,7 +279,7 @@ async fn rapid_reset(bench: &mut Bench) {
         attackers.push(tokio::spawn(async move {
             let (mut resets, mut closed) = (0, 0_u32);
             for _ in 0..CONNECTIONS_EACH {
-                // One that is turned away is the node's good right.
+                // The node may reject the connection.
                 let Ok(sender) = handshake(&connector).await else { continue };
                 let (done, ended) = reset_streams(sender).await;
                 resets += done;
@@ -301,7 +303,7 @@ async fn rapid_reset(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// How many streams were reset, and whether the node ended the connection for it.
+/// Opens and resets streams. Returns their number and whether the node closed the connection.
 async fn reset_streams(mut sender: Sender) -> (u64, bool) {
     for done in 0..RESETS_OF_A_CONNECTION {
         sender = match sender.ready().await {

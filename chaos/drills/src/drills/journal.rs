@@ -1,4 +1,4 @@
-//! Somebody edits what is written down.
+//! A drill in which a stopped node's stored data is tampered with.
 
 use crate::bench::Bench;
 use crate::disk::rot::Copy;
@@ -18,7 +18,7 @@ pub const JOURNAL_EDITED: Drill = Drill {
     run: |bench| Box::pin(journal_edited(bench)),
 };
 
-/// What stands in the files, and what is written over it.
+/// The original text in the files. `FORGED` replaces it.
 const TRUE: &[u8] = b"series 4500 number 174211";
 const FORGED: &[u8] = b"series 4500 number 999999";
 
@@ -55,7 +55,8 @@ async fn journal_edited(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
 
-/// Writes the forged text over the true one in every file below a folder; how often it stood there.
+/// Replaces the original text with the forged one in every file under `folder`. Returns the number of
+/// occurrences.
 fn edit(folder: &Path) -> u64 {
     let mut places = 0;
     for entry in walkdir::WalkDir::new(folder) {

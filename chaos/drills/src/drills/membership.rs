@@ -1,4 +1,5 @@
-//! Members that come and go while leaders are lost, machines that come back without their data, and one survivor.
+//! Drills with membership changes during leader failures, nodes that return without their data, and forced
+//! recovery from a single survivor.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -47,23 +48,23 @@ pub const ONE_SURVIVOR: Drill = Drill {
     run: |bench| Box::pin(one_survivor(bench)),
 };
 
-/// A node joins, catches up and votes; a change is repeated until it is so.
+/// The timeout for a membership change, including retries and a joining node's catch-up and promotion.
 const CHANGED_WITHIN: Duration = Duration::from_secs(60);
-/// How long a stranger is watched.
+/// How long a member of the abandoned cluster is observed.
 const WATCHED: Duration = Duration::from_secs(3);
 
-/// A log so short that whoever joins or was away needs a copy.
+/// Returns a plan with log retention so short that any joining or returning node needs a snapshot.
 pub(super) fn short() -> Plan {
     Plan::default().setting("raft", "keep_log_for", "1s").setting("raft", "keep_log_entries", 100)
 }
 
-/// Repeats a change of members until it is so; returns how often it was asked for.
+/// Retries a membership change until it succeeds, and returns the number of attempts.
 async fn change(bench: &mut Bench, arguments: &[&str]) -> u64 {
     let cluster = bench.cluster();
     let mut asked = 0;
     eventually(&format!("{arguments:?}"), CHANGED_WITHIN, async || {
         asked += 1;
-        // Short of the usual patience: who leads may change at any moment, and nobody is told of it.
+        // Use a shorter deadline than usual, because the leader may change at any moment without notice.
         let said = oknoctl(cluster, &[&["--deadline", "4s", "member"], arguments].concat()).await;
         if said.code == 0 { Ok(()) } else { Err(said) }
     })
@@ -93,7 +94,7 @@ async fn members_change(bench: &mut Bench) {
     let leader = network::led(bench).await.0;
     let fault = bench.fault(format!("node 4 is added while node {leader}, the leader, is killed"));
     let add = ["add", "4", "--address", &address];
-    // On its way when the leader goes: what became of it nobody knows.
+    // The request is in flight when the leader dies, so its outcome is unknown.
     let asked = ask(bench, leader, &add);
     bench.cluster().kill(leader);
     bench.injected("added-while-leader-killed", 1);
@@ -160,7 +161,8 @@ async fn members_change(bench: &mut Bench) {
     );
 }
 
-/// Asks one node for a change, and does not wait for what it says; ends with the handle.
+/// Requests a membership change from one node without waiting for the result. Dropping the handle kills the
+/// request.
 fn ask(bench: &mut Bench, of: u64, arguments: &[&str]) -> tokio::process::Child {
     let node = of.to_string();
     let mut command = tokio::process::Command::from(crate::harness::cluster::bare(
@@ -246,7 +248,7 @@ async fn one_survivor(bench: &mut Bench) {
     let back = bench.recovered(fault, CHANGED_WITHIN).await;
     bench.figure("served_again_after_ms", back.as_secs_f64() * 1e3);
 
-    // One of the lost ones was only away.
+    // One of the lost nodes turns out to have been only temporarily down.
     bench.cluster().file.nodes.push(old_entry.clone());
     bench.absent(old_entry.id, "it is of the cluster that was given up");
     bench.cluster().start_node(old_entry.id);

@@ -1,4 +1,4 @@
-//! The drills, one line each. A new drill is a file here and a line in [`ALL`].
+//! The list of all drills. To add a drill, define it in a module here and add it to [`ALL`].
 
 use crate::drill::Drill;
 
@@ -108,21 +108,21 @@ pub const ALL: &[Drill] = &[
     network_lines::HALF_OPEN,
 ];
 
-/// A drill by its name.
+/// Looks up a drill by name.
 pub fn find(name: &str) -> Option<&'static Drill> {
     ALL.iter().find(|drill| drill.name == name)
 }
 
-/// A fault of the list in `docs/operator/drills.md` that no drill covers yet.
+/// A fault listed in `docs/operator/drills.md` that no drill covers yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
 pub struct NotYet {
     pub fault: u32,
     pub what: &'static str,
-    /// What must be there first.
+    /// The prerequisite for writing a drill for this fault.
     pub waits_for: &'static str,
 }
 
-/// Every row without a drill, and why.
+/// All listed faults that have no drill, with the reasons.
 pub const NOT_YET: &[NotYet] = &[
     NotYet {
         fault: 6,
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
     use std::collections::{BTreeMap, BTreeSet};
 
-    /// How many faults `docs/operator/drills.md` lists.
+    /// The number of faults listed in `docs/operator/drills.md`.
     const FAULTS: u32 = 54;
 
     #[test]

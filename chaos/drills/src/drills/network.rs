@@ -1,6 +1,6 @@
-//! Cuts between nodes: one node alone, one direction, one pair, and cuts that wander.
+//! Drills with network partitions: an isolated node, a one-way cut, a cut pair, and cuts in changing order.
 //!
-//! Clients reach every node all the time: what they are told by a node that is cut off is part of what is checked.
+//! Clients can always reach every node, so the responses of a partitioned node are checked too.
 
 use crate::bench::{Bench, Fault as Marked};
 use crate::drill::{Drill, Need};
@@ -14,16 +14,17 @@ use rand::Rng;
 use rand::seq::SliceRandom;
 use std::time::{Duration, Instant};
 
-/// Until the next write once a leader is cut off or a cut has ended. The product's aim is 3 s; a machine that runs three
-/// nodes and their load on two cores is allowed more, and the report says what it was. After a cut TCP itself may wait
-/// seconds before it tries again.
+/// The timeout for the next write after a leader is cut off or a cut ends. The product's target is 3 s, but a
+/// two-core host running three nodes and their load gets more, and the report shows the actual time. TCP
+/// itself may back off for seconds after a cut.
 pub(super) const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(15);
 pub(super) const REDUNDANT_WITHIN: Duration = Duration::from_secs(30);
-/// Several of the longest election timeouts (1 s): what a cut does to leadership it has done by then.
+/// How long a cut lasts: several times the longest election timeout (1 s), so that any effect on leadership
+/// has shown.
 const CUT_FOR: Duration = Duration::from_secs(5);
-/// A leader that hears no quorum notices within two election timeouts.
+/// The timeout for an isolated leader to step down. It notices the lost quorum within two election timeouts.
 const STEPS_DOWN_WITHIN: Duration = Duration::from_secs(10);
-/// Writes that show that the service goes on rather than twitches.
+/// The number of writes that shows sustained service, not just an occasional success.
 const GOES_ON_WRITES: u64 = 100;
 
 pub(super) const NEEDS: &[Need] = &[Need::Root, Need::NetworkNamespaces];
@@ -76,7 +77,7 @@ pub const SWIZZLE: Drill = Drill {
     run: |bench| Box::pin(swizzle(bench)),
 };
 
-/// Three nodes in namespaces of their own, under load.
+/// Starts three nodes under load, each in its own network namespace.
 pub(super) async fn start(bench: &mut Bench) -> Vec<u64> {
     let mut plan = Plan::default();
     let nodes: Vec<u64> = plan.ids().collect();
@@ -88,7 +89,7 @@ pub(super) async fn start(bench: &mut Bench) -> Vec<u64> {
     nodes
 }
 
-/// Leader and term, as the leader itself says.
+/// Returns the leader and its term, as confirmed by the leader itself.
 pub(super) async fn led(bench: &mut Bench) -> (u64, u64) {
     let cluster = bench.cluster();
     eventually("a leader that says so", NEXT_WRITE_WITHIN, async || {
@@ -103,7 +104,8 @@ pub(super) async fn led(bench: &mut Bench) -> (u64, u64) {
     .await
 }
 
-/// Ends the rules of a fault: what they caught is counted, and must not be nothing.
+/// Ends a fault by removing its firewall rules. The packets that they matched are counted as injected, and
+/// must not be zero.
 pub(super) fn heal(bench: &mut Bench, fault: Marked, kind: &str, rules: Vec<Rule>) -> Instant {
     let caught = fault::heal(rules);
     bench.injected(kind, caught);
@@ -140,7 +142,7 @@ async fn leader_isolated(bench: &mut Bench) {
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
 
-/// Holds a cut under load, which must go on in the same term.
+/// Applies a cut under load and checks that service continues with the same leader and term.
 async fn term_is_stable(bench: &mut Bench, what: String, rules: impl FnOnce() -> Vec<Rule>) {
     let (leader, term) = led(bench).await;
     let fault = bench.fault(what);
@@ -192,7 +194,7 @@ async fn partial_cut(bench: &mut Bench) {
 }
 
 const SWIZZLES: usize = 3;
-/// Between one cut or heal and the next.
+/// The range of delays between consecutive cuts or heals.
 const SWIZZLE_STEP_MS: std::ops::Range<u64> = 50..700;
 
 async fn swizzle(bench: &mut Bench) {

@@ -1,4 +1,4 @@
-//! Lines that are bad rather than cut: loss, delay, narrowness, resets, and connections that say nothing.
+//! Drills with degraded links: packet loss, delay, low bandwidth, resets, and silent connections.
 
 use super::network::{self, NEEDS, NEXT_WRITE_WITHIN, REDUNDANT_WITHIN};
 use crate::bench::Bench;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// How long each quality of a line lasts.
+/// The duration of each stage of link degradation.
 const STAGE: Duration = Duration::from_secs(4);
 
 pub const LOSSY: Drill = Drill {
@@ -177,9 +177,11 @@ async fn resets(bench: &mut Bench) {
     bench.redundant(first.expect("several times"), REDUNDANT_WITHIN).await;
 }
 
-/// Several times the handshakes the peers' listener has open at a time (16).
+/// The number of silent connections per port, several times the peer listener's limit of 16 concurrent
+/// handshakes.
 const SILENT: usize = 60;
-/// A handshake times out after 5 s, and what waits behind has its turn after it: four turns, and one to spare.
+/// The time for all silent connections to be closed. A handshake times out after 5 s and they are processed
+/// in four rounds, with one more as a margin.
 const CLOSED_WITHIN: Duration = Duration::from_secs(25);
 
 async fn half_open(bench: &mut Bench) {

@@ -1,4 +1,4 @@
-//! Offices that lose their line while visitors are being received, and come back.
+//! Drills in which offices lose their link while receiving visitors, and later reconnect.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -34,15 +34,15 @@ pub const OFFICE_RETURNS_TWICE: Drill = Drill {
 
 const WINDOWS: usize = 3;
 const BRISK: Duration = Duration::from_millis(50);
-/// Slower than a narrow line tells.
+/// A pause between receptions that produces entries more slowly than a narrow link syncs them.
 const CALM: Duration = Duration::from_secs(2);
 const NARROW_KILOBITS: u32 = 512;
-/// Entries for several tellings.
+/// A number of unsynced entries that takes several sync requests to send.
 const BACKLOG: u64 = 700;
-/// What an office's program may take.
+/// The limit on the office program's resident memory.
 const RESIDENT_MAX: u64 = 150_000_000;
 
-/// The usual load, at a pace that leaves the two cores room for offices.
+/// Starts the default load, slowed down to leave CPU for the offices on a two-core host.
 async fn begin(bench: &mut Bench) {
     bench.prepare(Plan::default());
     bench.begin_with(Staff { pause: Duration::from_millis(100), ..Staff::default() }).await;
@@ -56,7 +56,7 @@ async fn office(bench: &mut Bench, code: &str) -> (Machine, Vec<Window>) {
     (machine, windows)
 }
 
-/// So that a fault meets receptions at any of their steps.
+/// Sleeps for a random time, so that a fault can hit any step of a reception.
 async fn any_moment(bench: &mut Bench) {
     tokio::time::sleep(Duration::from_millis(bench.rng.gen_range(0..300))).await;
 }

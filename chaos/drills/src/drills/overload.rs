@@ -1,4 +1,4 @@
-//! More is asked for than can be done.
+//! A drill that offers more load than the cluster can handle.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -25,27 +25,27 @@ pub const OVERLOAD: Drill = Drill {
     run: |bench| Box::pin(overload(bench)),
 };
 
-/// To each node: one carries a few hundred calls at a time.
+/// The number of connections per node. Each carries a few hundred concurrent calls.
 const CONNECTIONS: usize = 8;
-/// Callers that wait for their answers, for the measurement.
+/// The number of closed-loop callers used to measure capacity.
 const CALLERS: usize = 32;
 const MEASURED: Duration = Duration::from_secs(2);
 const OVERLOADED: Duration = Duration::from_secs(5);
 const TIMES: u64 = 5;
-/// Calls that nobody waits for: what this program may hold, so that it is not itself what breaks.
+/// The limit on open-loop calls in flight, which prevents the drill itself from running out of resources.
 const UNDER_WAY_MAX: usize = 20_000;
 const ATTEMPT: Duration = Duration::from_secs(5);
-/// Released together, a slice of time's worth at once.
+/// The interval at which due calls are sent in a batch.
 const SLICE: Duration = Duration::from_millis(10);
 
 #[derive(Default)]
 struct Counts {
     done: AtomicU64,
-    /// RESOURCE_EXHAUSTED, with a hint when to come again.
+    /// Calls rejected with `RESOURCE_EXHAUSTED` and a retry hint.
     turned_away: AtomicU64,
     without_hint: AtomicU64,
     refused: AtomicU64,
-    /// Anything else, by reason.
+    /// Calls with any other error, by reason.
     other: Mutex<BTreeMap<String, u64>>,
 }
 
@@ -60,7 +60,8 @@ async fn overload(bench: &mut Bench) {
         .flat_map(|node| [node; CONNECTIONS])
         .map(|node| bench.cluster().desk_at(node, "operator", people::OFFICER))
         .collect();
-    // Cases are opened, each an entity of its own; every second call of the open loop adds to this one.
+    // Most calls open a new case, which is a separate entity. Every second open-loop call adds a document to
+    // this one.
     let hot: Arc<str> = desks[0].open(0).await.expect("a case is opened").into();
 
     bench.note("callers who wait");
@@ -92,7 +93,7 @@ async fn overload(bench: &mut Bench) {
             let n = usize::try_from(asked).unwrap_or(0);
             let (desk, hot, counts) = (desks[n % desks.len()].clone(), Arc::clone(&hot), Arc::clone(&counts));
             under_way.spawn(async move {
-                // The bound of one case is met first.
+                // Calls to the single hot case reach the per-entity limit first.
                 if n.is_multiple_of(2) {
                     call(&desk, desk::document(&hot, &format!("o-{n}")), &counts).await;
                 } else {
@@ -145,7 +146,7 @@ async fn call<C: Call + Send + Sync>(desk: &Desk, request: C, counts: &Counts) {
     };
     let problem = error.problem();
     if error.class() == Class::Refused {
-        // The one case is full in the end: answered by a rule, which is work too.
+        // The hot case eventually fills up. A refusal by a business rule still counts as work done.
         counts.refused.fetch_add(1, Ordering::Relaxed);
     } else if error.class() == Class::NotApplied && problem.code == tonic::Code::ResourceExhausted {
         let counter = if problem.retry_after.is_some() { &counts.turned_away } else { &counts.without_hint };

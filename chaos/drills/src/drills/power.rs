@@ -1,8 +1,8 @@
-//! Power that fails: every node or one, with everything unsynced lost, or with metadata kept and their data lost; and a
-//! disk's image copied in flight.
+//! Power loss drills: all nodes or one, losing either all unsynced writes or only data (with metadata
+//! retained). Another drill restarts a node on a disk image copied while in use.
 //!
-//! Every node's data lie on an ext4 file system of their own. Just before each cut a canary is written there and not
-//! synced: that it is gone afterwards shows that the cut was one.
+//! Each node's data is on its own ext4 file system. An unsynced canary file is written just before each cut,
+//! and its absence afterwards proves that the cut worked.
 
 use crate::bench::Bench;
 use crate::disk::volume::{self, Journal, PowerCut, Volume};
@@ -17,12 +17,12 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-/// Starting, replaying the log and an election, on two cores for all nodes.
+/// The timeout for restart, log replay and election, with all nodes sharing two cores.
 const RESUMES_WITHIN: Duration = Duration::from_secs(30);
 const REDUNDANT_WITHIN: Duration = Duration::from_secs(45);
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(15);
 const GOES_ON_WRITES: u64 = 200;
-/// Room for a database's preallocated log files many times over; sparse until it is used.
+/// The volume size, many times the database's preallocated log files. The image is sparse.
 pub(super) const VOLUME_MEBIBYTES: u64 = 512;
 
 pub(super) const NEEDS: &[Need] = &[Need::Root, Need::LoopDevices];
@@ -67,10 +67,10 @@ pub const IMAGE_IN_FLIGHT: Drill = Drill {
     run: |bench| Box::pin(image_in_flight(bench)),
 };
 
-/// Every node's volume, and the folder that holds them.
+/// The nodes' volumes and the directory that contains them.
 pub(super) struct Disks {
     pub volumes: BTreeMap<u64, Volume>,
-    // Dropped after the volumes that are mounted in it.
+    // Declared last, so that it is dropped after the volumes mounted in it.
     _folder: crate::disk::Folder,
 }
 
@@ -80,7 +80,7 @@ impl Disks {
     }
 }
 
-/// A plan for three nodes, each with its data on a volume of its own.
+/// Returns a plan for three nodes, each with its data on its own volume.
 pub(super) fn plan(bench: &mut Bench, mebibytes: u64, journal: Journal) -> (Plan, Rc<Disks>) {
     let mut plan = Plan::default();
     let folder = crate::disk::Folder::new();
@@ -96,7 +96,7 @@ pub(super) fn plan(bench: &mut Bench, mebibytes: u64, journal: Journal) -> (Plan
     (plan, disks)
 }
 
-/// A file that was written and not synced.
+/// A file that was written but not synced, and so must be lost in a power cut.
 pub(super) struct Canary {
     path: PathBuf,
 }
@@ -110,13 +110,14 @@ impl Canary {
         Self { path }
     }
 
-    /// Whether what it holds was lost, after the power came back.
+    /// Returns true if the file's content was lost. Call it after power is restored.
     fn lost(&self) -> bool {
         std::fs::read(&self.path).map_or(true, |bytes| bytes != vec![0x5a; CANARY_BYTES])
     }
 }
 
-/// Loses power at the given nodes, kills them, and has them stand there without power. Returns what must be lost.
+/// Cuts power to the given nodes, kills them, and unmounts their volumes. Returns the canaries that must be
+/// lost.
 pub(super) async fn lose_power(
     bench: &mut Bench,
     disks: &Disks,
@@ -203,7 +204,7 @@ async fn power_loss_one(bench: &mut Bench) {
     }
 }
 
-/// A node on a copy of its disk starts, replays its log and catches up, or notices that it cannot.
+/// The time within which a node on a copied disk must either catch up or detect that it cannot.
 const DECIDES_WITHIN: Duration = Duration::from_secs(20);
 
 async fn image_in_flight(bench: &mut Bench) {

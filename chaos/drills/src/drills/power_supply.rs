@@ -1,4 +1,5 @@
-//! Mains is lost while the uninterruptible supplies hold: what they say, and what the nodes make of it (R-R4).
+//! Drills in which mains power fails while uninterruptible power supplies (UPS) hold, testing how nodes react
+//! to the UPS status (R-R4).
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -6,14 +7,15 @@ use crate::harness::{eventually, http, plan::Plan, ups::Supplies};
 use okno_checks::invariants::Invariant;
 use std::time::{Duration, Instant};
 
-/// R-R4 asks that staff are alerted; a node that sees its supply knows within this.
+/// The time within which a node must raise an alarm about its UPS. R-R4 requires that staff are alerted.
 const KNOWN_WITHIN: Duration = Duration::from_secs(20);
-/// A decision to leave, the time to end what was begun, hand-over and drain.
+/// The timeout for a node to shut down: deciding, finishing work in progress, transferring leadership and
+/// draining.
 const LEAVES_WITHIN: Duration = Duration::from_secs(60);
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(15);
 const REDUNDANT_WITHIN: Duration = Duration::from_secs(90);
 const GOES_ON_WRITES: u64 = 100;
-/// Drivers look every second: each change is seen.
+/// The duration of each state of a flapping supply. UPS drivers poll every second, so each change is seen.
 const FLAP: Duration = Duration::from_millis(1_500);
 
 pub const UPS_ON_BATTERY: Drill = Drill {
@@ -52,12 +54,12 @@ pub const UPS_LOST: Drill = Drill {
     run: |bench| Box::pin(lost(bench)),
 };
 
-/// Three nodes, each with a supply of its own and times that fit a drill.
+/// Starts three nodes, each with its own UPS and with timings shortened for a drill.
 async fn start(bench: &mut Bench) -> Supplies {
     start_steady(bench, 3).await
 }
 
-/// `steady_s`: how long mains must stand before it counts as back.
+/// Like [`start`], where `steady_s` is how long mains must be stable before it counts as restored.
 async fn start_steady(bench: &mut Bench, steady_s: u32) -> Supplies {
     let supplies = Supplies::start(&["u1", "u2", "u3"]).await;
     let second = |n: u32| toml::Value::from(format!("{n}s"));
@@ -78,7 +80,7 @@ fn supply_of(node: u64) -> String {
     format!("u{node}")
 }
 
-/// What `/readyz?verbose` of a node says, alarms included.
+/// Returns a node's `/readyz?verbose` output, which includes its alarms.
 async fn says(bench: &mut Bench, node: u64) -> String {
     let address = bench.cluster().entry(node).health;
     http::get(address, "/readyz?verbose").await.unwrap_or_default()
@@ -171,7 +173,7 @@ async fn low(bench: &mut Bench) {
     bench.served_since(began, NEXT_WRITE_WITHIN).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
 
-    // systemd starts it anew; mains is away, so it waits with its data closed.
+    // Restart the node as systemd would. Mains is still off, so it waits without opening its data.
     bench.cluster().start_node(leader);
     eventually("the start waits", KNOWN_WITHIN, async || {
         let log = bench.cluster().log(leader);

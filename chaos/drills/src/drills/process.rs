@@ -1,4 +1,4 @@
-//! Processes that die, stand still, starve, or are ended: the leader, a follower, all nodes.
+//! Drills in which the leader, a follower or all nodes are killed, paused, starved of CPU or restarted.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -8,14 +8,14 @@ use okno_client::v1 as proto;
 use rand::Rng;
 use std::time::{Duration, Instant};
 
-/// Until the next write after a leader is lost: the product's aim is 3 s at worst (R-R3); a drill on a machine that
-/// runs three nodes and their load on two cores allows more, and reports what it was.
+/// The timeout for the next write after a leader is lost. The product's target is 3 s at worst (R-R3). A
+/// two-core host running three nodes and their load gets more, and the report shows the actual time.
 pub const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(10);
-/// A node that comes back after seconds has little to catch up with.
+/// The timeout for regaining full redundancy. A node that was down for seconds has little to catch up with.
 pub const REDUNDANT_WITHIN: Duration = Duration::from_secs(30);
-/// All nodes start again: they read their logs and elect.
+/// The timeout for all nodes to restart, read their logs and elect a leader.
 const RESTART_WITHIN: Duration = Duration::from_secs(30);
-/// Writes by which a drill sees that the service goes on.
+/// The number of writes that shows that the service continues.
 pub const SOME_WRITES: u64 = 150;
 
 pub const LEADER_LOST: Drill = Drill {
@@ -91,7 +91,7 @@ async fn kill_all(bench: &mut Bench) {
     let fault = bench.fault("all nodes are killed");
     bench.cluster().kill_all();
     bench.injected("kill", nodes.len() as u64);
-    // In an order of its own: who starts first is nobody's privilege.
+    // Start with a random node, since recovery must not depend on the order.
     let first = bench.rng.gen_range(0..nodes.len());
     for place in 0..nodes.len() {
         bench.cluster().start_node(nodes[(first + place) % nodes.len()]);
@@ -150,7 +150,7 @@ pub const LEADER_FLAPPING: Drill = Drill {
     run: |bench| Box::pin(leader_flapping(bench)),
 };
 
-/// As long as leadership is handed around.
+/// How long leadership is transferred repeatedly.
 const FLAPPING: Duration = Duration::from_secs(6);
 
 async fn leader_flapping(bench: &mut Bench) {
@@ -164,7 +164,7 @@ async fn leader_flapping(bench: &mut Bench) {
     while fault.began.elapsed() < FLAPPING {
         let to = nodes[bench.rng.gen_range(0..nodes.len())];
         tried += 1;
-        // One that is refused — the target leads already, or is behind — changes nothing.
+        // A refused transfer (the target already leads, or is behind) has no effect.
         done += u64::from(admin.once(proto::TransferLeaderRequest { meta: None, to }).await.is_ok());
     }
     bench.over(fault);

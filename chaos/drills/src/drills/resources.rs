@@ -1,4 +1,4 @@
-//! Less than a node needs: descriptors, memory.
+//! Drills in which a node runs out of file descriptors or memory.
 
 use crate::bench::{Bench, Fault};
 use crate::drill::Drill;
@@ -9,7 +9,7 @@ use okno_checks::invariants::Invariant;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 
-/// A node that cannot go on ends within this, or bears it.
+/// How long the limit is applied. In that time the node must either exit or tolerate it.
 const PRESSED_FOR: Duration = Duration::from_secs(8);
 
 pub const OUT_OF_DESCRIPTORS: Drill = Drill {
@@ -34,7 +34,7 @@ async fn out_of_descriptors(bench: &mut Bench) {
     limits::set_limit(process, Resource::Descriptors, has).expect("a limit can be lowered");
     bench.figure("descriptors_max", has as f64);
     let address = bench.cluster().entry(node).clients;
-    // Each is completed by the kernel and waits to be taken, for which a descriptor is missing.
+    // The kernel completes each connection, but the node has no descriptor to accept it.
     let mut knocking = Vec::new();
     let mut refused = 0;
     while fault.began.elapsed() < PRESSED_FOR {
@@ -78,7 +78,7 @@ async fn out_of_memory(bench: &mut Bench) {
     let fault = bench.fault(format!("node {node}, the leader, gets no more memory"));
     limits::set_limit(process, Resource::AddressSpace, has).expect("a limit can be lowered");
     bench.figure("address_space_mib", (has >> 20) as f64);
-    // Connections want buffers, and the work under way wants more than was there.
+    // New connections and the ongoing load both need more memory.
     let address = bench.cluster().entry(node).clients;
     let mut knocking = Vec::new();
     while fault.began.elapsed() < PRESSED_FOR && !bench.cluster().has_ended(node) {
@@ -89,7 +89,8 @@ async fn out_of_memory(bench: &mut Bench) {
     }
     let refused = told(bench, node, &["memory allocation", "Cannot allocate memory", "os error 12"]);
     bench.figure("allocations_refused_in_the_log", refused as f64);
-    // Whether an allocation was refused is up to what the node holds already: the figure above tells.
+    // Whether an allocation fails depends on what the node has already reserved. The measurement above shows
+    // it.
     bench.injected("memory-limit", 1);
     drop(knocking);
     if !bench.cluster().has_ended(node) {
@@ -98,13 +99,13 @@ async fn out_of_memory(bench: &mut Bench) {
     back(bench, node, fault).await;
 }
 
-/// How often a node's log says one of these.
+/// Returns the highest number of occurrences of any of `texts` in a node's log.
 fn told(bench: &mut Bench, node: u64, texts: &[&str]) -> u64 {
     let log = bench.cluster().log(node);
     texts.iter().map(|text| log.matches(text).count() as u64).max().unwrap_or(0)
 }
 
-/// The service goes on; the node is started again where it has ended.
+/// Checks that the service continues, and restarts the node if it exited.
 async fn back(bench: &mut Bench, node: u64, fault: Fault) {
     let ended = bench.cluster().ended(node, Duration::ZERO).await;
     bench.note(match &ended {
@@ -112,7 +113,7 @@ async fn back(bench: &mut Bench, node: u64, fault: Fault) {
         None => format!("node {node} has borne it"),
     });
     bench.figure("ended_by_itself", f64::from(u8::from(ended.is_some())));
-    // Ending is right; ending as if nothing had been wrong is not.
+    // Exiting is acceptable, but not with a success status.
     let clean = ended.is_some_and(|status| status.success());
     bench.check(Invariant::StopsWhenWrong, !clean, format!("node {node}: {ended:?}"));
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;

@@ -1,4 +1,5 @@
-//! The state lies, and the signer is lost: no false answer reaches a case, no request is lost or sent twice, the centre works on.
+//! Drills in which the SMEV emulator sends forged or malformed responses, or the signer is lost. No false
+//! response may reach a case, no request may be lost or sent twice, and the offices must keep working.
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
@@ -35,7 +36,7 @@ pub const SIGNER_LOST: Drill = Drill {
     run: |bench| Box::pin(signer_lost(bench)),
 };
 
-/// Requests of each step.
+/// The number of requests in each step of a drill.
 const REQUESTS: u32 = 5;
 
 async fn start(bench: &mut Bench) -> (Rig, Desk) {
@@ -51,7 +52,8 @@ async fn ask(officer: &Desk, asked: &mut Vec<Asked>, count: u32) {
     }
 }
 
-/// Every request has the true answer and nothing else, SMEV took each once, and nothing true is parked.
+/// Checks that every request got the genuine response and nothing else, that SMEV accepted each once, and
+/// that no genuine message is parked.
 async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked]) {
     let mut wrong = Vec::new();
     for one in asked {

@@ -1,7 +1,8 @@
-//! A newer program comes node by node, goes back, comes again, and the level is raised: rolling upgrade and downgrade.
+//! A drill of rolling upgrade and downgrade: nodes are upgraded one by one, downgraded and upgraded again,
+//! and then the feature level is raised.
 //!
-//! The newer program is `okno-faulty` told to act as the next release: it knows one feature level more and from there on
-//! writes what the program under test cannot read.
+//! The newer release is `okno-faulty` configured to act as the next release. It knows one more feature level,
+//! at which it writes data that the release under test cannot read.
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -16,7 +17,7 @@ use std::time::Duration;
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(10);
 const REDUNDANT_WITHIN: Duration = Duration::from_secs(30);
 const SOME_WRITES: u64 = 100;
-/// A program that is too old says so at its start.
+/// The time within which an outdated binary must refuse to serve after it starts.
 const REFUSES_WITHIN: Duration = Duration::from_secs(30);
 
 pub const ROLLING_UPGRADE: Drill = Drill {
@@ -30,7 +31,7 @@ pub const ROLLING_UPGRADE: Drill = Drill {
     run: |bench| Box::pin(rolling_upgrade(bench)),
 };
 
-/// One node after the other is stopped and started with another program.
+/// Restarts the nodes one at a time with the given binary.
 async fn roll(bench: &mut Bench, binary: &Path, next: bool) {
     let what = if next { "the newer" } else { "the older" };
     for node in bench.cluster().ids() {

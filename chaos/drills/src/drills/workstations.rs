@@ -1,4 +1,5 @@
-//! Workstations that die or stand still while a visitor is called to their window, or served there (R-R1).
+//! Drills in which workstations die or hang while a visitor is called to their window or being served there
+//! (R-R1).
 
 use crate::bench::Bench;
 use crate::drill::Drill;
@@ -44,21 +45,21 @@ enum How {
     Paused,
 }
 
-/// A window must be known to be unattended so soon (R-R1).
+/// The time within which a window must be marked unattended (R-R1).
 const MARKED_WITHIN: Duration = Duration::from_secs(30);
-/// Of the office: short, so that the drill is. The lease is the product's own, 15 s.
+/// The office's grace period, shortened for the drill. The workstation lease stays at the product's 15 s.
 const GRACE: Duration = Duration::from_secs(8);
-/// A timer that is due fires at the next second; a busy machine is given more.
+/// The time allowed for a due timer to fire. It normally takes up to a second, but a busy host needs longer.
 const TIMER_WITHIN: Duration = Duration::from_secs(10);
 const ATTACHED_WITHIN: Duration = Duration::from_secs(30);
-/// The longest call of a window that nothing happened to.
+/// The maximum latency of a call at an unaffected window.
 const CALL_WITHIN: Duration = Duration::from_secs(5);
-/// Calls by which the others are seen to work on.
+/// The number of visitor calls that shows that the other windows keep working.
 const CALLS: usize = 5;
-/// Window and workstation: of the called visitor, and of the one who is served.
+/// The window and workstation of the called visitor. `SERVED` has those of the visitor being served.
 const CALLED: (&str, &str) = ("3", "ws-tikhaya-3");
 const SERVED: (&str, &str) = ("4", "ws-tikhaya-4");
-/// An officer whom the load has no use for.
+/// The index of an officer that the load does not use.
 const COLLEAGUE: usize = people::WRITERS_MAX - 1;
 
 async fn lost(bench: &mut Bench, how: How) {
@@ -76,7 +77,7 @@ async fn lost(bench: &mut Bench, how: How) {
     for (window, _) in [CALLED, SERVED] {
         window_is(&clerk, window, "its workstation is heard of", ATTACHED_WITHIN, |desk| desk.attached).await;
     }
-    // One visitor is called, one is being served, and an officer has a case in the making.
+    // Set up one called visitor, one being served, and a draft case.
     hall.progress(CALLS, MARKED_WITHIN).await;
     let called = someone(&clerk, CALLED.0).await;
     let served = someone(&clerk, SERVED.0).await;
@@ -118,7 +119,8 @@ async fn lost(bench: &mut Bench, how: How) {
         back_at_ms =
             left.unattended_until.map_or(0, |at| at.seconds * 1_000 + i64::from(at.nanos) / 1_000_000);
     }
-    // The called visitor goes back by itself; the other stays, and a colleague takes the draft over.
+    // The called visitor returns to the queue automatically, the served one stays, and a colleague takes over
+    // the draft.
     window_is(&clerk, CALLED.0, "its visitor has gone back", GRACE + TIMER_WITHIN, |desk| {
         desk.ticket.is_none()
     })
@@ -132,7 +134,7 @@ async fn lost(bench: &mut Bench, how: How) {
     });
     bench.check(Invariant::WindowAttended, in_service, "who was being served is being served");
     take_over(bench, draft).await;
-    // Nobody else has noticed.
+    // The other windows must be unaffected.
     hall.progress(CALLS, MARKED_WITHIN).await;
     let since = hall.called_since(fault.began);
     let slowest = hall.slowest();
@@ -144,7 +146,7 @@ async fn lost(bench: &mut Bench, how: How) {
         bench.figure("node_grew_mib", (now.saturating_sub(before) >> 20) as f64);
     }
 
-    // They return: one at other nodes, or where they stood.
+    // Killed workstations reattach at another node, and paused ones resume.
     let returned = Instant::now();
     let _stations = match how {
         How::Killed => sit_down(bench.cluster(), &pairs, &[leader]).await,
@@ -175,7 +177,8 @@ async fn lost(bench: &mut Bench, how: How) {
 
     let findings = hall.close(bench.cluster()).await;
     findings.enter(bench);
-    // In the journal's own order: after its grace time it was back, and the next who was called anywhere.
+    // The journal must show that the visitor returned after the grace period and was the next one called at
+    // any window.
     let returned = findings.journal.first(&name(&called), Kind::Returned);
     let head = returned.and_then(|(place, _)| findings.journal.called_after(place));
     let detail = format!("{:?} was back as {returned:?}; the next call was {head:?}", name(&called));
@@ -187,7 +190,7 @@ async fn lost(bench: &mut Bench, how: How) {
     bench.check(Invariant::WindowAttended, first, detail);
 }
 
-/// Settings of the office, the second window with a workstation, and a colleague.
+/// Configures the office's grace period, and adds a second window with a workstation and a colleague.
 async fn furnish(cluster: &Cluster) {
     let grace = u32::try_from(GRACE.as_secs()).expect("seconds");
     queue::settle(cluster, |settings| settings.unattended_grace_seconds = Some(grace)).await;
@@ -232,7 +235,7 @@ async fn sit_down(cluster: &Cluster, pairs: &[Pair; 2], nodes: &[u64]) -> Vec<St
     stations
 }
 
-/// Waits for a window to be as wanted.
+/// Waits until a window satisfies `wanted`.
 async fn window_is(
     clerk: &Clerk,
     window: &str,
@@ -247,7 +250,7 @@ async fn window_is(
     .await
 }
 
-/// Calls somebody who waits; visitors come all the time.
+/// Calls the next visitor, retrying while the queue is empty.
 async fn someone(clerk: &Clerk, window: &str) -> proto::Ticket {
     eventually("somebody waits", ATTACHED_WITHIN, async || match clerk.call_next(window).await {
         Err(error) if error.reason() == "QUEUE_EMPTY" => Err(error.to_string()),
@@ -256,7 +259,7 @@ async fn someone(clerk: &Clerk, window: &str) -> proto::Ticket {
     .await
 }
 
-/// Another officer of the office goes on with a draft.
+/// Checks that another officer of the office can take over a draft case.
 async fn take_over(bench: &mut Bench, draft: String) {
     let colleague = people::writer(COLLEAGUE);
     let desk = bench.cluster().desk("operator", &colleague);

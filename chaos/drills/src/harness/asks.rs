@@ -1,4 +1,5 @@
-//! Requests to the state as an officer makes them, and the lies that the emulator can answer with.
+//! Helpers for an officer's requests to state systems through SMEV, and for the false responses that the
+//! emulator can send.
 
 use crate::harness::desk::Desk;
 use crate::harness::eventually;
@@ -6,11 +7,12 @@ use crate::harness::rig::{ANSWERED_WITHIN, CHANNEL, Rig};
 use okno_client::v1 as proto;
 use serde_json::json;
 
-/// The emulator has an unpaid charge of 2,000 roubles under it.
+/// The payment id (UIN) under which the emulator has an unpaid charge of 2,000 roubles.
 pub const UIN: &str = "18810000000000000001";
 const PURPOSE: &str = "Учебная пошлина за регистрацию права";
 
-/// A lie, the reason with which it must be parked, and whether its Ack says `accepted`. The true answer may still come after each.
+/// The emulator's kinds of false response: the name, the reason it must be parked with, and the `accepted`
+/// flag of its Ack. The genuine response may still follow each.
 pub const LIES: [(&str, &str, bool); 12] = [
     ("changed-body", "ANSWER_SIGNATURE", false),
     ("foreign-certificate", "ANSWER_SIGNATURE", false),
@@ -26,7 +28,7 @@ pub const LIES: [(&str, &str, bool); 12] = [
     ("unasked", "ANSWER_UNASKED", true),
 ];
 
-/// One request of a case.
+/// One outbound request of a case.
 #[derive(Debug, Clone)]
 pub struct Asked {
     pub case: String,
@@ -34,13 +36,14 @@ pub struct Asked {
 }
 
 impl Asked {
-    /// A new case asks for the charge under [`UIN`].
+    /// Opens a new case and requests the charge under [`UIN`].
     pub async fn charge(officer: &Desk, visitor: u32) -> Self {
         let case = officer.open(visitor).await.expect("a case is opened");
         Self::kind(officer, &case, "gmp.charges-by-uin", &[("uin", UIN)]).await
     }
 
-    /// `values`: by the names of the kind's fields, as typed.
+    /// Sends a request of the given data kind. `values` holds field names and values as an officer would type
+    /// them.
     pub async fn kind(officer: &Desk, case: &str, kind: &str, values: &[(&str, &str)]) -> Self {
         let values = values.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let request = proto::KindRequest { kind: kind.into(), values, ..Default::default() };
@@ -50,7 +53,7 @@ impl Asked {
         Self { case: case.into(), number }
     }
 
-    /// How it stands now, and its answer if it has one.
+    /// Returns the request's current status, and its response if there is one.
     pub async fn read(&self, officer: &Desk) -> (proto::KindExchange, Option<proto::AuthorityAnswer>) {
         let request =
             proto::GetAnswerRequest { case_id: self.case.clone(), number: self.number, ..Default::default() };
@@ -58,7 +61,7 @@ impl Asked {
         (read.request.expect("the request is there"), read.answer)
     }
 
-    /// Waits for its end, whichever that is.
+    /// Waits until the request has ended with any outcome.
     pub async fn ended(&self, officer: &Desk) -> (proto::KindExchange, Option<proto::AuthorityAnswer>) {
         eventually(&format!("the end of {self:?}"), ANSWERED_WITHIN, async || {
             let (request, answer) = self.read(officer).await;
@@ -71,7 +74,8 @@ impl Asked {
         .await
     }
 
-    /// Of [`Asked::charge`]: waits for its end; the error says how that differs from the emulator's true answer.
+    /// Waits for a request made by [`Asked::charge`] to end. The error describes how its result differs from
+    /// the emulator's genuine response.
     pub async fn truly_answered(&self, officer: &Desk) -> Result<(), String> {
         let (request, answer) = self.ended(officer).await;
         let charges = answer.iter().flat_map(|answer| &answer.charges);
@@ -84,19 +88,21 @@ impl Asked {
     }
 }
 
-/// What waits for a person in the state's channel, oldest first.
+/// Returns the inbound messages parked for manual handling in the SMEV channel, oldest first.
 pub async fn parked(admin: &Desk) -> Vec<proto::ParkedLetter> {
     let request =
         proto::ListParkedLettersRequest { channel: CHANNEL.into(), page_size: 1_000, ..Default::default() };
     admin.call(request).await.expect("parked letters are listed").letters
 }
 
-/// Orders a lie in answer to the next request; `truth`: `follows`, `held` or `never`.
+/// Makes the emulator answer the next request with a false response. `truth` says when the genuine one is
+/// sent: `follows`, `held` or `never`.
 pub async fn order_lie(rig: &Rig, lie: &str, truth: &str) {
     rig.order(json!({"do": "lie", "lie": lie, "truth": truth})).await;
 }
 
-/// Waits until a lie of this name is acknowledged; gives its message id, and `accepted` of the Ack.
+/// Waits until the named false response is acknowledged. Returns its message id and the Ack's `accepted`
+/// flag.
 pub async fn acknowledged(rig: &Rig, lie: &str) -> (String, bool) {
     eventually(&format!("an Ack of the lie {lie}"), ANSWERED_WITHIN, async || {
         let mut deliveries = rig.delivered().await;
@@ -109,8 +115,8 @@ pub async fn acknowledged(rig: &Rig, lie: &str) -> (String, bool) {
     .await
 }
 
-/// Waits until a lie is acknowledged, and gives its parked letter. The error: it was not parked by then, or with another reason,
-/// or acknowledged otherwise.
+/// Waits until a false response is acknowledged, and returns its parked message. Fails if it was not parked
+/// by then, was parked with another reason, or has the wrong Ack.
 pub async fn refused(
     rig: &Rig,
     admin: &Desk,
@@ -119,7 +125,7 @@ pub async fn refused(
     let (id, said) = acknowledged(rig, lie).await;
     let mut letters = parked(admin).await;
     letters.retain(|letter| letter.outside_id.contains(&id));
-    // One that came again before its Ack arrived was signed anew, and may be kept again.
+    // A message redelivered before its Ack arrived is signed again, and may be parked twice.
     match letters.first() {
         Some(first) if said == accepted && letters.iter().all(|letter| letter.reason == reason) => {
             Ok(first.clone())
@@ -128,7 +134,7 @@ pub async fn refused(
     }
 }
 
-/// Subjects of the parked letters that are no lies of the emulator.
+/// Returns the subjects of parked messages that are not among the emulator's false responses.
 pub async fn parked_wrongly(rig: &Rig, admin: &Desk) -> Vec<String> {
     let (letters, deliveries) = (parked(admin).await, rig.delivered().await);
     let lies = deliveries.iter().filter(|one| !one["lie"].is_null());

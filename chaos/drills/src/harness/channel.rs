@@ -1,4 +1,4 @@
-//! A channel, cases that ask it, and connectors that speak the wire themselves: for tests and drills.
+//! A test channel, cases that send requests to it, and raw connectors that use the gRPC protocol directly.
 
 use crate::harness::cluster::{Cluster, Pair};
 use crate::harness::desk::{self, Desk};
@@ -14,14 +14,14 @@ use tokio_stream::wrappers::ReceiverStream;
 
 pub const SOON: Duration = Duration::from_secs(30);
 pub const CHANNEL: &str = "egrn";
-/// The connectors that its settings name.
+/// The connectors that the channel's settings allow.
 pub const CONNECTORS: [&str; 2] = ["egrn-1", "egrn-2"];
-/// What nodes are told of heartbeats on streams of connectors: short, so that tests and drills are.
+/// The heartbeat interval to configure for connector streams. It is short to keep tests and drills fast.
 pub const HEARTBEAT_MS: u32 = 1_000;
-/// Kinds of documents without which a case of [`people::SERVICE`] is not accepted.
+/// The document kinds required to accept a case of [`people::SERVICE`].
 const DOCUMENTS: [&str; 3] = ["application", "passport", "title"];
 
-/// What of the channel's settings a test chooses.
+/// The channel settings that a test can choose.
 pub struct Policy {
     pub ack_ms: u32,
     pub work_ms: u32,
@@ -71,24 +71,24 @@ pub fn install(text: &str) -> proto::InstallModuleRequest {
     proto::InstallModuleRequest { meta: None, path: "egrn.toml".into(), text: text.into(), dry_run: false }
 }
 
-/// A certificate of kind connector.
+/// Issues a connector certificate.
 pub fn certificate(cluster: &Cluster, id: &str) -> Pair {
     let uri = format!("okno://{}/connector/{id}", cluster.file.cluster);
     let leaf = Leaf::client(&uri, pki::fresh_serial());
     cluster.authority("clients").issue(cluster.scratch(), &format!("connector-{id}"), &leaf)
 }
 
-/// The calls of a connector, to any node.
+/// Returns a client that calls any node as the given connector.
 pub fn connector(cluster: &Cluster, id: &str) -> Desk {
     cluster.desk_with(&certificate(cluster, id))
 }
 
-/// As [`connector`], to one node only.
+/// Like [`connector`], but calls only one node.
 pub fn connector_at(cluster: &Cluster, node: u64, id: &str) -> Desk {
     Desk::connect(&cluster.file, &certificate(cluster, id), std::iter::once(cluster.entry(node)))
 }
 
-// ---- What cases ask ----
+// ---- Outbound requests of cases ----
 
 pub fn ask(case: &str, code: &str, body: &[u8]) -> proto::AskChannelsRequest {
     proto::AskChannelsRequest {
@@ -103,7 +103,7 @@ pub fn ask(case: &str, code: &str, body: &[u8]) -> proto::AskChannelsRequest {
     }
 }
 
-/// An accepted case.
+/// Opens a case, adds the required documents and accepts it. Returns its id.
 pub async fn accepted_case(officer: &Desk, visitor: u32) -> Result<String, CallError> {
     let case = officer.open(visitor).await?;
     for (number, kind) in (1..).zip(DOCUMENTS) {
@@ -115,12 +115,12 @@ pub async fn accepted_case(officer: &Desk, visitor: u32) -> Result<String, CallE
     Ok(case)
 }
 
-/// What a case sends: it says whose it is.
+/// Returns a request body that identifies its case.
 pub fn body_of(case: &str) -> Vec<u8> {
     format!("запрос по делу {case}").into_bytes()
 }
 
-/// An accepted case that has asked, with a body of its own.
+/// Creates an accepted case and sends an outbound request from it. Returns the case id and the request body.
 pub async fn case_that_asks(
     officer: &Desk,
     visitor: u32,
@@ -141,10 +141,10 @@ pub async fn figures(admin: &Desk) -> Result<proto::ChannelFigures, CallError> {
     Ok(admin.call(request).await?.figures.expect("a channel has figures"))
 }
 
-/// The good answer: what was sent, turned round.
+/// Computes the expected response to a request: its body reversed.
 pub use crate::programs::connector::turned_round as answer_to;
 
-// ---- A connector that speaks the wire itself ----
+// ---- A raw connector ----
 
 pub struct Raw {
     pub up: mpsc::Sender<proto::AttachConnectorRequest>,
@@ -152,7 +152,7 @@ pub struct Raw {
 }
 
 impl Raw {
-    /// Attaches to whichever node the desk calls, and gives credit.
+    /// Attaches to a node through the given client and grants delivery credit.
     pub async fn attach(desk: &Desk, instance: &str, credit: u32) -> Self {
         Self::try_attach(desk, instance, credit).await.expect("attached")
     }
@@ -161,7 +161,7 @@ impl Raw {
         Self::try_hello(desk, instance, credit, None).await
     }
 
-    /// Attaches, and says what it has of before.
+    /// Attaches and declares the deliveries still held from an earlier stream.
     pub async fn try_resume(
         desk: &Desk,
         instance: &str,
@@ -202,7 +202,7 @@ impl Raw {
         self.up.send(request(message)).await.expect("the stream is open");
     }
 
-    /// The next message down; `None`: the stream ended. Heartbeats are sent meanwhile.
+    /// Returns the next message from the node, or `None` if the stream ended. Sends heartbeats while waiting.
     pub async fn next(&mut self) -> Option<Down> {
         let mut beat = tokio::time::interval(Duration::from_millis(200));
         let until = tokio::time::Instant::now() + SOON;
@@ -212,7 +212,7 @@ impl Raw {
                     return message.ok().flatten().map(|response| response.message.expect("a message"));
                 }
                 _ = beat.tick() => {
-                    // A stream that has ended says so by its other half.
+                    // Ignore send errors, because the receiving half reports the end of the stream.
                     let _ended = self.up.try_send(request(Up::Heartbeat(proto::ConnectorHeartbeat { sequence: 1 })));
                 }
                 () = tokio::time::sleep_until(until) => panic!("nothing came within {SOON:?}"),
@@ -240,7 +240,7 @@ impl Raw {
         }
     }
 
-    /// Why the stream ended.
+    /// Waits for the stream to end and returns its status.
     pub async fn end(mut self) -> tonic::Status {
         loop {
             match tokio::time::timeout(SOON, self.down.message()).await.expect("it ends in time") {
@@ -294,9 +294,9 @@ pub fn pull(messages: u32, wait_ms: u32) -> proto::PullMessagesRequest {
     }
 }
 
-/// The first message a puller gets.
+/// Pulls until a message is delivered, and returns it.
 pub async fn pulled(desk: &Desk) -> proto::Delivery {
-    // A pull waits no longer than one attempt of a call lasts.
+    // A single pull waits no longer than one call attempt, so retry.
     eventually("a message is pulled", SOON, async || {
         let answer = desk.call(pull(1, 20_000)).await.expect("a pull");
         answer.deliveries.into_iter().next().ok_or(answer.state)
@@ -304,7 +304,8 @@ pub async fn pulled(desk: &Desk) -> proto::Delivery {
     .await
 }
 
-/// Says a verdict of so many bytes past the client library, which would not send it; how it was refused.
+/// Sends a verdict with a body of `bytes` bytes, bypassing the client library, which would reject it. Returns
+/// the node's error status.
 pub async fn say_too_much(
     cluster: &Cluster,
     pair: &Pair,
@@ -319,7 +320,7 @@ pub async fn say_too_much(
     client.settle_messages(request).await.expect_err("refused")
 }
 
-/// The reason of the status a stream ended with.
+/// Returns the reason code of a gRPC status.
 pub fn reason(status: &tonic::Status) -> String {
     okno_client::read_error(status).reason().to_owned()
 }

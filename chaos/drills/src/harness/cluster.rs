@@ -1,7 +1,10 @@
-//! Nodes as child processes of a test or drill.
+//! A cluster whose nodes are child processes of a test or drill.
 //!
-//! Invariants: one cluster at a time on this machine; no process outlives its test (killed on drop, at an interruption,
-//! and by the kernel should the test process die); a failing test prints the end of every node's log.
+//! Invariants:
+//! - Only one cluster runs on a host at a time.
+//! - No process outlives its test. It is killed on drop, on interruption, or by the kernel if the test
+//!   process dies.
+//! - A failing test prints the end of every node's log.
 
 use crate::cleanup;
 use crate::harness::desk::{self, Desk};
@@ -20,15 +23,15 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// First start on a busy machine of two cores, pinning and election included.
+/// The timeout for a first start, including pinning and election, on a busy two-core host.
 pub const READY_WITHIN: Duration = Duration::from_secs(60);
-/// A node that was away has this long to catch up.
+/// The timeout for a returning node to catch up.
 pub const CATCH_UP_WITHIN: Duration = Duration::from_secs(60);
-/// SIGTERM: hand-over, drain and flush.
+/// The timeout for a node to exit after SIGTERM, including leadership transfer, drain and flush.
 pub const STOP_WITHIN: Duration = Duration::from_secs(20);
 const LOG_LINES_SHOWN: usize = 40;
 
-/// What the tests use of `dev.json`.
+/// The parts of `dev.json` that tests use.
 #[derive(Debug, Clone, Deserialize)]
 pub struct DevFile {
     pub cluster: String,
@@ -45,7 +48,7 @@ pub struct NodeEntry {
     pub clients: SocketAddr,
     pub peers: SocketAddr,
     pub health: SocketAddr,
-    /// Address of its pages; older programs serve none.
+    /// The address of the node's web pages. It is empty for older releases, which serve none.
     #[serde(default)]
     pub pages: String,
     pub settings: PathBuf,
@@ -69,15 +72,15 @@ pub struct AuthorityFiles {
     pub revocation_list: PathBuf,
 }
 
-/// Where binaries are looked for; set once, before anything is started.
+/// The directory of the binaries. It is set once, before anything is started.
 static BIN_DIR: OnceLock<PathBuf> = OnceLock::new();
 
-/// From now on binaries are taken from this folder; false: another one was named before.
+/// Sets the directory of the binaries. Returns false if a different one was already set.
 pub fn use_binaries_of(folder: &Path) -> bool {
     BIN_DIR.get_or_init(|| folder.to_owned()) == folder
 }
 
-/// The binary under test: `OKNO_BIN`, or as [`sibling`] finds it.
+/// Returns the binary under test: `OKNO_BIN` if set, otherwise `okno` as found by [`sibling`].
 pub fn binary() -> PathBuf {
     if let Some(path) = std::env::var_os("OKNO_BIN") {
         return path.into();
@@ -85,14 +88,15 @@ pub fn binary() -> PathBuf {
     sibling("okno")
 }
 
-/// A binary of this workspace; it must be there.
+/// Returns the path of a workspace binary. Panics if it does not exist.
 pub fn sibling(name: &str) -> PathBuf {
     let path = binary_path(name);
     assert!(path.is_file(), "{} is missing: build it first (make build)", path.display());
     path
 }
 
-/// Where a binary of this workspace must be: in the folder that was named, in `OKNO_BIN_DIR`, or beside the running one.
+/// Returns the expected path of a workspace binary: in the configured directory, in `OKNO_BIN_DIR`, or next
+/// to the running program.
 pub fn binary_path(name: &str) -> PathBuf {
     if let Some(folder) = BIN_DIR.get() {
         return folder.join(name);
@@ -108,26 +112,26 @@ pub fn binary_path(name: &str) -> PathBuf {
     }
 }
 
-/// Runs `okno` with arguments to its end.
+/// Runs `okno` with the given arguments to completion.
 pub fn okno(arguments: &[&str]) -> Output {
     okno_of(None, arguments)
 }
 
-/// As [`okno`], of another binary.
+/// Like [`okno`], but optionally runs a different binary.
 pub fn okno_of(other: Option<&Path>, arguments: &[&str]) -> Output {
     let path = other.map_or_else(binary, Path::to_owned);
     bare(&path).args(arguments).stdin(Stdio::null()).output().expect("okno can be started")
 }
 
-/// Held while nodes run that are no [`Cluster`]'s: those of `okno dev` itself.
+/// Takes the host-wide cluster lock, for running nodes outside a [`Cluster`], such as those of `okno dev`.
 pub fn alone() -> File {
     one_at_a_time()
 }
 
-/// A command without the settings that stand in this process's environment.
+/// Builds a command that does not inherit this process's `OKNO_*` variables or `RUST_BACKTRACE`.
 pub fn bare(binary: &Path) -> Command {
     let mut command = Command::new(binary);
-    // Writing out a backtrace takes the thread that panicked a quarter of a second, and its shard with it.
+    // Printing a backtrace blocks the panicking thread, and so its shard, for a quarter of a second.
     command.env_remove("RUST_BACKTRACE");
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("OKNO_")) {
         command.env_remove(name);
@@ -135,7 +139,7 @@ pub fn bare(binary: &Path) -> Command {
     command
 }
 
-/// Held while a cluster runs: timings of two at a time would mean nothing.
+/// Takes the file lock held while a cluster runs. Concurrent clusters would make timings meaningless.
 fn one_at_a_time() -> File {
     let path = std::env::temp_dir().join("okno-tests.lock");
     let file =
@@ -147,7 +151,7 @@ fn one_at_a_time() -> File {
     file
 }
 
-/// A cluster of its own for one test or drill.
+/// A cluster dedicated to one test or drill.
 pub struct Cluster {
     pub file: DevFile,
     directory: TempDir,
@@ -156,7 +160,7 @@ pub struct Cluster {
     env: BTreeMap<String, OsString>,
     launch: BTreeMap<u64, Launch>,
     pub(super) admin_at: BTreeMap<u64, Desk>,
-    /// The list of members it was made with.
+    /// The founding members, as a `--members` argument.
     pub(super) founders: String,
     running: Arc<Mutex<BTreeMap<u64, u32>>>,
     _folder: cleanup::Guard,
@@ -164,14 +168,14 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A cluster that serves and holds the shipped catalogue and a small directory.
+    /// Starts a cluster and loads the shipped catalogue and a small directory.
     pub async fn start(nodes: usize) -> Self {
         let cluster = Self::start_empty(nodes).await;
         cluster.fill().await;
         cluster
     }
 
-    /// A cluster that serves and holds nothing yet.
+    /// Starts an empty cluster and waits until it serves.
     pub async fn start_empty(nodes: usize) -> Self {
         let mut cluster = Self::prepare(nodes);
         cluster.start_all();
@@ -179,19 +183,19 @@ impl Cluster {
         cluster
     }
 
-    /// Certificates, settings and data directories; nothing runs yet.
+    /// Creates certificates, settings and data directories without starting any node.
     pub fn prepare(nodes: usize) -> Self {
         Self::prepare_as(&Plan::of(nodes))
     }
 
-    /// As [`Cluster::prepare`], laid out as planned.
+    /// Like [`Cluster::prepare`], but follows the given plan.
     pub fn prepare_as(plan: &Plan) -> Self {
         let alone = one_at_a_time();
         desk::set_ahead(Duration::ZERO);
         let directory = tempfile::Builder::new().prefix("okno-test-").tempdir().expect("a temporary folder");
         let own = directory.path().to_owned();
         let folder = cleanup::register(format!("folder {}", own.display()), move || {
-            // Nothing may be left of it already; what cannot be removed is a temporary file.
+            // Ignore errors: the directory may already be gone, and leftovers are only temporary files.
             let _ = std::fs::remove_dir_all(own);
         });
         let path = directory.path().join("cluster");
@@ -230,7 +234,7 @@ impl Cluster {
         cluster
     }
 
-    /// A folder of this test's own, gone at its end.
+    /// Returns the test's temporary directory, which is deleted at the end.
     pub fn scratch(&self) -> &Path {
         self.directory.path()
     }
@@ -243,7 +247,7 @@ impl Cluster {
         self.file.nodes.iter().find(|entry| entry.id == node).expect("a node of this cluster")
     }
 
-    /// Changes one setting in every node's file; a running node reads it when it starts next.
+    /// Changes a setting in every node's file. It takes effect at each node's next start.
     pub fn set(&self, section: &str, key: &str, value: impl Into<toml::Value>) {
         let value = value.into();
         for node in self.ids() {
@@ -251,12 +255,12 @@ impl Cluster {
         }
     }
 
-    /// As [`Cluster::set`], of one node.
+    /// Like [`Cluster::set`], but for one node.
     pub fn set_of(&self, node: u64, section: &str, key: &str, value: impl Into<toml::Value>) {
         plan::edit(self.entry(node), |table| plan::put(table, section, key, value.into()));
     }
 
-    /// Names a connector that a node starts and looks after, from its next start on.
+    /// Configures a connector that the node starts and supervises, from its next start on.
     pub fn add_connector(&self, node: u64, name: &str, command: Vec<String>) {
         let section = toml::Table::from_iter([("command".to_owned(), toml::Value::from(command))]);
         plan::edit(self.entry(node), |table| {
@@ -273,7 +277,7 @@ impl Cluster {
         }
     }
 
-    /// As [`Cluster::start_all`], of another binary.
+    /// Like [`Cluster::start_all`], but switches to another binary first.
     pub fn start_all_of(&mut self, binary: &Path) {
         self.binary = binary.to_owned();
         self.start_all();
@@ -312,17 +316,18 @@ impl Cluster {
         Process::start(command, &program).expect("okno can be started")
     }
 
-    /// How a node is launched from its next start on.
+    /// Sets how a node is launched from its next start on.
     pub fn set_launch(&mut self, node: u64, launch: Launch) {
         self.launch.insert(node, launch);
     }
 
-    /// The binary of later starts.
+    /// Sets the binary used for later starts.
     pub fn set_binary(&mut self, binary: &Path) {
         self.binary = binary.to_owned();
     }
 
-    /// Runs `okno serve` of a node to its end: for starts that must be refused.
+    /// Runs `okno serve` for a node that must refuse to start, and returns its exit status and output. Panics
+    /// if it keeps running.
     pub fn start_refused(&self, node: u64, within: Duration) -> (ExitStatus, String) {
         let log = self.scratch().join(format!("refused-{node}.log"));
         let mut process = self.launch(node, File::create(&log).expect("a log file"));
@@ -339,7 +344,7 @@ impl Cluster {
         (status, text)
     }
 
-    /// SIGKILL; returns once the process is gone.
+    /// Sends SIGKILL to a node and waits for it to exit.
     pub fn kill(&mut self, node: u64) {
         let mut process = self.nodes.remove(&node).expect("a running node");
         process.kill();
@@ -347,7 +352,7 @@ impl Cluster {
         self.note_running();
     }
 
-    /// SIGKILL to every node, before any of them is waited for.
+    /// Sends SIGKILL to all nodes first, then waits for them to exit.
     pub fn kill_all(&mut self) {
         let mut processes: Vec<Process> = std::mem::take(&mut self.nodes).into_values().collect();
         for process in &mut processes {
@@ -359,7 +364,7 @@ impl Cluster {
         self.note_running();
     }
 
-    /// SIGTERM, and the wait for the end it asks for.
+    /// Sends SIGTERM to a node and waits for it to exit.
     pub async fn terminate(&mut self, node: u64) -> ExitStatus {
         let mut process = self.nodes.remove(&node).expect("a running node");
         self.note_running();
@@ -368,7 +373,7 @@ impl Cluster {
         ended.unwrap_or_else(|| panic!("node {node} did not end within {STOP_WITHIN:?} of SIGTERM"))
     }
 
-    /// Waits for a node to end by itself, and returns how it did.
+    /// Waits for a node to exit by itself. Returns its status, or `None` on timeout.
     pub async fn ended(&mut self, node: u64, within: Duration) -> Option<ExitStatus> {
         let status = self.nodes.get_mut(&node).expect("a running node").ended(within).await?;
         self.nodes.remove(&node);
@@ -376,37 +381,37 @@ impl Cluster {
         Some(status)
     }
 
-    /// Whether a node that was started has ended by itself.
+    /// Returns true if a started node has exited by itself.
     pub fn has_ended(&mut self, node: u64) -> bool {
         self.nodes.get_mut(&node).is_some_and(|process| process.try_wait().is_some())
     }
 
-    /// SIGSTOP: the process stands still with all its connections open.
+    /// Pauses a node with SIGSTOP, leaving its connections open.
     pub fn pause(&self, node: u64) {
         self.signal(node, libc::SIGSTOP);
     }
 
-    /// SIGCONT.
+    /// Resumes a paused node with SIGCONT.
     pub fn resume(&self, node: u64) {
         self.signal(node, libc::SIGCONT);
     }
 
-    /// Any signal, to the node itself.
+    /// Sends a signal to the node's own process.
     pub fn signal(&self, node: u64, number: i32) {
         self.nodes[&node].signal(number);
     }
 
-    /// Of the node itself, not of what launched it.
+    /// Returns the id of the node's own process, not that of its launcher.
     pub fn pid(&self, node: u64) -> Option<u32> {
         self.nodes.get(&node).map(Process::id)
     }
 
-    /// Nodes that were started and have neither been ended nor noticed to have ended.
+    /// Returns the nodes that were started and are not known to have exited.
     pub fn running(&self) -> Vec<u64> {
         self.nodes.keys().copied().collect()
     }
 
-    /// Node → process, kept current: for those who watch.
+    /// Returns a shared, continuously updated map from node to process id, for monitors.
     pub fn processes(&self) -> Arc<Mutex<BTreeMap<u64, u32>>> {
         Arc::clone(&self.running)
     }
@@ -416,7 +421,7 @@ impl Cluster {
         *self.running.lock().unwrap_or_else(PoisonError::into_inner) = now;
     }
 
-    /// Fails when a node has ended by itself.
+    /// Panics if any node has exited by itself.
     pub fn assert_running(&mut self) {
         for (node, process) in &mut self.nodes {
             let ended = process.try_wait();
@@ -429,12 +434,12 @@ impl Cluster {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// `okno verify` of a stopped node's data: identity, log, hash chain and all rows.
+    /// Asserts that a stopped node's identity, log, hash chain and rows pass `okno verify`.
     pub fn assert_verified(&self, node: u64) {
         self.verified(node).unwrap_or_else(|problem| panic!("{problem}"));
     }
 
-    /// As [`Cluster::assert_verified`]; the error is what `okno verify` said.
+    /// Like [`Cluster::assert_verified`], but returns the output of `okno verify` as an error.
     pub fn verified(&self, node: u64) -> Result<(), String> {
         let data = &self.entry(node).data;
         let output = okno_of(Some(&self.binary), &["verify", "--dir", &data.to_string_lossy()]);
@@ -449,22 +454,22 @@ impl Cluster {
         self.file.identities.get(&format!("{kind}/{id}")).expect("an identity of the development cluster")
     }
 
-    /// A caller of any node.
+    /// Returns a client with the given identity that calls any node.
     pub fn desk(&self, kind: &str, id: &str) -> Desk {
         Desk::connect(&self.file, self.identity(kind, id), self.file.nodes.iter())
     }
 
-    /// A caller of one node only.
+    /// Returns a client with the given identity that calls only one node.
     pub fn desk_at(&self, node: u64, kind: &str, id: &str) -> Desk {
         Desk::connect(&self.file, self.identity(kind, id), [self.entry(node)].into_iter())
     }
 
-    /// A caller with a certificate of the test's own making.
+    /// Returns a client that uses a certificate issued by the test.
     pub fn desk_with(&self, pair: &Pair) -> Desk {
         Desk::connect(&self.file, pair, self.file.nodes.iter())
     }
 
-    /// The officer of the quiet office, where tests are alone.
+    /// Returns a client for the officer of the quiet office, which the background load does not use.
     pub fn officer(&self) -> Desk {
         self.desk("operator", people::OFFICER)
     }
@@ -483,7 +488,7 @@ impl Cluster {
         self.admin_at[&node].status().await
     }
 
-    /// Waits until every running node serves and all agree who leads; returns the leader and its term.
+    /// Waits until all running nodes are serving and agree on the leader. Returns the leader and its term.
     pub async fn wait_ready(&mut self) -> (u64, u64) {
         let running: Vec<u64> = self.nodes.keys().copied().collect();
         let until = Instant::now() + READY_WITHIN;
@@ -511,7 +516,7 @@ impl Cluster {
         }
     }
 
-    /// Who leads, as the running nodes say; the view of the highest term counts.
+    /// Returns the leader reported by the running node with the highest term.
     pub async fn leader(&self) -> u64 {
         eventually("a leader", READY_WITHIN, async || {
             let mut best = (0, 0);
@@ -527,13 +532,13 @@ impl Cluster {
         .await
     }
 
-    /// A node that runs and does not lead.
+    /// Returns a running node that is not the leader.
     pub async fn follower(&self) -> u64 {
         let leader = self.leader().await;
         *self.nodes.keys().find(|node| **node != leader).expect("more than one node runs")
     }
 
-    /// Waits until a node has applied `index`; returns how far it is then.
+    /// Waits until a node has applied `index`, and returns its applied index.
     pub async fn wait_applied(&self, node: u64, index: u64) -> u64 {
         eventually(&format!("node {node} at index {index}"), CATCH_UP_WITHIN, async || {
             match self.status(node).await {
@@ -549,12 +554,12 @@ impl Cluster {
         .await
     }
 
-    /// The shipped catalogue and a small directory.
+    /// Loads the shipped catalogue and a small directory.
     pub async fn fill(&self) {
         self.fill_with(&shipped_catalogue()).await;
     }
 
-    /// A catalogue of the test's choosing and a small directory.
+    /// Loads the given catalogue and a small directory.
     pub async fn fill_with(&self, catalogue: &[proto::CatalogueFile]) {
         let admin = self.admin();
         admin.load_catalogue(catalogue).await.expect("the catalogue loads");
@@ -572,14 +577,15 @@ impl Cluster {
         }
     }
 
-    /// Places a marker and checks that every running node digests all its rows alike, and that the hash chains agree
+    /// Commits a marker and asserts that all running nodes have the same row digest, and the same chain hash
     /// at a common index.
     pub async fn assert_alike(&self) {
         let running = self.running();
         self.alike(&running).await.unwrap_or_else(|difference| panic!("{difference}"));
     }
 
-    /// As [`Cluster::assert_alike`], of some nodes; says what was compared, or the difference.
+    /// Like [`Cluster::assert_alike`], but for the given nodes. Returns a summary, or the difference as an
+    /// error.
     pub async fn alike(&self, nodes: &[u64]) -> Result<String, String> {
         let placed = self.admin().call(proto::PlaceMarkerRequest { meta: None }).await;
         let marker = placed.map_err(|error| format!("no marker: {error}"))?.marker_index;
@@ -630,12 +636,12 @@ impl Drop for Cluster {
                 eprintln!("---- the end of node {node}'s log ----\n{tail}");
             }
         }
-        // Before the folder they write into goes.
+        // Kill the nodes before their directory is deleted.
         self.nodes.clear();
     }
 }
 
-/// The catalogue this repository ships, as files for a load.
+/// Returns the files of the catalogue that this repository ships.
 pub fn shipped_catalogue() -> Vec<proto::CatalogueFile> {
     let file =
         |(path, text): &(&str, &str)| proto::CatalogueFile { path: (*path).into(), text: (*text).into() };
@@ -646,7 +652,7 @@ mod catalogue {
     include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
 }
 
-/// Sends a signal to a child that was not waited for yet.
+/// Sends a signal to a child process that has not been waited for yet.
 pub fn signal_process(child: &Child, number: i32) {
     let id = libc::pid_t::try_from(child.id()).expect("process ids are small");
     let outcome = process::send(id, number);

@@ -1,29 +1,12 @@
-//! Whole clusters of real processes, for drills and tests: started through the binary `okno`, spoken to through the public
-//! interface, hurt through signals and files.
+//! A harness for clusters of real processes, shared by drills and tests. It starts nodes with the `okno`
+//! binary, calls them through the public API, and injects faults through signals and files. Start with
+//! [`cluster`] for the nodes and [`desk`] for calls.
 //!
-//! | module | does |
-//! |---|---|
-//! | [`asks`] | requests to the state, and what must become of its lies |
-//! | [`channel`] | a channel, what cases ask it, and connectors that speak the wire themselves |
-//! | [`cluster`] | nodes as child processes: start, kill, stop, pause, wait |
-//! | [`desk`] | one caller's calls, short to write |
-//! | [`files`] | made-up files, and their copies on the nodes' disks |
-//! | [`http`] | a node's own port of figures and health |
-//! | [`load`] | writers beside a test, and the check that everything acknowledged is there once on every node |
-//! | [`members`] | nodes that come and go, and `oknoctl` |
-//! | [`office`] | an office's machine behind a line that breaks, its people and its visitors |
-//! | [`people`] | visitors, all made up, with valid check digits |
-//! | [`plan`] | which binary, at which addresses, with data where, launched by what |
-//! | [`process`] | one node's process and its end |
-//! | [`queue`] | settings of a queue, and a window as it is |
-//! | [`rig`] | the state beside a cluster: signer, emulator, connector, modules |
-//! | [`station`] | workstations and connectors that are processes of their own |
-//! | [`wire`] | calls by their bytes alone |
-//! | [`pki`] | certificates no development cluster hands out: of other authorities, kinds and clusters; revocations |
-//!
-//! Rules: one waits for conditions with a deadline, never for time to pass; one cluster runs at a time on a machine
-//! (a file lock), so that timings mean something; what is learned from a node goes through that node's own
-//! endpoint. An expectation that does not hold unwinds: a test fails by it, and a drill's runner reports it.
+//! Rules:
+//! - Wait for a condition with a deadline, never for a fixed time.
+//! - Only one cluster runs on a host at a time (enforced by a file lock), so that timings are meaningful.
+//! - Query a node's state through that node's own endpoint.
+//! - A failed expectation panics, which fails a test and is reported by the drill runner.
 
 pub mod asks;
 pub mod channel;
@@ -47,10 +30,10 @@ pub mod wire;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-/// How often a condition is asked for.
+/// The interval at which conditions are polled.
 pub const POLL: Duration = Duration::from_millis(20);
 
-/// Asks until the answer is there; panics with the last objection when `within` has passed.
+/// Polls until the closure succeeds and returns its value. Panics with the last error after `within`.
 pub async fn eventually<T, E: Debug, F>(what: &str, within: Duration, ask: F) -> T
 where
     F: AsyncFnMut() -> Result<T, E>,
@@ -58,7 +41,7 @@ where
     in_time(what, within, ask).await.unwrap_or_else(|objection| panic!("{objection}"))
 }
 
-/// As [`eventually`]; the error says in words what was not there.
+/// Like [`eventually`], but returns an error message on timeout instead of panicking.
 pub async fn in_time<T, E: Debug, F>(what: &str, within: Duration, mut ask: F) -> Result<T, String>
 where
     F: AsyncFnMut() -> Result<T, E>,
