@@ -1,11 +1,12 @@
-//! The command line: what can be asked for, with what bounds.
+//! The command line arguments and their limits.
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use std::{path::PathBuf, time::Duration};
 
-/// Breaks Okno on purpose and tells what it saw.
+/// Injects faults into Okno and reports the results.
 ///
-/// Exit codes: 0 every invariant held, 1 one broke or a run did not do what it is for, 2 usage.
+/// Exit codes: 0 if every invariant held, 1 if one was violated or a run did not test what it should, 2 for a
+/// usage error.
 #[derive(Debug, Parser)]
 #[command(name = "okno-chaos", version = okno_program::version::text(), max_term_width = 100)]
 pub struct Cli {
@@ -15,21 +16,21 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Whole clusters of production code in virtual time, one seed each
+    /// Simulate whole clusters of production code in virtual time, one run per seed
     Sim(SimArgs),
-    /// Faults on real processes: one drill, several, or all
+    /// Inject faults into real processes: run one drill, several, or all
     Drill(DrillArgs),
-    /// The guarded drills against a running cluster: `leader-transfer`, `stop-one-node`
+    /// Run a guarded drill against a live cluster: `leader-transfer` or `stop-one-node`
     Live(LiveArgs),
-    /// Plants one fault at a time into the product and shows which check catches it
+    /// Inject one known bug (mutant) at a time and show which check catches it
     Mutants(MutantArgs),
-    /// A workstation or connector as a process of its own: drills start, stop and kill it
+    /// Run a test workstation or connector, which drills start, pause and kill
     #[command(hide = true)]
     Play {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         part: Vec<String>,
     },
-    /// The catalogue of invariants: what simulator and drills check
+    /// List the invariants that the simulator and the drills check
     Invariants {
         #[arg(short, long, value_enum, default_value_t = Format::Text)]
         output: Format,
@@ -47,37 +48,37 @@ pub struct SimArgs {
     /// Run exactly this seed
     #[arg(long, group = "one", conflicts_with_all = ["seeds", "for_time", "from"])]
     pub seed: Option<u64>,
-    /// How many seeds to run; with --for, at least so many
+    /// Number of seeds to run; with --for, the minimum number
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     pub seeds: u64,
-    /// The first seed; without it the seeds are fresh ones
+    /// The first seed (default: derived from the current time)
     #[arg(long)]
     pub from: Option<u64>,
-    /// Go on for so long, e.g. 300s
+    /// Keep running for this long, e.g. 300s
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub for_time: Option<Duration>,
-    /// Run exactly this, as a failure prints it, e.g. 'seed=7 steps=900 kinds=loss,crash'
+    /// Repeat a run as printed by a failure, e.g. 'seed=7 steps=900 kinds=loss,crash'
     #[arg(long, group = "one", value_name = "LINE", conflicts_with_all = ["seed", "seeds", "for_time", "from"])]
     pub run: Option<String>,
-    /// Kinds of faults that may happen: `all`, `none`, or names separated by commas
+    /// Kinds of fault to enable: `all`, `none`, or comma-separated names
     #[arg(long, value_name = "KINDS")]
     pub kinds: Option<String>,
-    /// Every run has an office that loses its line; otherwise one in sixteen has
+    /// Give every run an office that loses its link (default: one run in sixteen)
     #[arg(long)]
     pub office: bool,
-    /// Steps of a run before its faults end
+    /// Number of steps in a run before faults stop
     #[arg(long, default_value_t = okno_sim::config::STEPS, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub steps: u64,
-    /// Threads; one seed always runs in one
+    /// Number of threads (default: one per core); each seed runs on one thread
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub threads: Option<u16>,
-    /// Print the trace of the one run
+    /// Print the trace of the run given by --seed or --run
     #[arg(long, requires = "one")]
     pub trace: bool,
-    /// Run every seed twice and compare the traces' hashes
+    /// Run every seed twice and compare the trace hashes
     #[arg(long)]
     pub twice: bool,
-    /// Leave a failing seed as it is instead of looking for a smaller run that fails alike
+    /// Do not search for a smaller run with the same failure
     #[arg(long)]
     pub no_minimise: bool,
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
@@ -86,25 +87,25 @@ pub struct SimArgs {
 
 #[derive(Debug, Args)]
 pub struct DrillArgs {
-    /// Names of drills, `all`, or `list`
+    /// Drill names, `all` to run every drill, or `list` to list them
     #[arg(required = true)]
     pub names: Vec<String>,
-    /// Write report.html and report.json here
+    /// Write report.html and report.json to this directory
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
-    /// Draws what a drill leaves to chance; a fresh one without it
+    /// Seed for the drills' random choices (default: derived from the current time)
     #[arg(long)]
     pub seed: Option<u64>,
-    /// How long the power stays off in power-loss
+    /// Length of the outage in power loss drills
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = duration)]
     pub wait: Duration,
-    /// Where `okno`, `oknoctl` and `okno-faulty` lie; beside this program without it
+    /// Directory of `okno`, `oknoctl` and `okno-faulty` (default: next to this program)
     #[arg(long, value_name = "DIR", env = "OKNO_BIN_DIR")]
     pub bin_dir: Option<PathBuf>,
-    /// Run every drill so many times
+    /// Number of times to run each drill
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub times: u32,
-    /// Leave out the drills that need root instead of reporting them as skipped
+    /// Omit drills that need root instead of reporting them as skipped
     #[arg(long)]
     pub without_root: bool,
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
@@ -113,21 +114,21 @@ pub struct DrillArgs {
 
 #[derive(Debug, Args)]
 pub struct LiveArgs {
-    /// `leader-transfer` or `stop-one-node`
+    /// The drill to run: `leader-transfer` or `stop-one-node`
     pub name: String,
     /// The context file that oknoctl uses for this cluster
     #[arg(long, value_name = "FILE")]
     pub context: PathBuf,
-    /// The cluster's name, typed out, instead of being asked for it
+    /// Confirm with the cluster's name instead of typing it at the prompt
     #[arg(long, value_name = "CLUSTER")]
     pub yes: Option<String>,
-    /// Stops the node; run through `sh -c`, the node's id in $OKNO_NODE
+    /// Command that stops a node; run through `sh -c` with the node's id in $OKNO_NODE
     #[arg(long, value_name = "COMMAND")]
     pub stop_command: Option<String>,
-    /// Starts it again, likewise
+    /// Command that starts the node again; run like --stop-command
     #[arg(long, value_name = "COMMAND")]
     pub start_command: Option<String>,
-    /// Write report.html and report.json here
+    /// Write report.html and report.json to this directory
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
@@ -136,18 +137,18 @@ pub struct LiveArgs {
 
 #[derive(Debug, Args)]
 pub struct MutantArgs {
-    /// Only these
+    /// The mutants to test (default: all)
     pub names: Vec<String>,
-    /// Within so many seeds each must be caught
+    /// Number of seeds within which each mutant must be caught
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     pub seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = 1)]
     pub from: u64,
-    /// Those about the disk: also run the power-loss drill with a binary that has the fault, and with one that has not
+    /// For mutants that skip an fsync, also run a power loss drill with and without the mutant
     #[arg(long)]
     pub drills: bool,
-    /// Where `okno` and `okno-faulty` lie; beside this program without it
+    /// Directory of `okno` and `okno-faulty` (default: next to this program)
     #[arg(long, value_name = "DIR", env = "OKNO_BIN_DIR")]
     pub bin_dir: Option<PathBuf>,
     #[arg(short, long, value_enum, default_value_t = Format::Text)]

@@ -1,4 +1,4 @@
-//! `okno-chaos drill`: which drills run, how often, and where their report goes.
+//! `okno-chaos drill`: selects and runs drills, and writes their report.
 
 use crate::{
     cli::{DrillArgs, Format},
@@ -44,7 +44,7 @@ pub fn run(args: &DrillArgs) -> anyhow::Result<Ending> {
     Ok(ending(&reports))
 }
 
-/// Progress goes to standard error, so that standard output holds the report alone.
+/// Prints progress to standard error, so that standard output contains only the report.
 pub fn tell(progress: Progress<'_>) {
     match progress {
         Progress::Missing { drill, missing } => {
@@ -57,7 +57,7 @@ pub fn tell(progress: Progress<'_>) {
     }
 }
 
-/// One line of what a drill came to.
+/// Formats a drill's result as a summary line, followed by its explanation if it has one.
 pub fn line(report: &DrillReport) -> String {
     let ms = |time: Option<u64>| time.map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
     let verdict = match report.verdict {
@@ -83,7 +83,7 @@ pub fn line(report: &DrillReport) -> String {
     text
 }
 
-/// Held only when every drill asked for ran and held: one that was skipped has proved nothing.
+/// Returns success only if every requested drill ran and passed. A skipped drill proves nothing.
 pub fn ending(reports: &[DrillReport]) -> Ending {
     let held = !reports.is_empty() && reports.iter().all(|report| report.verdict == Outcome::Held);
     if held { Ending::Held } else { Ending::Broken }

@@ -1,4 +1,4 @@
-//! The command line of `okno-chaos`: what is run, what is printed, and which exit code says how it ended.
+//! The `okno-chaos` command line tool: command dispatch, output and exit codes.
 
 mod cli;
 mod drill;
@@ -14,13 +14,13 @@ use output::Ending;
 use std::process::ExitCode;
 use tracing_subscriber::EnvFilter;
 
-/// The allocator production has, so that figures of the simulator mean something.
+/// The same allocator as in production, so that the simulator's measurements are representative.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Runs the command line. Usage errors exit with 2, as clap does by itself.
+/// Runs the command line. Usage errors exit with code 2, like clap's own.
 pub fn run() -> ExitCode {
-    // Simulated nodes complain as real ones do, thousands of times a second: only who asks hears them.
+    // Logging is off unless requested, because simulated nodes emit thousands of warnings per second.
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("off"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).init();
     let ended = match &Cli::parse().command {

@@ -1,5 +1,5 @@
-//! `okno-chaos live`: a guarded drill against a running cluster. The guards are in `okno_drills::live`; here the operator is
-//! asked.
+//! `okno-chaos live`: runs a guarded drill against a live cluster. The guards are in `okno_drills::live`, and
+//! this module prompts the operator.
 
 use crate::{
     cli::{Format, LiveArgs},
@@ -42,7 +42,7 @@ async fn course(args: &LiveArgs) -> Result<okno_checks::report::DrillReport, Liv
         return Err(LiveError::Unknown(args.name.clone()));
     };
     let live = Live::open(&args.context)?;
-    // Before the operator is asked: whoever types a cluster's name should know that it is safe.
+    // Check first, so that the operator knows that the drill is safe before confirming.
     let facts = live.check().await?;
     output::warn(&format!(
         "cluster {}: {} members serve and have caught up; node {} leads in term {}.\n{}: {what}.",
@@ -61,13 +61,13 @@ async fn course(args: &LiveArgs) -> Result<okno_checks::report::DrillReport, Liv
     live.run(&args.name, confirmed, commands.as_ref()).await
 }
 
-/// What the operator types; nothing where nobody can be asked.
+/// Prompts for the cluster's name. Returns an empty string if standard input is not a terminal.
 fn ask(cluster: &str) -> String {
     if !std::io::stdin().is_terminal() {
         return String::new();
     }
     eprint!("Type the cluster's name ({cluster}) to go on: ");
-    // A prompt that cannot be shown is answered by nothing, which confirms nothing.
+    // Ignore a failure to show the prompt, since no input means no confirmation.
     let _ = std::io::stderr().flush();
     let mut line = String::new();
     match std::io::stdin().lock().read_line(&mut line) {

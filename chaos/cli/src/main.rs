@@ -1,4 +1,4 @@
-//! `okno-chaos`: breaks Okno on purpose and tells what it saw.
+//! `okno-chaos`: injects faults into Okno and reports the results.
 
 fn main() -> std::process::ExitCode {
     okno_program::record_commit!();

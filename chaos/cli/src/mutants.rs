@@ -1,14 +1,14 @@
-//! `okno-chaos mutants`: plants one fault at a time into the product and shows which check catches it.
+//! `okno-chaos mutants`: enables one mutant (injected bug) at a time and shows which check catches it.
 //!
-//! The faults are compiled in only with the feature `mutants`. Without it this program hands the command to
-//! `okno-chaos-mutants` beside it, which is the same program with the feature.
+//! Mutants are compiled in only with the `mutants` feature. Without it, this program executes
+//! `okno-chaos-mutants` from its own directory, which is the same program built with the feature.
 
 use crate::{
     cli::MutantArgs,
     output::{self, Ending},
 };
 
-/// The program with the feature.
+/// The name of the binary built with the `mutants` feature.
 #[cfg(not(feature = "mutants"))]
 const PLANTED: &str = "okno-chaos-mutants";
 
@@ -52,11 +52,12 @@ mod planted {
         time::{Duration, Instant},
     };
 
-    /// Faults that a power cut on real disks must bring to light too, and the drill that does.
+    /// The mutants that a power cut on real disks must also expose, each with the drill that does so.
     const ON_DISK: &[(Mutant, &str)] =
         &[(Mutant::SkipLogFsync, "power-loss"), (Mutant::SkipFileFsync, "files-power-loss")];
-    /// A fence is the second line behind lanes and joins, so that hardly a run ever reaches it: what reaches it most is closing
-    /// and opening entities between their calls, over longer runs.
+    /// Returns the run configuration most likely to expose a mutant. For example, fencing is a second line of
+    /// defence behind lanes and joins, so few runs reach it. It is reached most often by longer runs that
+    /// quarantine and release entities between their calls.
     fn config(mutant: Mutant, seed: u64) -> Config {
         let office = Some(mutant >= Mutant::AnswerBeforeCopy);
         let mut config = Config { mutant: Some(mutant), office, ..Config::new(seed) };
@@ -66,7 +67,7 @@ mod planted {
                 config.steps *= 2;
             }
             Mutant::SendBeforePersist => config.steps *= 2,
-            // What these break needs members that lack something.
+            // These mutants need members that are behind.
             Mutant::CutLogTooFar => config.kinds = [Kind::CutLog, Kind::Away, Kind::Crash].into(),
             Mutant::PromoteTooEarly => config.kinds = [Kind::Join, Kind::Replace, Kind::Recover].into(),
             Mutant::InstallHalfSnapshot => config.kinds = [Kind::Away, Kind::TwoCopies, Kind::Join].into(),
@@ -74,14 +75,14 @@ mod planted {
             Mutant::SkipFileFsync | Mutant::CommitBeforeQuorum => {
                 config.kinds = [Kind::Upload, Kind::FilePowerLoss].into();
             }
-            // A leader that is paused, deposed, and goes on, before the connectors have found the new one.
+            // This needs a paused leader that is deposed and resumes before the connectors find the new one.
             Mutant::HeedFormerClock => {
                 config.kinds = [Kind::Pause, Kind::ClientCut, Kind::ClockSkew].into();
                 config.steps *= 2;
             }
-            // Cases mostly answer before the office asks again.
+            // Without a quarantine, cases usually respond before the office's next sync request.
             Mutant::ReuniteUnsettled => config.kinds = [Kind::LineCut, Kind::CaseClosed].into(),
-            // A telling comes again only when its answer is lost.
+            // A sync request is repeated only when its response is lost.
             Mutant::IgnoreCursor => config.kinds = [Kind::LineCut, Kind::LostAnswer, Kind::LateAsk].into(),
             Mutant::HeedGivenUp => config.kinds = [Kind::MachineGivenUp].into(),
             _ => {}
@@ -89,18 +90,19 @@ mod planted {
         config
     }
 
-    /// The drill's wait is the product's promise; here only the loss counts.
+    /// A short power outage. The default length tests the product's promise, whereas only the data loss
+    /// matters here.
     const WAIT: Duration = Duration::from_secs(2);
 
-    /// What became of one planted fault.
+    /// The result for one mutant.
     #[derive(Debug, Serialize)]
     struct Row {
         mutant: &'static str,
         caught: bool,
-        /// The first seed that caught it, its run as `sim --run` takes it, and the checks it broke.
+        /// The lowest seed that caught the mutant. `run` is that run in the format of `sim --run`.
         seed: Option<u64>,
         run: Option<String>,
-        /// The same run without the fault.
+        /// True if the same run passes without the mutant.
         holds_without: bool,
         seeds_run: u64,
         checks: Vec<String>,
@@ -109,7 +111,7 @@ mod planted {
         drills: Vec<DrillPair>,
     }
 
-    /// The same drill with the fault and without.
+    /// The results of one drill with and without a mutant.
     #[derive(Debug, Serialize)]
     struct DrillPair {
         drill: &'static str,
@@ -186,8 +188,8 @@ mod planted {
         text
     }
 
-    /// Runs seeds in order until one breaks an invariant. Side by side, but the lowest seed that caught it counts, so that
-    /// the answer does not depend on the machine.
+    /// Runs seeds in parallel until one violates an invariant. The lowest failing seed is reported, so the
+    /// result does not depend on the host.
     fn hunt(mutant: Mutant, args: &MutantArgs) -> Row {
         planted::choose(Some(mutant));
         let next = AtomicU64::new(args.from);
@@ -216,7 +218,7 @@ mod planted {
         });
         planted::choose(None);
         let found = found.into_inner().expect("a run that panics is a report").pop_first();
-        // What fails without the fault too has not caught it.
+        // A run that also fails without the mutant has not caught it.
         let holds_without = found.as_ref().is_some_and(|(_, report)| {
             Run::new(Config { mutant: None, ..report.config.clone() }).execute().failure.is_none()
         });
@@ -242,8 +244,8 @@ mod planted {
         }
     }
 
-    /// The drill twice, with the same binary: the fault chosen, and not. It catches the fault when it breaks with it
-    /// and holds without.
+    /// Runs a drill twice with the same binary, with and without the mutant. The drill catches the mutant if
+    /// only the first run fails.
     fn pair(mutant: Mutant, name: &'static str, args: &MutantArgs) -> anyhow::Result<DrillPair> {
         let drill: &Drill =
             okno_drills::drills::find(name).ok_or_else(|| anyhow::anyhow!("there is no drill {name:?}"))?;

@@ -1,4 +1,4 @@
-//! What all commands share: endings, tables, JSON, fresh seeds.
+//! Helpers shared by all commands: exit statuses, tables, JSON output and default seeds.
 
 #[cfg(feature = "mutants")]
 use anyhow::Context;
@@ -10,7 +10,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-/// How a command ended; the exit code follows from it.
+/// The result of a command, which determines the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
     Held,
@@ -28,23 +28,23 @@ impl From<Ending> for ExitCode {
     }
 }
 
-/// Nobody chose it, so no run repeats the last one; every report names it.
+/// Returns a time-based default seed, so that successive runs differ. Every report states its seed.
 pub fn fresh_seed() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    // Room for a batch to count upwards from it without meeting another's; short enough to type.
+    // Seeds are a million apart per second, so that batches do not overlap, and short enough to type.
     since.as_secs().wrapping_mul(1_000_000) % 1_000_000_000_000
 }
 
-/// Version and machine, for the head of a report.
+/// Returns the version and a host description for a report's header.
 pub fn about() -> String {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     format!("okno-chaos {} on {} with {cores} cores", env!("CARGO_PKG_VERSION"), std::env::consts::OS)
 }
 
-/// Columns of a table that goes to no terminal, unless `COLUMNS` says otherwise.
+/// The table width when the output is not a terminal, unless the `COLUMNS` variable overrides it.
 const COLUMNS: u16 = 100;
 
-/// A table as wide as the terminal.
+/// Creates a table that fits the terminal's width.
 pub fn table<const N: usize>(headings: [&str; N]) -> Table {
     let mut table = Table::new();
     table
@@ -62,7 +62,7 @@ pub fn json(value: &impl Serialize) -> anyhow::Result<()> {
     print(&format!("{}\n", serde_json::to_string_pretty(value)?))
 }
 
-/// To standard output; a reader that went away ends the program's interest, not its verdict.
+/// Writes to standard output. A closed pipe is ignored, so that it does not change the exit code.
 pub fn print(text: &str) -> anyhow::Result<()> {
     match std::io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
@@ -70,7 +70,7 @@ pub fn print(text: &str) -> anyhow::Result<()> {
     }
 }
 
-/// To standard error, for people who watch.
+/// Writes a message for the user to standard error.
 pub fn warn(text: &str) {
     eprintln!("{text}");
 }
@@ -79,7 +79,7 @@ pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }
 
-/// Another program of ours: in `folder`, or beside this one.
+/// Returns the path of another Okno binary, in `folder` or next to this program.
 #[cfg(feature = "mutants")]
 pub fn sibling(name: &str, folder: Option<&std::path::Path>) -> anyhow::Result<std::path::PathBuf> {
     let path = match folder {

@@ -1,4 +1,4 @@
-//! `okno-chaos sim`: one seed or many, what failed, and the smallest run that still fails.
+//! `okno-chaos sim`: runs one seed or a batch, reports failures, and minimises failing runs.
 
 use crate::{
     cli::{Format, SimArgs},
@@ -12,12 +12,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Seeds of one batch when a time is given: enough for every kind of fault to happen in it, a fraction of a minute.
+/// The number of seeds per batch with `--for`. It is enough for every kind of fault to occur, and takes well
+/// under a minute.
 const CHUNK: u64 = 1_000;
-/// Failing seeds that are made smaller; each takes as long as some dozens of runs.
+/// The maximum number of failing seeds to minimise. Each costs dozens of runs.
 const MINIMISED_MAX: usize = 3;
 
-/// What a batch came to, as JSON has it.
+/// The results of a batch, as printed in JSON.
 #[derive(Debug, Serialize)]
 struct Summary {
     first_seed: u64,
@@ -30,9 +31,9 @@ struct Summary {
     operations: u64,
     outcomes: BTreeMap<String, u64>,
     injected: BTreeMap<&'static str, u64>,
-    /// What happened in halls and channels.
+    /// Event counts from the hall, channel and office checkers.
     judged: BTreeMap<&'static str, u64>,
-    /// Runs in which each invariant was judged to hold.
+    /// The number of runs in which each invariant was checked and held.
     held: BTreeMap<&'static str, u64>,
     peaks: BTreeMap<&'static str, Peak>,
     lacks: Vec<String>,
@@ -48,11 +49,11 @@ struct Peak {
 
 #[derive(Debug, Serialize)]
 struct Failed {
-    /// As `--run` and the file of recorded seeds take it.
+    /// The run in the format of `--run` and of the recorded seeds file.
     run: String,
     check: &'static str,
     detail: String,
-    /// The smallest run found that fails alike.
+    /// The smallest run found that violates the same invariant.
     #[serde(skip_serializing_if = "Option::is_none")]
     smallest: Option<String>,
 }
@@ -122,7 +123,7 @@ pub fn run(args: &SimArgs) -> anyhow::Result<Ending> {
     Ok(if held { Ending::Held } else { Ending::Broken })
 }
 
-/// Every run's configuration but its seed.
+/// Builds the run configuration from the arguments. A batch overrides its seed.
 fn template(args: &SimArgs) -> Result<Config, okno_sim::config::ConfigError> {
     let mut config = match &args.run {
         Some(line) => line.parse()?,
@@ -138,7 +139,7 @@ fn template(args: &SimArgs) -> Result<Config, okno_sim::config::ConfigError> {
     Ok(config)
 }
 
-/// One run, played twice: the trace of a seed is one and the same, or nothing else it says counts.
+/// Executes one run twice. The results are trustworthy only if both traces are identical.
 fn one(config: &Config, args: &SimArgs) -> anyhow::Result<Ending> {
     let report = Run::new(config.clone()).execute();
     let again = Run::new(config.clone()).execute();
@@ -194,7 +195,7 @@ fn story(config: &Config, report: &RunReport, same: bool) -> String {
     out
 }
 
-/// Seeds whose trace is another when they are played again.
+/// Runs each seed twice and returns a message for each one whose runs differ.
 fn differing(template: &Config, first_seed: u64, seeds: u64) -> Vec<String> {
     let differs = |seed: &u64| {
         let run = || Run::new(Config { seed: *seed, trace: false, ..template.clone() }).execute();

@@ -1,4 +1,4 @@
-//! `okno-chaos`: breaks Okno on purpose and tells what it saw.
+//! `okno-chaos-mutants`: `okno-chaos` built with the `mutants` feature.
 
 fn main() -> std::process::ExitCode {
     okno_program::record_commit!();

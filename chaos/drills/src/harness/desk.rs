@@ -1,4 +1,5 @@
-//! One caller's calls, short to write in a test. Failures come back as the client library's [`CallError`].
+//! A test client with shorthand methods for common calls. Errors are returned as the client library's
+//! [`CallError`].
 
 use crate::harness::cluster::{DevFile, NodeEntry, Pair};
 use crate::harness::people;
@@ -9,29 +10,31 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 use tonic::transport::Channel;
 
-/// Longer than any interruption a test causes on purpose.
+/// The call deadline, longer than any outage that a test causes on purpose.
 const CALL_WITHIN: Duration = Duration::from_secs(40);
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
 
-/// How far the clocks of the one cluster that runs are ahead of this process's, in milliseconds.
+/// How far the running cluster's clocks are ahead of this process's clock, in milliseconds.
 static AHEAD_MS: AtomicU64 = AtomicU64::new(0);
 
 pub(super) fn set_ahead(ahead: Duration) {
     AHEAD_MS.store(u64::try_from(ahead.as_millis()).expect("days, not ages"), Ordering::Relaxed);
 }
 
-/// Now, by the cluster's clocks.
+/// Returns the current time according to the cluster's clocks.
 pub fn now() -> SystemTime {
     SystemTime::now() + Duration::from_millis(AHEAD_MS.load(Ordering::Relaxed))
 }
 
-/// A fresh request id of the cluster's time: it reads an id's age from it, and refuses old ones.
+/// Returns a new request id based on the cluster's time. The cluster derives an id's age from it and refuses
+/// old ids.
 pub fn request_id() -> uuid::Uuid {
     let since = now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
     uuid::Uuid::new_v7(uuid::Timestamp::from_unix(uuid::NoContext, since.as_secs(), since.subsec_nanos()))
 }
 
-/// The client library would take this process's time for the id.
+/// Sets a missing request id from the cluster's time if that is ahead, since the client library would use
+/// this process's time.
 fn stamped<C: Call>(mut request: C) -> C {
     if AHEAD_MS.load(Ordering::Relaxed) > 0
         && let Some(meta) = request.request_meta()
@@ -52,28 +55,28 @@ impl Desk {
         Self::at(&file.cluster, tls(file, pair), nodes.map(|node| node.clients.to_string()).collect())
     }
 
-    /// A caller of any listeners that speak for a cluster.
+    /// Creates a client for arbitrary endpoints that serve the named cluster.
     pub fn at(cluster: &str, tls: TlsFiles, endpoints: Vec<String>) -> Self {
         let mut settings = Settings::new(endpoints, tls);
         cluster.clone_into(&mut settings.cluster);
         settings.deadline = CALL_WITHIN;
-        // Texts are compared by their English form: the source of tests is English.
+        // Request English messages, because tests compare them with English text.
         settings.language = Some("en".into());
         Self { client: Client::new(settings).expect("certificates of a development cluster are readable") }
     }
 
-    /// Until it succeeds, is refused, or its deadline passes.
+    /// Makes a call, retrying until it succeeds, is refused, or reaches its deadline.
     pub async fn call<C: Call>(&self, request: C) -> Result<C::Response, CallError> {
         Ok(self.client.call(stamped(request)).await?.response)
     }
 
-    /// One attempt and no more.
+    /// Makes a call with a single attempt.
     pub async fn once<C: Call>(&self, request: C) -> Result<C::Response, CallError> {
         let options = CallOptions { once: true, ..CallOptions::default() };
         Ok(self.client.call_with(stamped(request), options).await?.response)
     }
 
-    /// With the number of attempts it took.
+    /// Like [`Desk::call`], but also returns the number of attempts.
     pub async fn answer<C: Call>(&self, request: C) -> Result<Answer<C::Response>, CallError> {
         self.client.call(stamped(request)).await
     }
@@ -103,13 +106,13 @@ impl Desk {
         self.call(advance(case, step)).await
     }
 
-    /// Linearizable.
+    /// Reads a case linearizably.
     pub async fn case(&self, case: &str) -> Result<proto::Case, CallError> {
         let response = self.call(proto::GetCaseRequest { read: None, case_id: case.into() }).await?;
         Ok(response.case.expect("a case was found"))
     }
 
-    /// From the called node's own store, with where it was read.
+    /// Reads a case from the called node's own store, along with the node and index that served the read.
     pub async fn case_local(&self, case: &str) -> Result<(proto::ReadMeta, proto::Case), CallError> {
         let response = self.call(proto::GetCaseRequest { read: local(), case_id: case.into() }).await?;
         Ok((
@@ -185,16 +188,16 @@ pub fn tls(file: &DevFile, pair: &Pair) -> TlsFiles {
     }
 }
 
-/// A bare connection to one node: for what the client library would not send.
+/// Opens a raw gRPC channel to one node, for requests that the client library would not send.
 pub fn channel(file: &DevFile, pair: &Pair, node: &NodeEntry) -> Channel {
     channel_to(file, tls(file, pair), node.clients)
 }
 
-/// As [`channel`], to any listener, with any certificates.
+/// Like [`channel`], but for any address and certificates.
 pub fn channel_to(file: &DevFile, files: TlsFiles, address: std::net::SocketAddr) -> Channel {
     let connector = Connector::new(&address.to_string(), Arc::new(files), &file.cluster)
         .expect("certificates of a development cluster are readable");
-    // TLS is the connector's: with the scheme https tonic would want to add its own.
+    // Use the http scheme because the connector provides TLS. With https, tonic would add its own.
     tonic::transport::Endpoint::from_shared(format!("http://{address}"))
         .expect("an address")
         .connect_with_connector_lazy(connector)
@@ -208,7 +211,7 @@ pub fn reference(ticket: &proto::Ticket) -> proto::TicketRef {
     proto::TicketRef { day: ticket.day.clone(), number: ticket.number.clone() }
 }
 
-/// A request id of one's own, for calls that are repeated on purpose.
+/// Builds request metadata with an explicit id and attempt number, for deliberately repeated calls.
 pub fn meta(request_id: uuid::Uuid, attempt: u32) -> Option<proto::RequestMeta> {
     Some(proto::RequestMeta { request_id: request_id.to_string(), attempt, ..Default::default() })
 }

@@ -1,4 +1,4 @@
-//! Files beside the log: made up, uploaded, and looked for on the nodes' disks.
+//! Generates and uploads test files, and inspects their replicas on the nodes' disks.
 
 use crate::harness::cluster::{CATCH_UP_WITHIN, Cluster};
 use crate::harness::desk::Desk;
@@ -9,19 +9,19 @@ use rand_chacha::ChaCha8Rng;
 use sha2::{Digest, Sha256};
 use std::path::PathBuf;
 
-/// Every made-up file begins with it, so that plain bytes can be looked for where none may lie.
+/// The prefix of every test file, which lets tests search for plaintext where none should be stored.
 pub const MARK: &[u8] = b"a made-up paper ";
 
-/// A file of no kind that has pages; its bytes follow from its number.
+/// A test file whose bytes are derived from a seed number. It is not in any paginated format.
 #[derive(Debug, Clone)]
 pub struct Paper {
-    /// SHA-256, hexadecimal.
+    /// The file's SHA-256 in hexadecimal.
     pub id: String,
     pub bytes: Vec<u8>,
 }
 
 impl Paper {
-    /// `size`: bytes, 32 at least.
+    /// Generates a file of `size` bytes, which must be at least 32.
     pub fn new(number: u64, size: usize) -> Self {
         let mut bytes = vec![0; size];
         ChaCha8Rng::seed_from_u64(number).fill_bytes(&mut bytes);
@@ -29,7 +29,7 @@ impl Paper {
         Self { id: hex::encode(Sha256::digest(&bytes)), bytes }
     }
 
-    /// For the quiet office.
+    /// Uploads the file for the quiet office.
     pub async fn upload(&self, officer: &Desk) -> Result<(), CallError> {
         let file = officer.client.upload_file(people::QUIET_OFFICE, "paper.bin", &self.bytes).await?;
         assert_eq!(file.id, self.id, "a file is named by its SHA-256");
@@ -38,24 +38,25 @@ impl Paper {
 }
 
 impl Cluster {
-    /// Uploads a new paper through any node.
+    /// Generates a file and uploads it through any node.
     pub async fn paper(&self, number: u64, size: usize) -> Paper {
         let paper = Paper::new(number, size);
         paper.upload(&self.officer()).await.expect("a file is taken");
         paper
     }
 
-    /// Where a node's copy lies, or would.
+    /// Returns the path of a node's replica of a file, whether or not it exists.
     pub fn copy_of(&self, node: u64, paper: &Paper) -> PathBuf {
         self.entry(node).data.join("blobs").join(&paper.id[..2]).join(&paper.id)
     }
 
-    /// Does a copy lie there that is long enough? It is sealed, so only its node can say more.
+    /// Returns true if the node has a replica of sufficient length. Replicas are sealed, so only the node can
+    /// verify the content.
     pub fn has_copy(&self, node: u64, paper: &Paper) -> bool {
         self.copy_of(node, paper).metadata().is_ok_and(|found| found.len() > paper.bytes.len() as u64)
     }
 
-    /// Downloads at one node; the error says what came in place of the paper.
+    /// Downloads a file from one node and verifies it. The error describes what was returned instead.
     pub async fn gives(&self, node: u64, paper: &Paper) -> Result<(), String> {
         match self.desk_at(node, "operator", people::OFFICER).client.download_file(&paper.id).await {
             Ok((_, bytes)) if bytes == paper.bytes => Ok(()),
@@ -64,7 +65,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until every running node has these on its disk without anybody having asked for them, then downloads each from each.
+    /// Waits until every running node has fetched these files by itself, then downloads and verifies each
+    /// file from each node.
     pub async fn assert_papers(&self, papers: &[Paper]) {
         for node in self.running() {
             eventually(&format!("node {node} has every file"), CATCH_UP_WITHIN, async || {

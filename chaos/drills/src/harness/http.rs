@@ -1,4 +1,4 @@
-//! A plain HTTP/1.1 request to a node's own port of figures and health, or to the emulator of the state.
+//! A minimal HTTP/1.1 client for a node's metrics and health port, and for the SMEV emulator.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -6,15 +6,15 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
-/// Figures take some tens of KiB, the emulator's record of what it received some MiB.
+/// The response size limit. Metrics take tens of KiB, and the emulator's request log a few MiB.
 const ANSWER_MAX: u64 = 64 << 20;
 
-/// Head and body of the answer to a GET.
+/// Sends a GET request and returns the response's headers and body.
 pub async fn get(address: SocketAddr, path: &str) -> std::io::Result<String> {
     call(address, "GET", path, "").await
 }
 
-/// Head and body of the answer to a POST.
+/// Sends a POST request and returns the response's headers and body.
 pub async fn post(address: SocketAddr, path: &str, body: &str) -> std::io::Result<String> {
     call(address, "POST", path, body).await
 }

@@ -1,5 +1,5 @@
-//! Writers beside a test, and the check that makes them worth having: everything acknowledged to them is there, once,
-//! on every node, read from that node's own store.
+//! Background writers for tests, with a check that every acknowledged write is in every node's own store
+//! exactly once.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
@@ -12,29 +12,29 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// Documents of one case before a writer opens the next: far below the bound of a case.
+/// The number of documents that a writer adds per case, far below the per-case limit.
 const DOCUMENTS: u32 = 40;
-/// Reads under way at a time while checking.
+/// The number of concurrent reads during the check.
 const READS: usize = 16;
 
-/// What was acknowledged to the writers, and what was tried.
+/// A record of the writers' acknowledged and attempted writes.
 #[derive(Debug, Default)]
 pub struct Ledger {
-    /// Case → reference → number.
+    /// The acknowledged document numbers, by case and document reference.
     pub cases: BTreeMap<String, BTreeMap<String, u32>>,
-    /// References whose outcome was never learned: there once, or not at all.
+    /// The references of writes with an unknown outcome. Each may be stored once or not at all.
     pub in_doubt: BTreeSet<String>,
-    /// When each acknowledged write was begun and answered, by the writers' one clock.
+    /// The start and end time of each acknowledged write, on the writers' shared clock.
     pub writes: Vec<(Instant, Instant)>,
-    /// The highest index a write took effect at.
+    /// The highest log index of any acknowledged write.
     pub index_highest: u64,
-    /// Attempts beyond the first, over all calls.
+    /// The total number of retries across all calls.
     pub retries: u64,
-    /// Failures a healthy or merely interrupted cluster has no reason for.
+    /// Errors that a healthy or briefly interrupted cluster should never return.
     pub faults: Vec<String>,
 }
 
-/// Writers at work.
+/// A group of running background writers.
 pub struct Load {
     ledger: Arc<Mutex<Ledger>>,
     stop: Arc<AtomicBool>,
@@ -42,14 +42,14 @@ pub struct Load {
 }
 
 impl Load {
-    /// `count` officers, each adding documents to cases of its own, one call after the other.
+    /// Starts `count` officers, each adding documents to its own cases, one call at a time.
     pub fn start(cluster: &Cluster, count: usize) -> Self {
         assert!(count <= people::WRITERS_MAX);
         Self::start_with(Self::desks(cluster, count))
     }
 
-    /// As [`Load::start`], each resting between its writes: what the cluster holds in the end is bounded by the time it
-    /// takes, and not by how fast the machine is.
+    /// Like [`Load::start`], but each writer pauses between writes. The data volume then depends on the
+    /// test's duration, not on the host's speed.
     pub fn start_unhurried(cluster: &Cluster, count: usize, rest: Duration) -> Self {
         Self::begin(Self::desks(cluster, count), rest)
     }
@@ -58,7 +58,7 @@ impl Load {
         (0..count).map(|n| cluster.desk("operator", &people::writer(n))).collect()
     }
 
-    /// As [`Load::start`], with callers of the test's own choosing; each must be an officer of the busy office.
+    /// Like [`Load::start`], but with the given clients, which must be officers of the busy office.
     pub fn start_with(desks: Vec<Desk>) -> Self {
         Self::begin(desks, Duration::ZERO)
     }
@@ -91,7 +91,7 @@ impl Load {
         .await;
     }
 
-    /// Waits for the first write that was begun after `moment` to be acknowledged; returns how long after it that was.
+    /// Waits until a write begun after `moment` is acknowledged, and returns the time since `moment`.
     pub async fn first_write_after(&self, moment: Instant, within: Duration) -> Duration {
         crate::harness::eventually("a write begun afterwards", within, async || {
             self.ledger().first_write_after(moment).ok_or("none yet")
@@ -99,7 +99,7 @@ impl Load {
         .await
     }
 
-    /// Lets every writer finish its call, and returns what was acknowledged. Panics on faults.
+    /// Stops the writers after their current calls and returns the ledger. Panics if any write failed.
     pub async fn finish(self) -> Ledger {
         self.stop.store(true, Ordering::Relaxed);
         for writer in self.writers {
@@ -117,7 +117,7 @@ impl Ledger {
         answered.min().map(|answered| answered - moment)
     }
 
-    /// Everything acknowledged is there, once, on every one of the nodes, from its own store.
+    /// Asserts that every acknowledged write is in each given node's own store exactly once.
     pub async fn assert_on(&self, cluster: &Cluster, nodes: &[u64]) {
         for node in nodes {
             let from = cluster.wait_applied(*node, self.index_highest).await;
@@ -195,7 +195,7 @@ struct Writer {
     number: usize,
     client: Client,
     ledger: Arc<Mutex<Ledger>>,
-    /// Between two writes.
+    /// The pause between two writes.
     rest: Duration,
 }
 
@@ -241,7 +241,7 @@ impl Writer {
                 if error.class() == Class::Unknown {
                     ledger.in_doubt.insert(what.to_owned());
                 }
-                // The writers' deadline is longer than any interruption a test causes.
+                // Any error is a fault, because the deadline is longer than any outage that a test causes.
                 ledger.faults.push(format!("{what}: {error} after {} attempts", error.problem().attempts));
                 None
             }

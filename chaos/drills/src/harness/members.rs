@@ -1,5 +1,5 @@
-//! Changes of members in drills: nodes that join a running cluster, on a machine of their own or on that of a lost node;
-//! nodes that are removed; and `oknoctl`, with which operators do the rest.
+//! Helpers for membership changes: adding nodes on a new host or in place of a lost node, removing nodes, and
+//! running `oknoctl` as an operator would.
 
 use crate::harness::cluster::{Cluster, NodeEntry, Pair, bare, okno_of, sibling};
 use crate::harness::eventually;
@@ -15,37 +15,37 @@ use std::process::Stdio;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-/// Below the ports that the system hands out, above those of well-known services; as `okno dev` chooses them.
+/// The port range that `okno dev` also uses: above well-known services and below the ephemeral range.
 const PORTS: std::ops::Range<u16> = 20_000..32_768;
 
 /// The result of a call of `oknoctl -o json`.
 #[derive(Debug)]
 pub struct Said {
     pub code: i32,
-    /// The last thing it printed; `Null` where that is no JSON.
+    /// The last JSON value printed, or `Null` if there was none.
     pub answer: Value,
-    /// Everything it printed: a command of several steps prints a result for each.
+    /// All JSON values printed. A multi-step command prints one per step.
     pub answers: Vec<Value>,
-    /// Its standard error, and the reason in it if that is JSON.
+    /// The standard error output. `reason` is the reason code in it, if it is JSON.
     pub error: String,
     pub reason: String,
     pub took: Duration,
 }
 
 impl Said {
-    /// The answer of a command that must succeed.
+    /// Asserts that the command succeeded and returns its result.
     #[track_caller]
     pub fn done(self) -> Value {
         assert_eq!(self.code, 0, "{self:?}");
         self.answer
     }
 
-    /// The answer, or what it said.
+    /// Returns the command's result, or its exit code and error output.
     pub fn result(self) -> Result<Value, String> {
         if self.code == 0 { Ok(self.answer) } else { Err(format!("exit code {}: {}", self.code, self.error)) }
     }
 
-    /// The reason code of one that must be refused.
+    /// Asserts that the command failed and returns the reason code.
     #[track_caller]
     pub fn refused(self) -> String {
         assert_ne!(self.code, 0, "{self:?}");
@@ -56,7 +56,7 @@ impl Said {
 /// Runs `oknoctl` as the administrator of a cluster.
 pub async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Said {
     let began = Instant::now();
-    // Not blocking: a load may run on this thread.
+    // Run asynchronously, because a background load may share this thread.
     let output = tokio::process::Command::from(bare(&sibling("oknoctl")))
         .args(["-o", "json", "--config"])
         .arg(&cluster.file.context)
@@ -80,18 +80,19 @@ pub async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Said {
     }
 }
 
-/// A list of numbers in an answer.
+/// Extracts the numbers from a JSON array.
 pub fn numbers(list: &Value) -> Vec<u64> {
     list.as_array().map(|all| all.iter().filter_map(Value::as_u64).collect()).unwrap_or_default()
 }
 
 impl Cluster {
-    /// Lays out a node on a machine of its own and makes it by `okno init --join`. It is not started, and nobody is told.
+    /// Prepares a node with its own ports and runs `okno init --join`. It is neither started nor added to the
+    /// cluster.
     pub fn make_joiner(&mut self, id: u64) {
         self.make_joiner_on(id, Ipv4Addr::LOCALHOST);
     }
 
-    /// As [`Cluster::make_joiner`], listening at the given address.
+    /// Like [`Cluster::make_joiner`], but the node listens on the given address.
     pub fn make_joiner_on(&mut self, id: u64, host: Ipv4Addr) {
         let held: Vec<TcpListener> = std::iter::from_fn(|| Some(free_port())).take(3).collect();
         let at = |l: &TcpListener| SocketAddr::from((host, l.local_addr().expect("it is bound").port()));
@@ -100,8 +101,8 @@ impl Cluster {
         self.lay_out(id, [at[0], at[1], at[2]]);
     }
 
-    /// As [`Cluster::make_joiner`], on the machine of a node whose data are lost: the new node takes over its addresses, and
-    /// the old one leaves this list.
+    /// Like [`Cluster::make_joiner`], but the node takes over the addresses of node `place_of`, which is
+    /// dropped from the harness.
     pub fn make_joiner_at(&mut self, id: u64, place_of: u64) {
         let old = self.entry(place_of).clone();
         self.retire(place_of);
@@ -128,7 +129,7 @@ impl Cluster {
             plan::put(table, "node", "id", i64::try_from(id).expect("a small number").into());
             plan::put(table, "node", "data_dir", plan::path_value(&entry.data));
             plan::put(table, "clients", "listen", entry.clients.to_string().into());
-            // Any port: nobody opens its pages.
+            // Use any port, since no test opens this node's pages.
             plan::put(table, "web", "listen", "127.0.0.1:0".into());
             plan::put(table, "peers", "listen", entry.peers.to_string().into());
             plan::put(table, "ops", "listen", entry.health.to_string().into());
@@ -145,7 +146,7 @@ impl Cluster {
         self.write_endpoints();
     }
 
-    /// `okno init --join` with the list the cluster began with; the error is what it said.
+    /// Runs `okno init --join` with the founding member list. The error is its standard error output.
     pub fn init_joiner(&self, entry: &NodeEntry) -> Result<(), String> {
         let settings = entry.settings.to_str().expect("temporary folders have plain names");
         let arguments = ["init", "--config", settings, "--members", &self.founders, "--join"];
@@ -156,13 +157,13 @@ impl Cluster {
         Err(String::from_utf8_lossy(&output.stderr).into_owned())
     }
 
-    /// Everything a node had is lost: its machine comes back with an empty disk.
+    /// Deletes a stopped node's data directory, as if its disk had been replaced.
     pub fn wipe(&self, node: u64) {
         assert!(self.pid(node).is_none(), "node {node} runs");
         std::fs::remove_dir_all(&self.entry(node).data).expect("a stopped node's directory");
     }
 
-    /// Removes a stopped node from the list of this cluster's nodes. Its directory stays.
+    /// Drops a stopped node from the harness's node list, leaving its directory.
     pub fn retire(&mut self, node: u64) {
         assert!(self.pid(node).is_none(), "node {node} runs");
         self.file.nodes.retain(|entry| entry.id != node);
@@ -170,8 +171,8 @@ impl Cluster {
         self.write_endpoints();
     }
 
-    /// The stopped node is a cluster of its own, with a new id and `okno init --join`'s new list: what a forced recovery
-    /// made of it. The others are struck off.
+    /// Updates the harness after a forced recovery: the stopped node is the sole founder of a cluster with a
+    /// new id, and the other nodes are dropped.
     pub fn refound(&mut self, node: u64, cluster: uuid::Uuid) {
         for other in self.ids().into_iter().filter(|id| *id != node) {
             self.retire(other);
@@ -181,7 +182,7 @@ impl Cluster {
         self.set_of(node, "cluster", "id", cluster.to_string());
     }
 
-    /// The list of members it was made with, as `okno init` takes it.
+    /// Returns the founding members in the format that `okno init` takes.
     pub fn founders(&self) -> &str {
         &self.founders
     }
@@ -191,7 +192,8 @@ impl Cluster {
         plan::set_endpoints(&self.file.context, all);
     }
 
-    /// Adds a node that was made and runs, and waits until every member counts it a voter; returns how long that took.
+    /// Adds a prepared, running node to the cluster and waits until every member sees it as a voter. Returns
+    /// the time taken.
     pub async fn add_voter(&self, node: u64, within: Duration) -> Duration {
         let began = Instant::now();
         let address = self.entry(node).peers.to_string();
@@ -200,7 +202,7 @@ impl Cluster {
         began.elapsed()
     }
 
-    /// Waits until every running node counts `node` a voter.
+    /// Waits until every running node sees `node` as a voter.
     pub async fn wait_voter(&self, node: u64, within: Duration) {
         eventually(&format!("node {node} votes"), within, async || {
             for seen_by in self.running() {
@@ -215,12 +217,12 @@ impl Cluster {
         .await;
     }
 
-    /// Takes a member out, whoever leads.
+    /// Removes a member through the current leader.
     pub async fn remove_member(&self, node: u64) -> Said {
         oknoctl(self, &["member", "remove", &node.to_string()]).await
     }
 
-    /// Waits until a node has closed itself; returns its reason and remedy.
+    /// Waits until a node has quarantined itself, and returns its reason and suggested remedy.
     pub async fn wait_closed(&self, node: u64, within: Duration) -> (String, String) {
         eventually(&format!("node {node} closes itself"), within, async || {
             let status = self.status(node).await.map_err(|error| error.to_string())?;
@@ -233,7 +235,8 @@ impl Cluster {
         .await
     }
 
-    /// Waits until no running node's log reaches back to `index`: a node whose log ends there needs a copy.
+    /// Waits until every running node has truncated its log past `index`, so that a node whose log ends there
+    /// needs a snapshot.
     pub async fn wait_cut(&self, index: u64, within: Duration) {
         eventually(&format!("the log is cut beyond {index}"), within, async || {
             for node in self.running() {
@@ -247,7 +250,8 @@ impl Cluster {
         .await;
     }
 
-    /// Waits until a node has installed one copy since its start: its state is seen a moment before that is counted.
+    /// Waits until a node's metrics show one installed snapshot since it started. The new state is visible
+    /// slightly before it is counted.
     pub async fn wait_installed(&self, node: u64, within: Duration) {
         let shown = || self.shown(node, "okno_cluster_snapshots_installed_total");
         eventually(&format!("node {node} has installed a copy"), within, async || match shown().await {
@@ -257,13 +261,13 @@ impl Cluster {
         .await;
     }
 
-    /// Databases in a node's directory; one of them is the live one.
+    /// Returns the names of the database directories of a node, one of which is the live one.
     pub fn databases(&self, node: u64) -> BTreeSet<String> {
         let all = names(&self.entry(node).data);
         all.into_iter().filter(|name| name == "db" || name.starts_with("db-")).collect()
     }
 
-    /// A figure of a node's own, by the name it is shown under; the sum over its labels.
+    /// Returns the value of a node's metric, summed over its labels.
     pub async fn shown(&self, node: u64, name: &str) -> Result<f64, String> {
         let answer =
             super::http::get(self.entry(node).health, "/metrics").await.map_err(|e| e.to_string())?;
@@ -279,15 +283,16 @@ impl Cluster {
     }
 }
 
-/// Who belongs to the cluster, as one node sees it: (node, learner).
+/// Returns the members as one node sees them, as (node id, is learner) pairs.
 pub fn members(status: &proto::GetStatusResponse) -> BTreeSet<(u64, bool)> {
     status.members.iter().map(|m| (m.node_id, m.learner)).collect()
 }
 
-/// A free port that this process has not handed out before: a node that was given one may be down for now.
+/// Binds a free port that this process has not used before. An earlier port may only look free because its
+/// node is down.
 pub(super) fn free_port() -> TcpListener {
     static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    // Hundreds of misses in a row mean that something else is wrong.
+    // Hundreds of consecutive failures indicate some other problem.
     (0..1_000)
         .map(|_| rand::thread_rng().gen_range(PORTS))
         .find_map(|port| {
@@ -297,7 +302,7 @@ pub(super) fn free_port() -> TcpListener {
         .expect("a free port of the loopback address")
 }
 
-/// Names of what is in a folder.
+/// Returns the names of a directory's entries.
 pub fn names(folder: &Path) -> BTreeSet<String> {
     let entries = std::fs::read_dir(folder).map(|all| all.flatten().collect()).unwrap_or_else(|_| Vec::new());
     entries.into_iter().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()

@@ -1,20 +1,20 @@
-//! Offices, officers and visitors of a test, all made up; every number carries a valid check digit.
+//! Fictitious offices, officers and visitors for tests. All identity numbers have valid check digits.
 
 use okno_client::v1 as proto;
 
-/// Where tests are alone.
+/// The office that tests use, free of background load.
 pub const QUIET_OFFICE: &str = "tikhaya";
-/// Where the writers beside a test work.
+/// The office that the background load uses.
 pub const BUSY_OFFICE: &str = "rechnaya";
-/// Gives out the tickets of the busy office.
+/// The kiosk of the busy office.
 pub const BUSY_KIOSK: &str = "hall-rechnaya";
-/// The officer of the quiet office; the development cluster has a certificate of hers.
+/// The officer of the quiet office. The development cluster has a certificate for her.
 pub const OFFICER: &str = "lipova";
 /// The head of the quiet office.
 pub const HEAD: &str = "sosnin";
-/// Writers there are certificates for.
+/// The number of background writers that have certificates.
 pub const WRITERS_MAX: usize = 16;
-/// A service that takes citizens, has working-day terms and names reasons for suspension.
+/// A service for citizens, with terms in working days and defined suspension reasons.
 pub const SERVICE: &str = "rosreestr.rights";
 
 pub fn writer(n: usize) -> String {
@@ -72,7 +72,7 @@ pub fn people() -> Vec<proto::OfficePerson> {
     all
 }
 
-/// One of any number of visitors, each with numbers of their own.
+/// Returns the nth fictitious visitor, with identity numbers derived from `n`.
 pub fn visitor(n: u32) -> proto::Applicant {
     proto::Applicant { kind: Some(proto::applicant::Kind::Person(person(n))) }
 }
@@ -98,7 +98,8 @@ pub fn person(n: u32) -> proto::Person {
     }
 }
 
-/// A СНИЛС with its check digits; numbers from 999-000-000 on are far beyond any that was ever given out.
+/// Returns a СНИЛС (insurance number) with valid check digits. It starts from 999-000-000, far above any
+/// number ever issued.
 pub fn snils(n: u32) -> String {
     let digits = format!("{:09}", 999_000_000 + n % 1_000_000);
     let sum: u32 =
@@ -106,6 +107,6 @@ pub fn snils(n: u32) -> String {
     format!("{}-{}-{} {:02}", &digits[..3], &digits[3..6], &digits[6..], sum % 101 % 100)
 }
 
-/// Letter of the service's tickets, and the reasons it may be suspended for: as the shipped catalogue has them.
+/// The ticket prefix of [`SERVICE`]. This and its suspension reasons below match the shipped catalogue.
 pub const SERVICE_LETTER: char = 'Н';
 pub const SERVICE_SUSPENSIONS: [&str; 2] = ["registrar", "applicant"];

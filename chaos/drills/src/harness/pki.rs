@@ -1,5 +1,6 @@
-//! Certificates a development cluster does not hand out: of other authorities, kinds and clusters; renewed ones; and
-//! revocation lists. The development authorities' keys lie beside their certificates.
+//! Issues certificates that a development cluster does not provide (renewed ones, or ones of other
+//! authorities, kinds and clusters) and revocation lists. It uses the development authorities' keys, which
+//! are stored next to their certificates.
 
 use crate::harness::cluster::{AuthorityFiles, Pair};
 use rcgen::{
@@ -13,24 +14,24 @@ use std::time::{Duration, SystemTime};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// An authority whose key the test holds.
+/// A certificate authority whose key the test holds.
 pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
 }
 
-/// What a certificate is for, and until when.
+/// The parameters of a leaf certificate.
 pub struct Leaf<'a> {
     /// The identity, e.g. `okno://dev/operator/lipova`.
     pub uri: &'a str,
-    /// Also presented by a listener on the loopback address.
+    /// If true, the certificate is valid for a server on the loopback address.
     pub server: bool,
     pub client: bool,
     pub not_after: SystemTime,
-    /// Before that it is not valid yet.
+    /// The start of the validity period.
     pub not_before: SystemTime,
-    /// Chosen by the test where it means to revoke it.
+    /// The serial number. A test that revokes the certificate chooses a known one.
     pub serial: u64,
-    /// Where a listener presents it besides the loopback address.
+    /// An additional server address besides the loopback address.
     pub host: Option<IpAddr>,
 }
 
@@ -40,31 +41,31 @@ impl<'a> Leaf<'a> {
         Self { uri, server, client, not_after: now + DAY, not_before: now - 2 * DAY, serial, host: None }
     }
 
-    /// Presented at this address too.
+    /// Makes the certificate valid for this server address too.
     #[must_use]
     pub fn at(mut self, host: IpAddr) -> Self {
         self.host = Some(host);
         self
     }
 
-    /// A caller's certificate, valid for a day.
+    /// Describes a client certificate that is valid for a day.
     pub fn client(uri: &'a str, serial: u64) -> Self {
         Self::new(uri, false, true, serial)
     }
 
-    /// A node's certificate for its clients.
+    /// Describes the certificate that a node presents to clients.
     pub fn server(uri: &'a str, serial: u64) -> Self {
         Self::new(uri, true, false, serial)
     }
 
-    /// A node's certificate for the other nodes.
+    /// Describes the certificate that a node presents to its peers.
     pub fn peer(uri: &'a str, serial: u64) -> Self {
         Self::new(uri, true, true, serial)
     }
 }
 
 impl Authority {
-    /// One of the development cluster's own.
+    /// Opens one of the development cluster's authorities.
     pub fn open(files: &AuthorityFiles) -> Self {
         let key = std::fs::read_to_string(&files.key).expect("the authority's key is there");
         let key = KeyPair::from_pem(&key).expect("a key in PEM");
@@ -73,7 +74,7 @@ impl Authority {
         Self { issuer: Issuer::from_ca_cert_pem(&certificate, key).expect("an authority's certificate") }
     }
 
-    /// One that nobody has heard of, under the very name of the real one.
+    /// Creates an untrusted authority with the same name as the real one.
     pub fn stranger(realm: &str) -> Self {
         let mut name = DistinguishedName::new();
         name.push(DnType::OrganizationName, "Okno development");
@@ -85,7 +86,7 @@ impl Authority {
         Self { issuer: Issuer::new(parameters, KeyPair::generate().expect("a key")) }
     }
 
-    /// Writes `<stem>.pem` and `<stem>.key` into a folder.
+    /// Issues a certificate and writes `<stem>.pem` and `<stem>.key` into a directory.
     pub fn issue(&self, folder: &Path, stem: &str, leaf: &Leaf<'_>) -> Pair {
         let pair =
             Pair { certificate: folder.join(format!("{stem}.pem")), key: folder.join(format!("{stem}.key")) };
@@ -93,7 +94,7 @@ impl Authority {
         pair
     }
 
-    /// Writes over the files of an identity: a renewal. Each file is replaced as a whole, as a careful tool does.
+    /// Renews an identity by issuing a certificate over its files. Each file is replaced atomically.
     pub fn issue_into(&self, pair: &Pair, leaf: &Leaf<'_>) {
         let key = KeyPair::generate().expect("a key");
         let mut parameters = CertificateParams::default();
@@ -121,7 +122,7 @@ impl Authority {
         replace(&pair.certificate, &certificate.pem());
     }
 
-    /// Writes a revocation list over the serial numbers, current until `next_update`.
+    /// Writes a revocation list of these serial numbers that is valid until `next_update`.
     pub fn revoke(&self, list: &Path, serials: &[u64], next_update: SystemTime) {
         let now = SystemTime::now();
         let revoked = |serial: &u64| RevokedCertParams {
@@ -143,18 +144,18 @@ impl Authority {
     }
 }
 
-/// In the order in which lists are made, as the development authority numbers its own.
+/// Returns an increasing, time-based CRL number, as the development authority does.
 fn list_number(now: SystemTime) -> u64 {
     let since = now.duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
     u64::try_from(since.as_micros()).expect("before the year 586000")
 }
 
-/// A serial number nobody has used; those chosen by tests are small.
+/// Returns a large random serial number, which cannot collide with the small ones that tests choose.
 pub fn fresh_serial() -> u64 {
     uuid::Uuid::new_v4().as_u64_pair().0 >> 1 | 1 << 62
 }
 
-/// Tomorrow: a revocation list that is current.
+/// Returns the time a day from now, for a revocation list that must stay valid.
 pub fn tomorrow() -> SystemTime {
     SystemTime::now() + DAY
 }
@@ -165,13 +166,13 @@ fn replace(path: &Path, text: &str) {
     std::fs::rename(&beside, path).expect("a file can be renamed");
 }
 
-/// The certificate in a PEM text, as bytes.
+/// Converts a PEM certificate to DER.
 pub fn der(pem: &str) -> Vec<u8> {
     use rustls_pki_types::pem::PemObject;
     rustls_pki_types::CertificateDer::from_pem_slice(pem.as_bytes()).expect("a certificate in PEM").to_vec()
 }
 
-/// The certificate a listener presents to a new connection.
+/// Connects to a listener and returns the DER certificate that it presents.
 pub async fn presented(
     file: &crate::harness::cluster::DevFile,
     caller: &Pair,

@@ -1,4 +1,4 @@
-//! How a cluster is laid out: which binary, at which addresses, with its data where, launched by what.
+//! The layout of a test cluster: its binary, addresses, data directories and launch commands.
 
 use crate::harness::cluster::{DevFile, NodeEntry, okno_of};
 use crate::harness::pki::{self, Leaf};
@@ -7,29 +7,30 @@ use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-/// What differs from three nodes on the loopback address.
+/// The layout of a cluster. The default is three nodes on the loopback address.
 #[derive(Debug, Clone)]
 pub struct Plan {
     pub nodes: usize,
-    /// Run instead of `okno`.
+    /// A binary to run instead of `okno`.
     pub binary: Option<PathBuf>,
-    /// Environment of every node.
+    /// Environment variables for every node.
     pub env: BTreeMap<String, OsString>,
-    /// Addresses at which nodes listen for clients, nodes and checks of health; loopback where none is given.
+    /// The address on which each node listens for clients, peers and health checks. The default is loopback.
     pub hosts: BTreeMap<u64, IpAddr>,
-    /// Data directories elsewhere, e.g. on a mounted device: absent or empty folders.
+    /// Alternative data directories, for example on a mounted device. They must be absent or empty.
     pub data: BTreeMap<u64, PathBuf>,
-    /// Where the other nodes call a node, when not where it listens: a proxy's address.
+    /// The proxy address through which peers reach a node, if they do not connect directly.
     pub through: BTreeMap<u64, SocketAddr>,
     pub launch: BTreeMap<u64, Launch>,
-    /// Section, key, value: settings of every node.
+    /// Settings for every node, as (section, key, value).
     pub settings: Vec<(&'static str, &'static str, toml::Value)>,
 }
 
 /// How one node's process is launched.
 #[derive(Debug, Clone, Default)]
 pub struct Launch {
-    /// A command that is given the node's own as its last arguments: `ip netns exec NAME`, `strace …`.
+    /// A wrapper command to which the node's command line is appended, such as `ip netns exec NAME` or
+    /// `strace …`.
     pub prefix: Vec<OsString>,
     pub env: BTreeMap<String, OsString>,
 }
@@ -106,7 +107,8 @@ impl Plan {
     }
 }
 
-/// Moves prepared nodes to the plan's addresses and folders: certificates, settings and data anew. Nothing runs yet.
+/// Moves prepared, stopped nodes to the plan's addresses and directories, recreating their certificates,
+/// settings and data.
 pub(crate) fn rehome(file: &mut DevFile, plan: &Plan) {
     if plan.hosts.is_empty() && plan.data.is_empty() && plan.through.is_empty() {
         return;
@@ -164,7 +166,7 @@ pub(crate) fn rehome(file: &mut DevFile, plan: &Plan) {
     set_endpoints(&file.context, file.nodes.iter().map(|entry| entry.clients.to_string()).collect());
 }
 
-/// Names the nodes that `oknoctl` calls.
+/// Sets the endpoints in an `oknoctl` context file.
 pub(crate) fn set_endpoints(context: &Path, endpoints: Vec<String>) {
     let text = std::fs::read_to_string(context).expect("the context file was written");
     let mut table: toml::Table = text.parse().expect("okno dev wrote TOML");
@@ -184,7 +186,7 @@ pub(crate) fn edit(entry: &NodeEntry, change: impl FnOnce(&mut toml::Table)) {
     std::fs::write(&entry.settings, table.to_string()).expect("the settings are writable");
 }
 
-/// Sets what must stand there already: a name misspelt would change nothing.
+/// Overwrites an existing setting. Panics if it is absent, so that a misspelt name does not go unnoticed.
 pub(crate) fn put(table: &mut toml::Table, section: &str, key: &str, value: toml::Value) {
     let section =
         table.get_mut(section).and_then(toml::Value::as_table_mut).expect("a section of the settings");

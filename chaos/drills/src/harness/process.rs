@@ -1,7 +1,9 @@
-//! One node's process, or the processes of the command that launched it.
+//! A child process, such as a node, together with any wrappers that launched it.
 //!
-//! Invariants: it dies with the thread that started it, at an interruption, and when it is dropped — with everything it
-//! started, stopped or not; a signal meant for the node reaches `okno` itself, whatever stands before it.
+//! Invariants:
+//! - The process is killed when the thread that started it ends. On interruption or drop, its whole process
+//!   group is killed, even if paused.
+//! - A signal for the node reaches `okno` itself, not a wrapper.
 
 use crate::cleanup;
 use crate::harness::POLL;
@@ -9,19 +11,19 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStderr, ChildStdout, Command, ExitStatus};
 use std::time::{Duration, Instant};
 
-/// Wrappers between the command and `okno`; a chain longer than this is none of ours.
+/// The maximum depth of wrapper processes searched for the program.
 const WRAPPERS_MAX: usize = 8;
 
 #[derive(Debug)]
 pub struct Process {
     child: Child,
-    /// As it stands in the process table.
+    /// The file name of the program, used to find it under its wrappers.
     program: String,
     _guard: cleanup::Guard,
 }
 
 impl Process {
-    /// Starts a command in a process group of its own. `program`: file name of the node's binary.
+    /// Starts a command in its own process group. `program` is the file name of the node's binary.
     pub fn start(mut command: Command, program: &str) -> std::io::Result<Self> {
         command.process_group(0);
         die_with_parent(&mut command);
@@ -33,7 +35,7 @@ impl Process {
         Ok(Self { child, program: program.to_owned(), _guard: guard })
     }
 
-    /// The node's own id: below its wrappers, where there are any.
+    /// Returns the process id of the program itself, skipping any wrappers.
     pub fn id(&self) -> u32 {
         let mut id = self.child.id();
         for _ in 0..WRAPPERS_MAX {
@@ -46,7 +48,7 @@ impl Process {
         self.child.id()
     }
 
-    /// What it says on both outputs, where these were made pipes; once.
+    /// Takes the standard output and error pipes. Returns `None` if they are not pipes or were already taken.
     pub fn take_output(&mut self) -> Option<(ChildStdout, ChildStderr)> {
         Some((self.child.stdout.take()?, self.child.stderr.take()?))
     }
@@ -58,22 +60,21 @@ impl Process {
         assert!(outcome.is_ok(), "signal {number} to process {id}: {outcome:?}");
     }
 
-    /// Whether a SIGSTOP has taken hold of it: every thread stands still, and whatever call one of them was in has come to
-    /// its end.
+    /// Returns true once SIGSTOP has stopped every thread, so that no system call is still in progress.
     pub fn stands_still(&self) -> bool {
         let tasks = std::fs::read_dir(format!("/proc/{}/task", self.id()));
         let states = tasks.into_iter().flatten().map(|entry| {
             let stat = std::fs::read_to_string(entry.ok()?.path().join("stat")).ok()?;
             stat.rsplit_once(") ")?.1.chars().next()
         });
-        // A thread that cannot be read has ended between two looks: look again.
+        // An unreadable thread has just exited. It yields false, so the caller polls again.
         let states: Vec<_> = states.collect();
         !states.is_empty() && states.iter().all(|state| matches!(state, Some('T' | 't')))
     }
 
-    /// SIGKILL to the node and its wrappers; does not wait.
+    /// Sends SIGKILL to the process group without waiting.
     pub fn kill(&mut self) {
-        // A group whose processes are all gone is as good as killed.
+        // An error means that the group's processes have already exited.
         let _ = send(-process_id(self.child.id()), libc::SIGKILL);
     }
 
@@ -85,7 +86,7 @@ impl Process {
         self.child.try_wait().expect("a child can be asked for")
     }
 
-    /// Waits for its end without holding up other tasks.
+    /// Waits asynchronously for the process to exit. Returns `None` on timeout.
     pub async fn ended(&mut self, within: Duration) -> Option<ExitStatus> {
         let until = Instant::now() + within;
         loop {
@@ -103,12 +104,12 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         self.kill();
-        // It may have been waited for already; either way it is gone after this.
+        // Ignore the error if it was already reaped.
         let _ = self.child.wait();
     }
 }
 
-/// A living child of a process, by its program's name, whichever thread has started it.
+/// Finds a live child of a process by program name, whichever thread started it.
 pub fn child_of(parent: u32, program: &str) -> Option<u32> {
     let entries = std::fs::read_dir("/proc").ok()?.filter_map(Result::ok);
     let found = entries.filter_map(|entry| {
@@ -116,7 +117,7 @@ pub fn child_of(parent: u32, program: &str) -> Option<u32> {
         let (head, rest) = stat.rsplit_once(')')?;
         let (id, name) = head.split_once(" (")?;
         let own: u32 = rest.split_whitespace().nth(1)?.parse().ok()?;
-        // A zombie is one no longer.
+        // Skip zombies.
         (name == program && own == parent && !rest.starts_with(" Z")).then(|| id.parse().ok())?
     });
     found.min()
@@ -132,7 +133,7 @@ fn process_id(id: u32) -> libc::pid_t {
     libc::pid_t::try_from(id).expect("process ids are small")
 }
 
-/// Whether a process runs this program, by the file behind it or, while it is being replaced, its first argument.
+/// Returns true if a process's executable has this file name.
 fn runs(id: u32, program: &str) -> bool {
     let file = std::fs::read_link(format!("/proc/{id}/exe"));
     file.is_ok_and(|file| file.file_name().is_some_and(|name| name == program))
@@ -143,16 +144,16 @@ fn first_child(id: u32) -> Option<u32> {
     text.split_whitespace().next()?.parse().ok()
 }
 
-/// Sends a signal to a process, or with a negative id to a group.
+/// Sends a signal to a process, or to a process group if `id` is negative.
 #[allow(unsafe_code)]
 pub(crate) fn send(id: libc::pid_t, number: i32) -> std::io::Result<()> {
     assert!(id != 0 && id != -1, "a signal to everybody");
-    // SAFETY: kill(2) touches no memory of ours; the target is a child, or the group of one, that we have not waited
-    // for, so the id is still its own.
+    // SAFETY: kill(2) accesses no memory of this process. The target is an unreaped child or its group, so
+    // the id has not been reused.
     if unsafe { libc::kill(id, number) } == 0 { Ok(()) } else { Err(std::io::Error::last_os_error()) }
 }
 
-/// The kernel kills the child when the thread that started it ends, whatever way it does.
+/// Makes the kernel kill the child when the thread that started it ends for any reason.
 #[allow(unsafe_code)]
 pub(crate) fn die_with_parent(command: &mut Command) {
     // SAFETY: between fork and exec only prctl is called, which is async-signal-safe, and nothing is allocated.

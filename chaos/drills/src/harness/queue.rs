@@ -1,4 +1,4 @@
-//! What tests and drills of queues ask and set.
+//! Helpers for tests and drills of queues.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::Desk;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 const LEVEL_WITHIN: Duration = Duration::from_secs(30);
 
-/// Waits until a new cluster has reached the level of its program by itself.
+/// Waits until a new cluster has automatically raised its feature level to that of its binary.
 pub async fn levelled(cluster: &Cluster) {
     for node in cluster.ids() {
         eventually("the level of the program", LEVEL_WITHIN, async || {
@@ -24,7 +24,7 @@ pub async fn levelled(cluster: &Cluster) {
     }
 }
 
-/// Waits for the level of the program and gives the quiet office its settings.
+/// Waits for the feature level, then sets the quiet office's queue settings.
 pub async fn settle(cluster: &Cluster, change: impl FnOnce(&mut proto::QueueSettings)) {
     levelled(cluster).await;
     let mut settings =
@@ -34,7 +34,7 @@ pub async fn settle(cluster: &Cluster, change: impl FnOnce(&mut proto::QueueSett
     cluster.admin().call(request).await.expect("the settings are good");
 }
 
-/// A window as it is.
+/// Returns the current state of a window.
 pub async fn window(desk: &Desk, office: &str, window: &str) -> proto::Desk {
     let request = proto::ListDesksRequest { read: None, office: office.into(), window: window.into() };
     let mut desks = desk.call(request).await.expect("windows are listed").desks;

@@ -1,5 +1,6 @@
-//! The state beside a cluster: a trial authority, the signer, the emulator `okno-state` and the connector `okno-smev`, as processes
-//! of their own, with the shipped modules installed. docs/client-developer/emulator.md says what the emulator answers and can be told.
+//! A test rig for the state systems next to a cluster: a trial certificate authority, and the signer, the
+//! emulator `okno-state` and the connector `okno-smev` as separate processes, with the shipped modules
+//! installed. `docs/client-developer/emulator.md` describes the emulator's responses and control commands.
 
 use crate::harness::cluster::{Cluster, READY_WITHIN, bare, binary_path, sibling};
 use crate::harness::plan::{self, path_value};
@@ -13,36 +14,37 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-/// The channel of all shipped modules, and its connector.
+/// The name of the channel that all shipped modules use, and of its connector.
 pub const CHANNEL: &str = "smev";
-/// A request's way there and back on a busy machine, a change of leader included.
+/// The timeout for a request's round trip on a busy host, including a leader change.
 pub const ANSWERED_WITHIN: Duration = Duration::from_secs(90);
-/// Our `client_id` in the emulator's ESIA.
+/// Okno's `client_id` in the emulator's ESIA.
 pub const ESIA_CLIENT: &str = "OKNO";
-/// What is not acknowledged comes again after so long.
+/// The delay after which the emulator redelivers an unacknowledged message.
 const REDELIVER_MS: &str = "4000";
 const PROGRAMS: [&str; 3] = ["okno-signer", "okno-state", "okno-smev"];
 const LOG_LINES_SHOWN: usize = 30;
 
-/// The shipped modules: in `OKNO_MODULES`, or in the source tree.
+/// Returns the directory of the shipped modules: `OKNO_MODULES` if set, otherwise the one in the source tree.
 pub fn modules() -> PathBuf {
     let shipped = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ops/modules");
     std::env::var_os("OKNO_MODULES").map_or_else(shipped, PathBuf::from)
 }
 
-/// What a rig lacks on this machine, in words.
+/// Returns a message if a program or the modules that the rig needs are missing.
 pub fn missing() -> Option<String> {
     let needed = PROGRAMS.map(binary_path).into_iter().chain([modules()]);
     needed.into_iter().find(|path| !path.exists()).map(|path| format!("{} is not there", path.display()))
 }
 
 pub struct Rig {
-    /// The trial authority: `ca.pem`, `NAME.key` and `NAME.pem`, `signer.toml`, `signer.sock`; also the three logs.
+    /// The rig's directory, with the trial authority (`ca.pem`, `NAME.key`, `NAME.pem`), `signer.toml`,
+    /// `signer.sock` and the three logs.
     pub keys: PathBuf,
     /// The emulator's SOAP, ESIA and control endpoint.
     pub http: SocketAddr,
     pub ftp: SocketAddr,
-    /// The connector's file; a change holds from its next start on.
+    /// The connector's settings. A change takes effect at its next start.
     pub settings: toml::Table,
     connector: Option<Process>,
     signer: Option<Process>,
@@ -50,7 +52,7 @@ pub struct Rig {
 }
 
 impl Rig {
-    /// A filled cluster at the newest level, and the state beside it.
+    /// Starts a cluster with fixtures at the newest feature level, and a rig connected to it.
     pub async fn start(nodes: usize) -> (Cluster, Self) {
         let mut cluster = Cluster::prepare(nodes);
         let mut rig = Self::prepare(&cluster, &[]).await;
@@ -61,8 +63,8 @@ impl Rig {
         (cluster, rig)
     }
 
-    /// For a cluster whose nodes do not run yet: starts signer and emulator (with further `flags`), and names the signer in
-    /// the nodes' settings. [`Rig::connect`] does the rest.
+    /// Starts the signer and the emulator (with extra `flags`), and adds the signer to the nodes' settings.
+    /// The nodes must not be running yet. [`Rig::connect`] completes the setup.
     pub async fn prepare(cluster: &Cluster, flags: &[&str]) -> Self {
         let keys = cluster.scratch().join("state");
         let made = bare(&sibling("okno-signer")).args(["trial", "--dir"]).arg(&keys).output();
@@ -97,13 +99,13 @@ impl Rig {
         rig
     }
 
-    /// For a cluster that serves and has its catalogue: installs the modules and starts the connector.
+    /// Installs the modules and starts the connector. The cluster must be serving and have its catalogue.
     pub async fn connect(&mut self, cluster: &Cluster) {
         install(cluster).await;
         self.start_connector();
     }
 
-    /// Sets a key of the connector's file.
+    /// Sets one of the connector's settings.
     pub fn set(&mut self, section: &str, key: &str, value: impl Into<toml::Value>) {
         let section = self.settings.entry(section).or_insert_with(|| toml::Table::new().into());
         section.as_table_mut().expect("a section is a table").insert(key.into(), value.into());
@@ -116,17 +118,17 @@ impl Rig {
         self.connector = Some(launch(&self.keys, "okno-smev", &["--config", "smev.toml"]));
     }
 
-    /// SIGKILL; returns once it is gone.
+    /// Kills the connector with SIGKILL and waits for it to exit.
     pub fn kill_connector(&mut self) {
         drop(self.connector.take().expect("the connector runs"));
     }
 
-    /// The connector's process, if it was started and has not ended.
+    /// Returns the connector's process if it is running.
     pub fn connector(&mut self) -> Option<&mut Process> {
         self.connector.as_mut().and_then(|process| process.try_wait().is_none().then_some(process))
     }
 
-    /// Returns once it takes connections.
+    /// Starts the signer and waits until it accepts connections.
     pub async fn start_signer(&mut self) {
         assert!(self.signer.is_none(), "the signer runs already");
         self.signer = Some(launch(&self.keys, "okno-signer", &["--config", "signer.toml"]));
@@ -136,12 +138,12 @@ impl Rig {
         .await;
     }
 
-    /// SIGKILL; returns once it is gone.
+    /// Kills the signer with SIGKILL and waits for it to exit.
     pub fn kill_signer(&mut self) {
         drop(self.signer.take().expect("the signer runs"));
     }
 
-    /// Any signal to the signer: SIGSTOP makes it hang.
+    /// Sends a signal to the signer, for example SIGSTOP to make it hang.
     pub fn signal_signer(&self, number: i32) {
         self.signer.as_ref().expect("the signer runs").signal(number);
     }
@@ -150,30 +152,33 @@ impl Rig {
         self.keys.join("signer.sock")
     }
 
-    /// What `okno-signer`, `okno-state` or `okno-smev` has said.
+    /// Returns the log of `okno-signer`, `okno-state` or `okno-smev`.
     pub fn log(&self, program: &str) -> String {
         log(&self.keys, program)
     }
 
-    /// Gives the emulator an order, such as `json!({"do": "lie", "lie": "changed-body"})`. Of an order that sends us a request
-    /// the answer has its `id`.
+    /// Sends a control command to the emulator, such as `json!({"do": "lie", "lie": "changed-body"})`. If the
+    /// command makes the emulator send Okno a request, the response contains its `id`.
     pub async fn order(&self, order: Value) -> Value {
         let answer = json(http::post(self.http, "/control", &order.to_string()).await);
         assert!(answer["error"].is_null(), "{order}: {answer}");
         answer
     }
 
-    /// The emulator's counts: `requests`, `responses`, `accepted`, `rejected`, `waiting`, `unacknowledged`, `held`, `orders` …
+    /// Returns the emulator's counters: `requests`, `responses`, `accepted`, `rejected`, `waiting`,
+    /// `unacknowledged`, `held`, `orders` and others.
     pub async fn counts(&self) -> Value {
         json(http::get(self.http, "/control").await)
     }
 
-    /// What we sent, oldest first: `operation`, `id`, `root`, `xml`, `test`, `files`, and `fault` if it was refused.
+    /// Returns the calls that the emulator received, oldest first, with `operation`, `id`, `root`, `xml`,
+    /// `test`, `files`, and `fault` if refused.
     pub async fn received(&self) -> Vec<Value> {
         self.list("/control/received").await
     }
 
-    /// What was delivered to us, oldest first: `id`, `original`, `lie`, `accepted`.
+    /// Returns the messages that the emulator delivered, oldest first, with `id`, `original`, `lie` and
+    /// `accepted`.
     pub async fn delivered(&self) -> Vec<Value> {
         self.list("/control/delivered").await
     }
@@ -182,7 +187,7 @@ impl Rig {
         serde_json::from_value(json(http::get(self.http, path).await)).expect("a list")
     }
 
-    /// Waits until one of the counts is at least so much.
+    /// Waits until the named counter is at least `least`.
     pub async fn counted(&self, name: &str, least: u64) {
         eventually(&format!("{least} {name} at the emulator"), ANSWERED_WITHIN, async || {
             let counts = self.counts().await;
@@ -191,7 +196,8 @@ impl Rig {
         .await;
     }
 
-    /// Waits until every order is used up, and everything that is not held is delivered and acknowledged.
+    /// Waits until all control commands are used up and every message that is not held is delivered and
+    /// acknowledged.
     pub async fn drained(&self) {
         eventually("empty queues at the emulator", ANSWERED_WITHIN, async || {
             let counts = self.counts().await;
@@ -215,7 +221,7 @@ impl Drop for Rig {
     }
 }
 
-/// Waits for the newest level, and installs the channel and every shipped module.
+/// Waits for the newest feature level, then installs the channel and every shipped module.
 pub async fn install(cluster: &Cluster) {
     queue::levelled(cluster).await;
     let folders = std::fs::read_dir(modules()).expect("the shipped modules are there");
@@ -237,7 +243,8 @@ fn settings(cluster: &Cluster, http: SocketAddr, ftp: SocketAddr) -> toml::Table
         [&cluster.file.authorities["clients"].certificate, &pair.certificate, &pair.key, &modules()]
             .map(|path| path_value(path));
     let name = &cluster.file.cluster;
-    // The bad certificates are named as SMEV's, too: so it is their chain, dates and revocation that must stop them.
+    // The bad certificates are also listed as SMEV's, so only their chain, dates or revocation can cause
+    // their rejection.
     let text = format!(
         r#"format = 1
 [okno]

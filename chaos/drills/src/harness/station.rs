@@ -1,5 +1,5 @@
-//! Programs beside a cluster that are processes of their own, to be killed or stopped: workstations and connectors. What
-//! they do stands in [`crate::programs`].
+//! Runs workstations and connectors as separate processes, so that they can be killed or paused. Their
+//! behaviour is defined in [`crate::programs`].
 
 use crate::harness::channel::CHANNEL;
 use crate::harness::cluster::{Cluster, Pair, bare};
@@ -15,16 +15,16 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Lines that are kept of one program: far more than one says in the longest drill.
+/// The number of output lines retained per program, far more than the longest drill produces.
 const LINES_MAX: usize = 200_000;
-/// A thread that waits for its disk stops when that has answered.
+/// The timeout for SIGSTOP to take effect. A thread blocked on disk stops only when the I/O completes.
 const STOPS_WITHIN: Duration = Duration::from_secs(10);
 
-/// A program that says what it does, a line each.
+/// A helper program that prints one line per action, with its captured output.
 pub struct Player {
     process: Process,
     heard: Arc<Heard>,
-    /// Lines that were waited for already.
+    /// The number of lines already consumed by waits.
     read: Cell<usize>,
 }
 
@@ -43,19 +43,19 @@ impl Player {
         Self { process, heard, read: Cell::new(0) }
     }
 
-    /// Everything it has said that begins so, without the beginning.
+    /// Returns all output lines that start with `begins`, without that prefix.
     pub fn said(&self, begins: &str) -> Vec<String> {
         let lines = self.heard.lines();
         lines.iter().filter_map(|line| line.strip_prefix(begins)).map(|rest| rest.trim().to_owned()).collect()
     }
 
-    /// Whether it has said a line that holds all of these.
+    /// Returns true if any output line contains all of `parts`.
     pub fn has_said(&self, parts: &[&str]) -> bool {
         let lines = self.heard.lines();
         lines.iter().any(|line| parts.iter().all(|part| line.contains(part)))
     }
 
-    /// The next line that begins so, of those that were not waited for yet; returns the rest of it.
+    /// Consumes output up to the next line that starts with `begins`, and returns the rest of that line.
     fn next(&self, begins: &str) -> Option<String> {
         let lines = self.heard.lines();
         let (place, rest) = lines
@@ -67,7 +67,7 @@ impl Player {
         Some(rest.trim().to_owned())
     }
 
-    /// Waits for a line that begins so; returns the rest of it. Holds its thread up.
+    /// Blocks until a line starts with `begins`, and returns the rest of it.
     pub fn wait_for(&self, begins: &str, within: Duration) -> String {
         let until = Instant::now() + within;
         loop {
@@ -79,14 +79,14 @@ impl Player {
         }
     }
 
-    /// As [`Player::wait_for`], without holding up other tasks.
+    /// Like [`Player::wait_for`], but asynchronous.
     pub async fn says(&self, begins: &str, within: Duration) -> String {
         let heard = in_time("a line", within, async || self.next(begins).ok_or(begins)).await;
         heard.unwrap_or_else(|objection| panic!("the program did not say it: {objection}"))
     }
 
-    /// SIGSTOP: its connections stay open, and nothing is said on them. When this returns every thread of it stands still,
-    /// and everything that it wrote before has been heard.
+    /// Pauses the program with SIGSTOP, leaving its connections open and silent. On return, every thread has
+    /// stopped and all earlier output has been captured.
     pub async fn pause(&self) {
         self.process.signal(libc::SIGSTOP);
         eventually("it stands still", STOPS_WITHIN, async || {
@@ -102,7 +102,7 @@ impl Player {
         self.process.signal(libc::SIGCONT);
     }
 
-    /// SIGKILL.
+    /// Kills the program with SIGKILL and waits for it to exit.
     pub fn kill(mut self) {
         self.process.kill();
         self.process.wait();
@@ -113,16 +113,17 @@ impl Player {
     }
 }
 
-/// What a program says: its pipes, and the lines that came out of them.
+/// A program's output pipes and the lines read from them.
 struct Heard {
     pipes: [Pipe; 2],
     lines: Mutex<Vec<String>>,
 }
 
-/// Reading does not wait ([`Pipe::readable`] does), so that whoever holds `reading` can take all there is and know it.
+/// A non-blocking pipe. Only [`Pipe::readable`] waits, so the holder of `reading` can drain the pipe and know
+/// that it is empty.
 struct Pipe {
     file: File,
-    /// The beginning of a line whose end has not come.
+    /// The incomplete last line.
     reading: Mutex<Vec<u8>>,
 }
 
@@ -131,12 +132,12 @@ impl Heard {
         self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Hears a pipe until it ends, as it does with the process.
+    /// Reads a pipe until the process closes it.
     fn listen(&self, pipe: usize) {
         while self.pipes[pipe].readable(-1) && self.take(pipe) {}
     }
 
-    /// Takes everything that is in the pipe now; false: it has ended.
+    /// Drains the pipe. Returns false at end of file.
     fn take(&self, pipe: usize) -> bool {
         let pipe = &self.pipes[pipe];
         let mut begun = pipe.reading.lock().unwrap_or_else(PoisonError::into_inner);
@@ -175,20 +176,20 @@ impl Heard {
 impl Pipe {
     #[allow(unsafe_code)]
     fn new(file: File) -> Self {
-        // SAFETY: fcntl(2) with F_SETFL takes a number and touches no memory; the descriptor is open. Only this end of the pipe
-        // is concerned: the program writes as before.
+        // SAFETY: fcntl(2) with F_SETFL takes an integer and accesses no memory, and the descriptor is open.
+        // Only the read end is affected, so the program's writes still block.
         let outcome = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) };
         assert!(outcome == 0, "a pipe that does not wait: {}", std::io::Error::last_os_error());
         Self { file, reading: Mutex::default() }
     }
 
-    /// Waits so long (negative: as long as it takes) for something to be read, or for the other end to be closed; false:
-    /// neither came.
+    /// Waits up to `within_ms` (forever if negative) for data or for the other end to close. Returns false on
+    /// timeout.
     #[allow(unsafe_code)]
     fn readable(&self, within_ms: libc::c_int) -> bool {
         let mut asked = libc::pollfd { fd: self.file.as_raw_fd(), events: libc::POLLIN, revents: 0 };
         loop {
-            // SAFETY: one pollfd, which lives through the call; the descriptor is open as long as `self`.
+            // SAFETY: the single pollfd outlives the call, and the descriptor is open as long as `self`.
             let found = unsafe { libc::poll(&raw mut asked, 1, within_ms) };
             if found >= 0 || std::io::Error::last_os_error().kind() != ErrorKind::Interrupted {
                 return found > 0;
@@ -197,14 +198,15 @@ impl Pipe {
     }
 }
 
-/// This very program, asked to play a part (`okno-chaos play PART …`): drills need no other binaries for that.
+/// Returns a command that runs the current program in a helper role (`okno-chaos play PART …`), so drills
+/// need no extra binaries.
 pub fn own(part: &str) -> Command {
     let mut command = bare(&std::env::current_exe().expect("a running program has a file"));
     command.args(["play", part]);
     command
 }
 
-/// What every part is told: where the cluster is and who calls.
+/// Adds the arguments common to all roles: the cluster's name and the caller's TLS files.
 fn introduce(command: &mut Command, cluster: &Cluster, pair: &Pair) {
     command.arg(&cluster.file.cluster).args([
         &cluster.file.authorities["clients"].certificate,
@@ -217,18 +219,18 @@ fn endpoints(cluster: &Cluster, nodes: &[u64]) -> Vec<String> {
     nodes.iter().map(|node| cluster.entry(*node).clients.to_string()).collect()
 }
 
-/// A workstation that is a process of its own.
+/// A workstation running as a separate process.
 pub struct StationProcess(Player);
 
 impl StationProcess {
-    /// Starts the program of a workstation; it attaches to the given nodes in turn. `program`: the test's
+    /// Starts a workstation, which attaches to the given nodes in turn. `program` is the test's
     /// `CARGO_BIN_EXE_workstation`.
     pub fn start(cluster: &Cluster, program: &str, name: &str, nodes: &[u64]) -> Self {
         let pair = cluster.identity("workstation", name);
         Self::start_as(bare(Path::new(program)), cluster, pair, name, nodes)
     }
 
-    /// As [`StationProcess::start`], by another command and with another certificate.
+    /// Like [`StationProcess::start`], but with the given command and certificate.
     pub fn start_as(mut command: Command, cluster: &Cluster, pair: &Pair, name: &str, nodes: &[u64]) -> Self {
         introduce(&mut command, cluster, pair);
         command.arg(name).args(endpoints(cluster, nodes));
@@ -248,8 +250,8 @@ impl std::ops::Deref for StationProcess {
     }
 }
 
-/// The command of a connector on the SDK ([`crate::programs::connector`]), which works on each message for so long; the
-/// program comes first.
+/// Returns the command line, program first, of an SDK connector ([`crate::programs::connector`]) that spends
+/// `works` on each message.
 pub fn connector(cluster: &Cluster, pair: &Pair, works: Duration, nodes: &[u64]) -> Vec<String> {
     let own = std::env::current_exe().expect("a running program has a file");
     let paths = [&own, &cluster.file.authorities["clients"].certificate, &pair.certificate, &pair.key];
@@ -262,7 +264,7 @@ pub fn connector(cluster: &Cluster, pair: &Pair, works: Duration, nodes: &[u64])
     command
 }
 
-/// A connector that is a process of the drill's own; what the SDK logs is among what it says.
+/// Starts a connector as a child of the drill. Its captured output includes the SDK's log.
 pub fn start_connector(arguments: &[String]) -> Player {
     let (program, rest) = arguments.split_first().expect("a command has a program");
     let mut command = bare(Path::new(program));
@@ -274,7 +276,8 @@ pub fn start_connector(arguments: &[String]) -> Player {
 mod tests {
     use super::*;
 
-    /// It writes without a rest; whatever was in the pipe when it was stopped is heard when `pause` returns.
+    /// The program writes continuously, and everything in the pipe when it stops must be captured by the time
+    /// `pause` returns.
     #[tokio::test]
     async fn what_was_said_before_a_pause_is_heard_when_it_returns() {
         let mut command = Command::new("sh");

@@ -1,7 +1,9 @@
-//! Power supplies that say what they are told: Debian's `upsd` with its `dummy-ups` drivers, on a loopback port of its
-//! own with its own settings.
+//! Scriptable uninterruptible power supplies (UPS): Debian's `upsd` with `dummy-ups` drivers, on a private
+//! loopback port with private settings.
 //!
-//! Invariants: the processes are gone with the value and at an interruption; nothing of the system's own NUT is touched.
+//! Invariants:
+//! - The processes are killed on drop and on interruption.
+//! - The system's own NUT (Network UPS Tools) installation is not touched.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::process::{self, Process};
@@ -15,14 +17,15 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, SystemTime};
 use tempfile::TempDir;
 
-/// Where Debian and `make setup-test` put them; `/sbin/upsd` is a script that asks whether the service is enabled.
+/// The directories where Debian and `make setup-test` install the programs. `/sbin/upsd` is not used, because
+/// it is a script that checks whether the service is enabled.
 const PROGRAMS: [&str; 2] = ["/lib/nut", "/usr/local/lib/nut"];
-/// Drivers and server start within a moment, on a busy machine within a few.
+/// The timeout for the drivers and the server to start, with a margin for a busy host.
 const STARTS_WITHIN: Duration = Duration::from_secs(20);
-/// After this long without a word of its driver, `upsd` calls its data stale.
+/// The driver silence after which `upsd` reports its data as stale.
 const STALE_AFTER_S: u32 = 3;
 
-/// Why supplies cannot be had here; `None`: they can.
+/// Returns a message if NUT is not installed.
 pub fn missing() -> Option<String> {
     let absent = ["upsd", "dummy-ups"].iter().any(|name| program(name).is_none());
     absent.then(|| "not installed: nut-server (make setup-drills)".to_owned())
@@ -32,7 +35,7 @@ fn program(name: &str) -> Option<PathBuf> {
     PROGRAMS.iter().map(|folder| Path::new(folder).join(name)).find(|path| path.is_file())
 }
 
-/// A server and its supplies.
+/// A running `upsd` server and its dummy supplies.
 pub struct Supplies {
     server: Option<Process>,
     drivers: BTreeMap<String, Process>,
@@ -41,13 +44,13 @@ pub struct Supplies {
 }
 
 impl Supplies {
-    /// Starts supplies of these names, all on mains. Unwinds, naming the package, where NUT is not installed.
+    /// Starts supplies with these names, all on mains. Panics with the package name if NUT is not installed.
     pub async fn start(names: &[&str]) -> Self {
         if let Some(why) = missing() {
             panic!("{why}");
         }
         let folder = tempfile::Builder::new().prefix("okno-ups-").tempdir().expect("a temporary folder");
-        // Sockets and settings are for this user alone.
+        // Restrict the sockets and settings to this user.
         std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o700))
             .expect("our own folder");
         let port = {
@@ -72,7 +75,7 @@ impl Supplies {
             supplies.say(name, "OL", 100, 1_800);
             supplies.start_driver(name);
         }
-        // The server connects to drivers that have made their sockets.
+        // The server connects only to drivers whose sockets exist.
         let until = Instant::now() + STARTS_WITHIN;
         while !names.iter().all(|name| supplies.path(&format!("dummy-ups-{name}")).exists()) {
             assert!(Instant::now() < until, "dummy-ups did not start: {}", supplies.log());
@@ -117,12 +120,13 @@ impl Supplies {
         self.server = Some(self.launch("upsd", &[]));
     }
 
-    /// From now on the supply says this; its driver looks every second.
+    /// Sets the status that a supply reports. Its driver polls every second.
     pub fn say(&self, name: &str, status: &str, charge: i32, runtime_s: i32) {
         let text = format!("ups.status: {status}\nbattery.charge: {charge}\nbattery.runtime: {runtime_s}\n");
         let (new, file) = (self.path(&format!("{name}.new")), self.path(&format!("{name}.dev")));
         std::fs::write(&new, text).expect("our own folder");
-        // The driver knows a new word by the time of its file, in whole seconds: two within one second would be one.
+        // The driver detects changes by modification time in whole seconds, so each change needs a later
+        // second.
         let now = SystemTime::now();
         let before = file.metadata().and_then(|before| before.modified());
         let at = before.map_or(now, |before| now.max(before + Duration::from_secs(1)));
@@ -131,7 +135,7 @@ impl Supplies {
         std::fs::rename(new, file).expect("our own folder");
     }
 
-    /// The first line that `upsd` answers to a question of its protocol.
+    /// Sends a NUT protocol query to `upsd` and returns the first line of the response.
     pub fn ask(&self, question: &str) -> String {
         let exchange = || {
             let mut server = TcpStream::connect(("127.0.0.1", self.port))?;
@@ -143,7 +147,7 @@ impl Supplies {
         exchange().unwrap_or_else(|error: std::io::Error| error.to_string())
     }
 
-    /// The driver stands still: `upsd` will call its data stale.
+    /// Pauses a supply's driver, so that `upsd` reports its data as stale.
     pub fn silence(&self, name: &str) {
         self.drivers[name].signal(libc::SIGSTOP);
     }
@@ -152,17 +156,17 @@ impl Supplies {
         self.drivers[name].signal(libc::SIGCONT);
     }
 
-    /// `upsd` is gone.
+    /// Kills `upsd`.
     pub fn stop_server(&mut self) {
         drop(self.server.take());
     }
 
-    /// As a node's settings name a supply.
+    /// Returns a supply's name in the format of a node's settings.
     pub fn address(&self, name: &str) -> String {
         format!("{name}@127.0.0.1:{}", self.port)
     }
 
-    /// Puts the supplies of a node into its settings, logged in as a secondary.
+    /// Configures a node to monitor these supplies, logged in as a NUT secondary.
     pub fn feed(&self, cluster: &Cluster, node: u64, names: &[&str]) {
         let password = self.path("password");
         std::fs::write(&password, "secret\n").expect("our own folder");
@@ -180,20 +184,21 @@ impl Supplies {
 
 impl Drop for Supplies {
     fn drop(&mut self) {
-        // A driver that was stopped still dies of SIGKILL.
+        // SIGKILL also kills a paused driver.
         for driver in self.drivers.values_mut() {
             driver.kill();
         }
     }
 }
 
-/// Stops one thread of a process at its next system call, by holding its tracer; it goes on when this is dropped.
+/// Stops one thread of a process at its next system call, by pausing a tracer attached to it. The thread
+/// resumes on drop.
 pub struct HeldThread {
     tracer: Process,
 }
 
 impl HeldThread {
-    /// Needs `strace`, and the right to trace the process.
+    /// Holds the named thread. This needs `strace` and permission to trace the process.
     pub async fn hold(process_id: u32, thread: &str) -> Self {
         let thread = crate::trace::thread(process_id, thread);
         let mut command = Command::new("strace");
@@ -214,7 +219,7 @@ impl HeldThread {
 
 impl Drop for HeldThread {
     fn drop(&mut self) {
-        // The kernel detaches what it traced.
+        // The kernel detaches the thread when its tracer dies.
         self.tracer.kill();
     }
 }

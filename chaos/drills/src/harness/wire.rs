@@ -1,11 +1,12 @@
-//! Calls by their bytes alone: for what the client library would not send, and for contracts that are not today's.
+//! Raw gRPC calls with pre-encoded bytes, for requests that the client library would not send and for other
+//! versions of the API.
 
 use bytes::{Buf, BufMut, Bytes};
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
-/// Bytes as they are.
+/// A gRPC codec that passes bytes through unchanged.
 #[derive(Debug, Clone, Copy)]
 pub struct Raw;
 
@@ -44,7 +45,8 @@ impl Decoder for Raw {
     }
 }
 
-/// The encoded messages that answer a call, at most so many: one of a unary method, all that came of a stream.
+/// Makes a call and returns up to `at_most` encoded responses: one for a unary method, or those received from
+/// a stream.
 pub async fn answers(
     channel: Channel,
     path: &str,
@@ -55,7 +57,7 @@ pub async fn answers(
         .map_err(|error| Status::internal(format!("{path}: {error}")))?;
     let mut grpc = tonic::client::Grpc::new(channel);
     grpc.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
-    // On the wire an answer is a stream of one message.
+    // On the wire, a unary response is a stream of one message.
     let mut stream = grpc.server_streaming(Request::new(Bytes::from(request)), path, Raw).await?.into_inner();
     let mut answers = Vec::new();
     while answers.len() < at_most

@@ -1,7 +1,7 @@
-//! Cases that ask a channel beside a drill, with a ledger of their own: what each sent, and which answer it must have. In
-//! the end every node's own store is asked for all of them, byte for byte.
+//! A load of cases that send requests to a channel, with a ledger of what each sent and which response it
+//! must get. At the end, every node's own store is checked against the ledger byte for byte.
 //!
-//! Bounds: an asker has one case under way; a case has one request.
+//! Each requester has one case in progress at a time, and each case sends one request.
 
 use crate::bench::Bench;
 use crate::harness::channel;
@@ -16,17 +16,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// Visitors of askers, far from everybody else's.
+/// The first visitor number of this load, far from those of the other loads.
 const VISITORS_FROM: u32 = 500_000;
-/// How often an asker looks for its answer.
+/// The interval at which a requester polls for its response.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// Whatever happens to connectors, an answer comes within this.
+/// The time within which a response must arrive, whatever happens to the connectors.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
 
-/// Problems of one kind that are told.
+/// The maximum number of problems reported per invariant.
 const TOLD_MAX: usize = 4;
 
-/// A case that asked.
+/// A case's outbound request, with the expected response and its timing.
 #[derive(Debug, Clone)]
 struct Asked {
     sent: Vec<u8>,
@@ -47,7 +47,7 @@ fn locked(ledger: &Shared) -> MutexGuard<'_, Ledger> {
     ledger.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Askers at work.
+/// A group of simulated officers who send requests to the channel.
 pub struct Askers {
     officer: Desk,
     ledger: Shared,
@@ -57,7 +57,7 @@ pub struct Askers {
 }
 
 impl Askers {
-    /// Nobody asks yet. The channel must be installed.
+    /// Creates the group with no requesters running. The channel must be installed.
     pub fn new(cluster: &Cluster) -> Self {
         Self {
             officer: cluster.officer(),
@@ -68,7 +68,7 @@ impl Askers {
         }
     }
 
-    /// Puts so many to work: each asks, waits for the answer, and asks again.
+    /// Starts `count` requesters. Each repeatedly sends a request and waits for the response.
     pub fn work(&mut self, count: usize) {
         for _ in 0..count {
             let (officer, ledger) = (self.officer.clone(), Arc::clone(&self.ledger));
@@ -83,13 +83,14 @@ impl Askers {
         }
     }
 
-    /// A case of the drill's own that asks, and the answer it must have.
+    /// Sends one request from a new case, and returns the case id and body. `expects` computes the required
+    /// response from the body.
     pub async fn ask(&self, expects: impl Fn(&[u8]) -> Vec<u8>) -> (String, Vec<u8>) {
         let asked = ask(&self.officer, &self.ledger, &self.visitors, expects).await;
         asked.expect("a case asks the channel")
     }
 
-    /// Requests answered so far, and the longest wait of those asked after a moment.
+    /// Returns the number of answered requests sent after `moment`, and their longest wait.
     pub fn answered_since(&self, moment: Instant) -> (usize, Duration) {
         let ledger = locked(&self.ledger);
         let waits =
@@ -97,7 +98,7 @@ impl Askers {
         waits.fold((0, Duration::ZERO), |(count, longest), wait| (count + 1, longest.max(wait)))
     }
 
-    /// Waits until so many requests that were asked from now on are answered; the longest wait of them.
+    /// Waits until `answers` requests sent from now on are answered, and returns their longest wait.
     pub async fn progress(&self, answers: usize, within: Duration) -> Duration {
         let from = Instant::now();
         crate::harness::eventually(&format!("{answers} more answers"), within, async || {
@@ -107,7 +108,7 @@ impl Askers {
         .await
     }
 
-    /// Ends the work, waits for every answer, and looks for all of them on every node.
+    /// Stops the load, waits for every response, and verifies all of them on every node.
     pub async fn close(mut self, cluster: &Cluster) -> Findings {
         self.stop.store(true, Ordering::Relaxed);
         for task in std::mem::take(&mut self.tasks) {
@@ -146,18 +147,18 @@ impl Drop for Askers {
     }
 }
 
-/// What was found in the end.
+/// The results of the final check.
 pub struct Findings {
     pub requests: usize,
-    /// From the request to its answer.
+    /// The longest time from a request to its response.
     pub longest: Duration,
     pub unanswered: Vec<String>,
-    /// Answers that are another's, that differ, or that are there twice.
+    /// Descriptions of responses that went to the wrong case, have the wrong content, or are duplicated.
     pub wrong: Vec<String>,
 }
 
 impl Findings {
-    /// Enters what was found: every request answered once, to its case, byte for byte.
+    /// Records on the bench whether every request was answered once, to its own case, byte for byte.
     pub fn enter(&self, bench: &mut Bench) {
         let told =
             |problems: &[String]| problems.iter().take(TOLD_MAX).cloned().collect::<Vec<_>>().join("; ");
@@ -172,7 +173,7 @@ impl Findings {
         bench.figure("channel_answer_max_ms", self.longest.as_secs_f64() * 1e3);
     }
 
-    /// The channel's own count: every request ended once, and nothing is left.
+    /// Checks the channel's own statistics: every request must have ended once, with no message left.
     async fn count(&mut self, cluster: &Cluster) {
         let figures = match channel::figures(&cluster.admin()).await {
             Ok(figures) => figures,
@@ -201,7 +202,7 @@ async fn ask(
     let case = channel::accepted_case(officer, visitor).await.map_err(problem)?;
     let sent = channel::body_of(&case);
     let expects = expects(&sent);
-    // Before the call: should its answer be lost, the request is looked for all the same.
+    // Record the request before the call, so that it is checked even if the call's response is lost.
     let asked = Asked { sent: sent.clone(), expects, asked: Instant::now(), answered: None };
     locked(ledger).cases.insert(case.clone(), asked);
     officer.call(channel::ask(&case, "extract", &sent)).await.map_err(problem)?;
@@ -217,7 +218,7 @@ async fn ask_and_wait(officer: &Desk, ledger: &Shared, visitors: &AtomicU32) -> 
     Ok(())
 }
 
-/// Waits for the answer of a case.
+/// Waits until a case's request is answered.
 async fn answered(officer: &Desk, case: &str, within: Duration) -> Result<(), String> {
     let until = Instant::now() + within;
     loop {
@@ -232,7 +233,7 @@ async fn answered(officer: &Desk, case: &str, within: Duration) -> Result<(), St
     }
 }
 
-/// One case as a node's own store has it.
+/// Verifies one case's request and response in a node's own store.
 async fn look(desk: &Desk, case: &str, asked: &Asked) -> Result<(), String> {
     let found = in_time("the answer arrives at the node", CATCH_UP_WITHIN, async || {
         let request = proto::ListExchangesRequest { case_id: case.into(), read: desk::local() };

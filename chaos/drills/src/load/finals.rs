@@ -1,4 +1,4 @@
-//! What each node's own store holds in the end, and the world the load worked in, in the checkers' words.
+//! Reads the final state of each node's own store, and describes the load's setting, in the checkers' format.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::Desk;
@@ -10,18 +10,18 @@ use okno_client::{CallError, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime};
 
-/// Reads under way at a time.
+/// The number of concurrent reads.
 const READS: usize = 16;
-/// Cases on one page, at most what the interface gives.
+/// The page size for listing cases, within the API's maximum.
 const PAGE: u32 = 200;
-/// Between cases and queues messages take two commits; a busy machine is given more.
+/// The timeout for messages between cases and queues. They take two commits, but a busy host needs longer.
 const LINKS_WITHIN: Duration = Duration::from_secs(20);
-/// Novokuznetsk is so far ahead of UTC, all year.
+/// The UTC offset of Novokuznetsk, which has no daylight saving time.
 const OFFSET: Duration = Duration::from_secs(7 * 3600);
 const DAY: u64 = 24 * 3600;
 
-/// Reads all cases of the busy office and its queue from one node's own store, once no message between them is under
-/// way any more.
+/// Reads all cases and the queue of the busy office from one node's own store, once no message between them
+/// is pending.
 pub async fn read(cluster: &Cluster, node: u64, index: u64) -> Result<Final, String> {
     let auditor = cluster.desk_at(node, "auditor", "revizor");
     let until = Instant::now() + LINKS_WITHIN;
@@ -98,7 +98,8 @@ async fn queues(auditor: &Desk) -> Result<BTreeMap<String, QueueSeen>, CallError
     Ok(translate::queue(&tickets).map(|queue| (people::BUSY_OFFICE.to_owned(), queue)).into_iter().collect())
 }
 
-/// The office, its windows, its service and the dates of the drill. `began`: where the history's clock begins.
+/// Describes the office, its windows, its service and the drill's dates for the checkers. `began` is the
+/// origin of the history's clock.
 pub fn setting(began: Instant) -> Setting {
     let service = Service {
         active: true,
@@ -120,9 +121,9 @@ pub fn setting(began: Instant) -> Setting {
     Setting {
         services: BTreeMap::from([(people::SERVICE.to_owned(), service)]),
         offices: BTreeMap::from([(people::BUSY_OFFICE.to_owned(), office)]),
-        // Clocks of nodes are a little apart from ours.
+        // Start the next day slightly early, because the nodes' clocks may differ a little from this one.
         days: vec![(0, date(today)), (midnight_us.saturating_sub(5_000_000), date(today + 1))],
-        // Nobody here is put off, or goes on a break.
+        // No clock readings are needed, because this load has no postponed visitors or breaks.
         clocks: Vec::new(),
         officers: BTreeMap::new(),
         links_may_wait: false,
@@ -130,7 +131,7 @@ pub fn setting(began: Instant) -> Setting {
     }
 }
 
-/// The civil date of a day since 1970 as the number yyyymmdd (Hinnant, "chrono-compatible low-level date algorithms").
+/// Converts days since 1970 to the number yyyymmdd (Hinnant, "chrono-compatible low-level date algorithms").
 fn date(days: u64) -> u32 {
     let days = days + 719_468;
     let (era, of_era) = (days / 146_097, days % 146_097);

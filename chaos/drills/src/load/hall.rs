@@ -1,8 +1,8 @@
-//! The hall of the quiet office at work beside a drill, with a ledger of its own: visitors take tickets at a kiosk, windows
-//! call and serve them, and everything that was acknowledged is looked for in the end, in every node's own store and in
-//! the office's journal.
+//! A load on the quiet office's hall, with its own ledger. Visitors take tickets at a kiosk, and windows call
+//! and serve them. At the end, everything acknowledged is verified in every node's own store and in the
+//! office's journal.
 //!
-//! Bounds: tickets stay below what a day's numbers and a page of the interface hold; one call of one person at a time.
+//! The number of tickets fits within one day's numbers and one API page. Each user makes one call at a time.
 
 use crate::bench::Bench;
 use crate::harness::cluster::Cluster;
@@ -19,38 +19,39 @@ use tokio::task::JoinHandle;
 
 pub const OFFICE: &str = people::QUIET_OFFICE;
 const KIOSK: &str = "hall-tikhaya";
-/// Windows without a workstation: they work on whatever happens to the others.
+/// The windows that the load uses. They have no workstation, so workstation faults do not affect them.
 const WINDOWS: [&str; 2] = ["1", "2"];
 const TICKETS_MAX: usize = 450;
-/// Visitors come a little faster than they are served, so that somebody always waits.
+/// The interval between visitors. They arrive slightly faster than they are served, so somebody is always
+/// waiting.
 const VISITOR_EVERY: Duration = Duration::from_millis(250);
 const VISIT: Duration = Duration::from_millis(500);
-/// Whoever waits in the end is served within this.
+/// The timeout for serving the remaining visitors at the end.
 const EMPTY_WITHIN: Duration = Duration::from_secs(60);
 const PAGE: u32 = 500;
-/// Problems of one kind that are told.
+/// The maximum number of problems reported per invariant.
 const TOLD_MAX: usize = 4;
 
-/// Day and number: a ticket's name in its office.
+/// A ticket's day and number, which identify it within its office.
 pub type Name = (String, String);
 
 pub fn name(ticket: &proto::Ticket) -> Name {
     (ticket.day.clone(), ticket.number.clone())
 }
 
-/// What was acknowledged.
+/// A record of the acknowledged calls.
 #[derive(Debug, Default)]
 pub struct Ledger {
-    /// Each ticket with how often it was given.
+    /// The number of times that each ticket was issued.
     pub taken: BTreeMap<Name, u32>,
-    /// Each ticket with how often its end was acknowledged.
+    /// The number of times that each ticket was acknowledged as finished.
     pub finished: BTreeMap<Name, u32>,
-    /// Calls of visitors to windows, with when they were begun.
+    /// Each call of a visitor: the ticket, the window and the start time.
     pub called: Vec<(Name, String, Instant)>,
-    /// The longest call of all, its retries included.
+    /// The longest duration of any call, including retries.
     pub slowest: Duration,
     pub index_highest: u64,
-    /// Failures for which there is no reason.
+    /// Unexpected errors.
     pub faults: Vec<String>,
 }
 
@@ -60,7 +61,7 @@ fn locked(ledger: &Shared) -> MutexGuard<'_, Ledger> {
     ledger.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Somebody whose calls stand in the ledger.
+/// A client whose calls are recorded in the ledger.
 #[derive(Clone)]
 pub struct Clerk {
     desk: Desk,
@@ -103,7 +104,7 @@ impl Clerk {
         self.call_next_as(request).await
     }
 
-    /// With a request of one's own, e.g. to repeat it.
+    /// Calls the next visitor with an explicit request, which the caller can then repeat.
     pub async fn call_next_as(&self, request: proto::CallNextRequest) -> Result<proto::Ticket, CallError> {
         let (begun, window) = (Instant::now(), request.window.clone());
         let ticket = self.write(request).await?.ticket.expect("a ticket");
@@ -137,7 +138,7 @@ impl Clerk {
         queue::window(&self.desk, OFFICE, window).await
     }
 
-    /// Serves one visitor from the call to the end; `None`: nobody waits.
+    /// Calls, serves and finishes one visitor. Returns `None` if the queue is empty.
     async fn serve_next(&self, window: &str) -> Result<Option<proto::Ticket>, CallError> {
         let ticket = match self.call_next(window).await {
             Ok(ticket) => ticket,
@@ -153,7 +154,7 @@ impl Clerk {
     }
 }
 
-/// The hall at work.
+/// A running hall load.
 pub struct Hall {
     pub clerk: Clerk,
     stop: Arc<AtomicBool>,
@@ -161,7 +162,7 @@ pub struct Hall {
 }
 
 impl Hall {
-    /// Opens it: a kiosk, and the windows without workstations. The cluster must be at its newest level.
+    /// Starts the kiosk and the windows. The cluster must be at its newest feature level.
     pub fn open(cluster: &Cluster) -> Self {
         let ledger = Shared::default();
         let clerk = Clerk { desk: cluster.officer(), ledger: Arc::clone(&ledger) };
@@ -174,7 +175,7 @@ impl Hall {
         Self { clerk, stop, tasks }
     }
 
-    /// Visitors called to windows so far, by calls begun after a moment.
+    /// Returns the number of visitors called by requests begun after `moment`.
     pub fn called_since(&self, moment: Instant) -> usize {
         locked(&self.clerk.ledger).called.iter().filter(|(_, _, begun)| *begun > moment).count()
     }
@@ -183,7 +184,7 @@ impl Hall {
         locked(&self.clerk.ledger).slowest
     }
 
-    /// Waits until so many more visitors were called.
+    /// Waits until `calls` more visitors have been called.
     pub async fn progress(&self, calls: usize, within: Duration) {
         let from = Instant::now();
         crate::harness::eventually(&format!("{calls} more visitors are called"), within, async || {
@@ -193,7 +194,7 @@ impl Hall {
         .await;
     }
 
-    /// Ends the day's work: nobody comes any more, whoever waits is served, and everything is looked for.
+    /// Stops the arrivals, serves the remaining visitors, and verifies the ledger.
     pub async fn close(mut self, cluster: &Cluster) -> Findings {
         self.stop.store(true, Ordering::Relaxed);
         for task in std::mem::take(&mut self.tasks) {
@@ -248,21 +249,21 @@ async fn works(clerk: Clerk, window: &'static str, stop: Arc<AtomicBool>) {
     }
 }
 
-/// What was found in the end.
+/// The results of the final check.
 pub struct Findings {
     pub journal: Journal,
     pub tickets: usize,
     pub slowest: Duration,
-    /// What was acknowledged and is not there, or not as it was.
+    /// Descriptions of acknowledged changes that are missing or altered.
     pub lost: Vec<String>,
-    /// What happened twice.
+    /// Descriptions of events that happened twice.
     pub twice: Vec<String>,
-    /// Numbers given twice.
+    /// Descriptions of ticket numbers that were issued twice.
     pub numbers: Vec<String>,
 }
 
 impl Findings {
-    /// Enters what was found: every ticket there once, served once, under a number of its own.
+    /// Records on the bench whether every ticket is stored once, was served once, and has a unique number.
     pub fn enter(&self, bench: &mut Bench) {
         let fine = format!("{} tickets on every node and in the journal", self.tickets);
         for (invariant, problems) in [
@@ -326,7 +327,7 @@ async fn look(cluster: &Cluster, ledger: Ledger) -> Findings {
     Findings { tickets: ledger.taken.len(), slowest: ledger.slowest, journal, lost, twice, numbers }
 }
 
-/// What one node holds against what was acknowledged. Everybody was served in the end.
+/// Compares one node's tickets with the ledger. Every ticket must be finished by now.
 fn against(
     node: u64,
     seen: &BTreeMap<Name, proto::TicketState>,
@@ -351,7 +352,7 @@ fn against(
     lost
 }
 
-/// All tickets of the office from the called node's own store.
+/// Lists all tickets of the office from the called node's own store.
 async fn local(auditor: &Desk) -> Result<Vec<proto::Ticket>, CallError> {
     let mut all = Vec::new();
     let mut page_token = String::new();

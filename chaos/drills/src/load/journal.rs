@@ -1,4 +1,4 @@
-//! An office's journal as a drill reads it: every ticket's way from event to event, and what no way may hold.
+//! Reads an office's queue journal and checks that every ticket's events form a valid lifecycle.
 
 use crate::harness::desk::Desk;
 use crate::load::hall::{Name, name};
@@ -12,24 +12,24 @@ pub struct Event {
     pub ticket: Name,
     pub kind: Kind,
     pub window: String,
-    /// By the office's queue, in milliseconds since 1970.
+    /// The event's time according to the office's queue, in Unix milliseconds.
     pub at_ms: i64,
 }
 
-/// Everything that happened to an office's tickets, in its order.
+/// All ticket events of an office, in order.
 #[derive(Debug, Default)]
 pub struct Journal {
     pub events: Vec<Event>,
 }
 
-/// What must not be.
+/// The violations found in a journal: invalid or repeated events, and ticket numbers registered twice.
 #[derive(Debug, Default, PartialEq)]
 pub struct Told {
     pub twice: Vec<String>,
     pub numbers: Vec<String>,
 }
 
-/// Where a visitor is.
+/// A ticket's state, as derived from its events.
 #[derive(Debug, Clone, PartialEq)]
 enum At {
     Waiting,
@@ -66,17 +66,17 @@ impl Journal {
         self.events.iter().filter(|event| event.kind == Kind::Registered).map(|event| &event.ticket)
     }
 
-    /// The first event of a kind about a ticket, with its place.
+    /// Returns a ticket's first event of the given kind, with its index.
     pub fn first(&self, ticket: &Name, kind: Kind) -> Option<(usize, &Event)> {
         self.events.iter().enumerate().find(|(_, event)| event.ticket == *ticket && event.kind == kind)
     }
 
-    /// Whom a window called next after a place in the journal, and to which.
+    /// Returns the first call of a visitor after the event at index `place`.
     pub fn called_after(&self, place: usize) -> Option<&Event> {
         self.events.iter().skip(place + 1).find(|event| event.kind == Kind::Called)
     }
 
-    /// Every ticket goes its one way, and a window has one visitor at a time.
+    /// Checks that every ticket follows a valid lifecycle and that each window has one visitor at a time.
     pub fn check(&self) -> Told {
         let mut told = Told::default();
         let mut at: BTreeMap<&Name, At> = BTreeMap::new();
@@ -150,7 +150,8 @@ mod tests {
         back.splice(2..2, [("А001", Kind::Returned, "1"), ("А001", Kind::Called, "1")]);
         assert_eq!(journal(&back).check(), Told::default());
 
-        // Called by two windows, served again after the end, registered twice, two visitors at one window.
+        // Invalid cases: called by two windows, served after finishing, registered twice, and two visitors at
+        // one window.
         for (place, event) in [
             (2, ("А001", Kind::Called, "2")),
             (4, ("А001", Kind::Called, "2")),

@@ -1,18 +1,9 @@
-//! The load of a drill: officers, visitors and readers at work, everything they asked and learned recorded.
+//! The background load of a drill: simulated officers, visitors and readers ([`officers`]), whose requests
+//! and responses are all recorded ([`record`]). Some drills add the [`hall`], [`exchange`] or [`visitors`]
+//! loads, each with its own ledger and checks.
 //!
-//! | module | does |
-//! |---|---|
-//! | [`record`] | what was asked and learned: the history, acknowledged writes, errors, what is still open |
-//! | [`officers`] | who works, and at what |
-//! | [`translate`] | the wire's words and the checkers' |
-//! | [`hall`] | an office's hall at work, with a ledger of its own |
-//! | [`journal`] | an office's journal, and what no ticket's way may hold |
-//! | [`exchange`] | cases that ask a channel, with a ledger of their own |
-//! | [`visitors`] | receptions at an office's machine, with a ledger of what visitors were told |
-//! | [`finals`] | what each node's own store holds in the end |
-//!
-//! Errors do not stop it: they are counted, and calls whose outcome is unknown are repeated under the same request id
-//! once the fault is over ([`Load::finish`]).
+//! Errors are counted but do not stop the load. Calls with an unknown outcome are retried with the same
+//! request id once the fault is over ([`Load::finish`]).
 
 pub mod exchange;
 pub mod finals;
@@ -30,21 +21,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// Writers end after the call they are in; one call ends within its deadline.
+/// The timeout for the workers to stop. Each finishes its current call, which is bounded by its deadline.
 const STOP_WITHIN: Duration = Duration::from_secs(30);
 
-/// Who is at work.
+/// The mix of simulated users in a load.
 #[derive(Debug, Clone, Copy)]
 pub struct Staff {
-    /// Officers with cases of their own.
+    /// The number of officers who work on their own cases.
     pub writers: usize,
-    /// Officers who work at the same cases at the same time.
+    /// The number of officers who work on the same cases concurrently.
     pub sharers: usize,
-    /// Readers of everybody's cases, from all nodes in turn.
+    /// The number of readers, who read everybody's cases from all nodes in turn.
     pub readers: usize,
-    /// The queue of an office: a kiosk, windows, a board.
+    /// If true, an office's queue is also exercised, with a kiosk, windows and a display board.
     pub queue: bool,
-    /// Between two calls of one person.
+    /// The pause between two calls of one user.
     pub pause: Duration,
 }
 
@@ -54,7 +45,7 @@ impl Default for Staff {
     }
 }
 
-/// People at work.
+/// A running load.
 pub struct Load {
     pub(crate) recorder: Arc<Recorder>,
     stop: Arc<AtomicBool>,
@@ -69,18 +60,19 @@ impl Load {
         Self { recorder, stop, tasks }
     }
 
-    /// Writes acknowledged so far.
+    /// Returns the number of writes acknowledged so far.
     pub fn acknowledged(&self) -> u64 {
         self.recorder.acknowledged()
     }
 
-    /// How long after a moment the first write begun since was acknowledged.
+    /// Returns the time from `moment` to the first acknowledgement of a write begun after it, if there is one
+    /// yet.
     pub fn first_write_after(&self, moment: Instant) -> Option<Duration> {
         self.recorder.first_write_after(moment)
     }
 
-    /// Ends the work, and learns what became of every call whose outcome is open: those that stay open are returned in
-    /// words.
+    /// Stops the load and resolves every call with an unknown outcome. Returns descriptions of the calls that
+    /// stay unresolved and of workers that failed.
     pub async fn finish(&mut self, settle_within: Duration) -> Vec<String> {
         self.stop.store(true, Ordering::Relaxed);
         let mut problems = Vec::new();

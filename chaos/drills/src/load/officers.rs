@@ -1,8 +1,8 @@
-//! Who works, and at what: officers with cases of their own, officers who share cases, readers, and a queue with its
-//! kiosk, windows and board.
+//! The simulated users of the default load: officers with their own cases, officers who share cases, readers,
+//! and a queue with its kiosk, windows and display board.
 //!
-//! Bounds: documents of a case and tickets of a queue stay far below the product's own, so that no refusal is due to
-//! the load's size; one call of one person at a time.
+//! Documents per case and tickets per queue stay far below the product's limits, so the load's size causes no
+//! refusals. Each user makes one call at a time.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::{desk, people};
@@ -19,24 +19,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinHandle;
 
-/// Documents of one case before a writer opens the next.
+/// The number of documents that a writer adds per case.
 const DOCUMENTS: u32 = 30;
-/// Calls on one shared case before the sharers turn to the next.
+/// The number of calls on one shared case before the next is opened.
 const SHARED_CALLS: u32 = 60;
-/// Cases readers choose from.
+/// The number of recent cases that readers choose from.
 const RECENT_MAX: usize = 32;
-/// Tickets of one drill: a page of the interface shows them all, and their numbers have three digits.
+/// The maximum number of tickets per drill, so that they fit on one API page and have three-digit numbers.
 const TICKETS_MAX: u32 = 450;
-/// Between two visitors.
+/// The interval between visitors.
 const VISITOR_EVERY: Duration = Duration::from_millis(120);
-/// Windows of the busy office that the load works at.
+/// The windows of the busy office that the load uses.
 const WINDOWS: [&str; 2] = ["1", "2"];
-/// One call with its retries: longer than a change of leaders, shorter than a drill.
+/// The deadline of a call including retries. It is longer than a leader change and shorter than a drill.
 const CALL_WITHIN: Duration = Duration::from_secs(8);
-/// One attempt: a node that stands still is left after this.
+/// The timeout of one attempt, after which the client moves on from an unresponsive node.
 const ATTEMPT_WITHIN: Duration = Duration::from_secs(2);
 
-/// What everybody at work shares.
+/// The state shared by all simulated users.
 struct Office {
     recorder: Arc<Recorder>,
     stop: Arc<AtomicBool>,
@@ -53,7 +53,7 @@ struct Person {
     rng: ChaCha8Rng,
 }
 
-/// Puts everybody to work.
+/// Spawns a task for each simulated user.
 pub fn hire(
     cluster: &Cluster,
     staff: &Staff,
@@ -178,13 +178,13 @@ impl Person {
         let request = proto::GetCaseRequest { read: None, case_id: case.to_owned() };
         let entity = Entity::Case(case.to_owned());
         let recorder = &self.office.recorder;
-        // What went wrong is counted there.
+        // The recorder counts any error.
         let _ = recorder
             .read(self.number, &self.client, entity, Call::ReadCase, request, translate::read_case)
             .await;
     }
 
-    /// One case after the other, filled with documents.
+    /// Repeatedly opens a case and fills it with documents.
     async fn own_cases(mut self) {
         let mut cases = 0;
         while self.on() {
@@ -194,7 +194,7 @@ impl Person {
                 if !self.on() {
                     return;
                 }
-                // An error was counted; the next document goes on behind it.
+                // The recorder counts any error, and the writer continues with the next document.
                 let _ = self.add(&case, &format!("{}-{cases}-{document}", self.number)).await;
                 if self.rng.gen_ratio(1, 10) {
                     self.read(&case).await;
@@ -204,13 +204,14 @@ impl Person {
         }
     }
 
-    /// The same case as others at the same time: documents, steps that succeed and steps that are refused, reads.
+    /// Works on the same case as other officers: adds documents, reads it, and takes steps that may be
+    /// refused.
     async fn shared_cases(mut self) {
         let mut calls = 0;
         while self.on() {
             let Some(case) = self.turn().await else { continue };
             calls += 1;
-            // Each outcome stands in the history.
+            // The recorder enters every outcome in the history.
             match self.rng.gen_range(0..10) {
                 0..5 => {
                     let _ = self.add(&case, &format!("{}-s-{calls}", self.number)).await;
@@ -225,7 +226,7 @@ impl Person {
         }
     }
 
-    /// The case that is shared now; whoever takes the last turn opens the next.
+    /// Returns the current shared case, opening a new one when its calls are used up.
     async fn turn(&self) -> Option<String> {
         {
             let mut shared = self.office.shared.lock().unwrap_or_else(PoisonError::into_inner);
@@ -284,7 +285,8 @@ impl Person {
         }
     }
 
-    /// From one node's own store: whatever it says must turn out to be a beginning of what came to be.
+    /// Reads cases from one node's own store. Every result must later prove to be a prefix of the final
+    /// state.
     async fn local_reads(mut self, node: u64) {
         while self.on() {
             if let Some(case) = self.some_case() {
@@ -295,7 +297,7 @@ impl Person {
                             self.office.recorder.local(node, case, seen);
                         }
                     }
-                    // It has not arrived there yet.
+                    // The case has not been applied on that node yet.
                     Err(error) if error.problem().code == tonic::Code::NotFound => {}
                     Err(error) => self.office.recorder.error(&format!("LOCAL_{}", error.reason())),
                 }
@@ -328,7 +330,7 @@ impl Person {
             };
             let recorder = &self.office.recorder;
             let entity = Some(Self::queue());
-            // Entered and counted there.
+            // The recorder enters the outcome and counts any error.
             let _ = recorder.write(self.number, &self.client, entity, call, request, translate::taken).await;
             tokio::time::sleep(VISITOR_EVERY).await;
         }
@@ -348,7 +350,8 @@ impl Person {
                 recorder.write(self.number, &self.client, entity, call, request, translate::called).await;
             let ticket = match called {
                 Ok(response) => response.ticket,
-                // An earlier call whose outcome stayed open, or whoever stood here before, has left somebody waiting.
+                // The window still has a visitor, left by a call with an unknown outcome or by its previous
+                // user.
                 Err(error) if error.reason() == "WINDOW_BUSY" => self.at_window(window).await,
                 Err(_) => None,
             };
@@ -386,7 +389,7 @@ impl Person {
                 return;
             }
         }
-        // The case and the queue learn of each other by messages.
+        // Opening a case with a ticket exercises the messages between case and queue.
         let _ = self.open(Some(ticket)).await;
         self.rest().await;
         let request = proto::FinishServiceRequest {

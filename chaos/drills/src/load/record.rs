@@ -1,7 +1,10 @@
-//! What was asked and what was learned.
+//! Records the load's calls and their outcomes as a history.
 //!
-//! Invariants: a call is entered once, when it has ended for its caller; a call whose outcome is unknown stays open, and
-//! is entered when a repetition under the same request id has settled it; times are microseconds of one monotonic clock.
+//! Invariants:
+//! - A call is recorded once, when it ends for its caller.
+//! - A call with an unknown outcome stays open, and is recorded after it has been retried with the same
+//!   request id.
+//! - Times are microseconds on one monotonic clock.
 
 use futures::StreamExt;
 use futures::future::BoxFuture;
@@ -11,15 +14,16 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Open calls that are repeated at a time.
+/// The number of open calls retried concurrently.
 const SETTLED_AT_ONCE: usize = 16;
-/// Settling goes on for so long after each try; a cluster that serves answers at once.
+/// The deadline of each retry of an open call. A serving cluster responds at once.
 const SETTLE_TRY: Duration = Duration::from_secs(10);
 
-/// What an answer says: the entity, where only the answer names it, and the reply in the checkers' words.
+/// A response in the checkers' format: the entity, if only the response identifies it, and the reply.
 pub type Answered = (Option<Entity>, Reply);
 
-/// A repetition of an open call: what it answered, the index of the change, attempts made.
+/// Retries an open call from a given attempt number. Returns the response, the log index of the change, and
+/// the attempts made.
 type Repeat = Box<dyn Fn(u32) -> BoxFuture<'static, Result<(Answered, u64, u32), CallError>> + Send + Sync>;
 
 /// One acknowledged write.
@@ -29,7 +33,7 @@ pub struct Acknowledged {
     pub ended: Instant,
 }
 
-/// A call whose outcome is open.
+/// A call whose outcome is unknown.
 struct Open {
     client: u32,
     entity: Option<Entity>,
@@ -59,16 +63,16 @@ pub struct Recorder {
     inner: Mutex<Inner>,
 }
 
-/// Everything, at the end.
+/// The complete record of a load.
 pub struct Record {
     pub operations: Vec<Operation>,
     pub acknowledged: Vec<Acknowledged>,
     pub errors: BTreeMap<String, u64>,
     pub retries: u64,
     pub index_highest: u64,
-    /// Node, case, and what the node's own store said of it, at any time during the load.
+    /// The results of local reads during the load, as (node, case id, observed state).
     pub locals: Vec<(u64, String, history::CaseSeen)>,
-    /// Calls that ended unknown and were settled afterwards.
+    /// The number of calls with an unknown outcome that were later resolved.
     pub settled: u64,
 }
 
@@ -95,7 +99,7 @@ impl Recorder {
         since.filter(|write| write.begun > moment).map(|write| write.ended - moment).min()
     }
 
-    /// Makes a call that changes something, and enters it.
+    /// Makes a write call and records it.
     pub async fn write<C: Call + Sync>(
         &self,
         client: u32,
@@ -184,7 +188,7 @@ impl Recorder {
         }
     }
 
-    /// Makes a linearizable read, and enters it when it is answered: one that is not has seen nothing.
+    /// Makes a linearizable read and records it if it was answered. A failed read observed nothing.
     pub async fn read<C: Call>(
         &self,
         client: u32,
@@ -209,7 +213,8 @@ impl Recorder {
             }
         };
         if let Some(seen) = seen {
-            // An entity's own index is not told; that of the store it was read from orders reads as well.
+            // The API does not return the entity's own index, but the store's applied index also orders
+            // reads.
             let index = answer.as_ref().map_or(0, |answer| C::hints(&answer.response).applied_index);
             inner.operations.push(Operation {
                 client,
@@ -227,12 +232,12 @@ impl Recorder {
         answer.map(|answer| answer.response)
     }
 
-    /// What a node's own store said of a case.
+    /// Records the result of reading a case from a node's own store.
     pub fn local(&self, node: u64, case: String, seen: history::CaseSeen) {
         self.inner().local_cases.push((node, case, seen));
     }
 
-    /// By the recorder's own clock.
+    /// Returns the origin of the recorder's clock.
     pub fn began(&self) -> Instant {
         self.began
     }
@@ -241,7 +246,8 @@ impl Recorder {
         *self.inner().errors.entry(reason.to_owned()).or_default() += 1;
     }
 
-    /// Repeats every open call until it is settled; returns those that are not, in words.
+    /// Retries every open call until its outcome is known. Returns descriptions of those still unknown after
+    /// `within`.
     pub async fn settle(&self, within: Duration) -> Vec<String> {
         let open = std::mem::take(&mut self.inner().open);
         let until = Instant::now() + within;
@@ -282,7 +288,7 @@ impl Recorder {
             inner.index_highest = inner.index_highest.max(*index);
         }
         inner.settled += u64::from(problem.is_none());
-        // An opening that never came to be names no entity: there is nothing to hold it against.
+        // A case that was never opened has no id, so there is nothing to check the call against.
         if let Some(entity) = entity {
             let first = Operation {
                 client: open.client,
@@ -303,7 +309,7 @@ impl Recorder {
         problem
     }
 
-    /// Everything that was recorded, in the order in which it began.
+    /// Takes the record, with operations sorted by start time.
     pub fn take(&self) -> Record {
         let inner = std::mem::take(&mut *self.inner());
         let mut operations = inner.operations;

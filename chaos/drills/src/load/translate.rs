@@ -1,4 +1,4 @@
-//! The wire's words and the checkers'.
+//! Converts API messages to the checkers' types.
 
 use crate::load::record::Answered;
 use okno_checks::history::{
@@ -6,7 +6,7 @@ use okno_checks::history::{
 };
 use okno_client::v1 as proto;
 
-/// A civil date, ISO 8601, as the number yyyymmdd; 0 for what is none.
+/// Converts an ISO 8601 date to the number yyyymmdd, or 0 if it does not parse.
 pub fn day(text: &str) -> Day {
     text.replace('-', "").parse().unwrap_or(0)
 }
@@ -30,8 +30,8 @@ pub fn stage(state: proto::CaseState) -> Option<Stage> {
     })
 }
 
-/// A case as the interface shows it. Nobody in a drill removes documents, so the highest number is the last given.
-/// The interface does not tell the index of an entity's last commit: 0.
+/// Converts a case from the API. Drills never remove documents, so the highest document number is the last
+/// one assigned. The API does not return the index of the entity's last commit, so it is 0.
 pub fn case(case: &proto::Case) -> Option<CaseSeen> {
     let mut documents: Vec<(u32, String)> =
         case.documents.iter().map(|document| (document.number, document.reference.clone())).collect();
@@ -67,7 +67,7 @@ pub fn ticket(ticket: &proto::Ticket) -> TicketSeen {
         State::Unspecified | State::Waiting | State::PutOff => Phase::Waiting,
         State::Called => Phase::Called(ticket.window.clone()),
         State::InService => Phase::InService(ticket.window.clone()),
-        // What the day's end closed is finished at no window.
+        // A ticket closed at the end of the day counts as finished with no window.
         State::Finished | State::Closed => Phase::Finished(ticket.window.clone()),
     };
     TicketSeen {
@@ -77,7 +77,8 @@ pub fn ticket(ticket: &proto::Ticket) -> TicketSeen {
             .taken_at
             .as_ref()
             .map_or(0, |at| at.seconds * 1_000 + i64::from(at.nanos) / 1_000_000),
-        // A cluster of a drill is at its newest level before its load begins.
+        // This never applies, because a drill's cluster reaches its newest feature level before the load
+        // starts.
         before_all: false,
         phase,
         bound: String::new(),
@@ -85,7 +86,7 @@ pub fn ticket(ticket: &proto::Ticket) -> TicketSeen {
     }
 }
 
-/// A whole queue on one page.
+/// Converts a complete list of tickets to the queue of their latest day, or `None` if there are none.
 pub fn queue(tickets: &[proto::Ticket]) -> Option<QueueSeen> {
     let mut tickets: Vec<TicketSeen> = tickets.iter().map(ticket).collect();
     let day = tickets.iter().map(|ticket| ticket.name.day).max()?;
@@ -94,7 +95,7 @@ pub fn queue(tickets: &[proto::Ticket]) -> Option<QueueSeen> {
     Some(QueueSeen { day, tickets, windows: None, index: 0 })
 }
 
-// ---- Answers ----
+// ---- Responses ----
 
 pub fn opened(response: &proto::OpenCaseResponse) -> Answered {
     (Some(Entity::Case(response.case_id.clone())), Reply::Opened)
@@ -131,7 +132,7 @@ pub fn read_case(response: &proto::GetCaseResponse) -> Option<Seen> {
 }
 
 pub fn read_queue(response: &proto::ListTicketsResponse) -> Option<Seen> {
-    // More than a page is no one moment's queue.
+    // Several pages would not be a consistent view of the queue.
     if !response.next_page_token.is_empty() {
         return None;
     }

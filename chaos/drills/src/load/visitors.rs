@@ -1,7 +1,8 @@
-//! Receptions at offices, and a ledger of everything that visitors were told: tickets and receipts.
+//! A load of visitor receptions at offices, with a ledger of all tickets and receipts that visitors received.
 //!
-//! The ledger knows nothing of lines and machines. It holds the papers against the cluster once everything was told, and so it
-//! must know every case of the offices that it has seen: whatever else is there is counted as doubled.
+//! The ledger is unaware of links and office servers. It is compared with the cluster once everything is
+//! synced. It must contain every case of the offices it has seen, because any other case there counts as a
+//! duplicate.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
@@ -16,7 +17,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// Problems of one kind that are told.
+/// The maximum number of problems reported per invariant.
 const TOLD_MAX: usize = 4;
 
 #[derive(Debug, Default)]
@@ -25,7 +26,7 @@ struct Papers {
     receipts: Vec<Receipt>,
 }
 
-/// Clones write into the same one.
+/// The tickets and receipts given to visitors. Clones share the same ledger.
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
     papers: Arc<Mutex<Papers>>,
@@ -37,7 +38,7 @@ impl Ledger {
         self.papers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The number of a visitor who was not there before.
+    /// Returns an unused visitor number.
     pub fn visitor(&self) -> u32 {
         self.visitors.fetch_add(1, Ordering::Relaxed) + 1
     }
@@ -46,12 +47,12 @@ impl Ledger {
         self.papers().receipts.len()
     }
 
-    /// Enters a receipt that was given in another way.
+    /// Records a receipt that was issued outside this ledger's methods.
     pub fn keep(&self, receipt: &Receipt) {
         self.papers().receipts.push(receipt.clone());
     }
 
-    /// One visitor, from the kiosk to the receipt.
+    /// Takes one visitor from the kiosk to the receipt.
     pub async fn receive(&self, window: &Window) -> Result<Receipt, CallError> {
         let ticket = window.kiosk.take_ticket(&window.office, people::SERVICE).await?;
         self.papers().tickets.push(ticket);
@@ -60,7 +61,7 @@ impl Ledger {
         Ok(receipt)
     }
 
-    /// So many visitors at each window, all windows at a time.
+    /// Receives `each` visitors at every window, with all windows working concurrently.
     pub async fn receive_all(&self, windows: &[Window], each: usize) -> Vec<Receipt> {
         let serving = windows.iter().map(async |window| {
             let mut receipts = Vec::new();
@@ -72,7 +73,7 @@ impl Ledger {
         futures::future::join_all(serving).await.concat()
     }
 
-    /// An application to an office that comes to the cluster from the portal.
+    /// Submits an application for an office to the cluster through the portal.
     pub async fn apply_by_portal(&self, cluster: &Cluster, office: &str) -> Receipt {
         let receipt = office::apply_by_portal(cluster, office, self.visitor()).await;
         let receipt = receipt.expect("the portal's application is accepted");
@@ -80,13 +81,14 @@ impl Ledger {
         receipt
     }
 
-    /// Fails unless [`Ledger::judge`] finds everything in order.
+    /// Panics unless all checks of [`Ledger::judge`] pass.
     pub async fn assert_on(&self, cluster: &Cluster) {
         let broken: Vec<Verdict> = self.judge(cluster).await.into_iter().filter(|one| !one.held).collect();
         assert!(broken.is_empty(), "{broken:#?}");
     }
 
-    /// Holds every paper against the cluster. Nobody may be at work, and every machine has told everything.
+    /// Checks every ticket and receipt against the cluster. The load must be stopped and every office server
+    /// fully synced.
     pub async fn judge(&self, cluster: &Cluster) -> Vec<Verdict> {
         let (tickets, receipts) = {
             let papers = self.papers();
@@ -146,13 +148,13 @@ fn repeated(names: impl Iterator<Item = String>) -> Vec<String> {
     times.into_iter().filter(|(_, n)| *n > 1).map(|(name, n)| format!("{name} was given {n} times")).collect()
 }
 
-/// When a case was accepted, milliseconds since the Unix epoch: once, if all is well.
+/// Returns the times at which a case was accepted, in Unix milliseconds. There must be exactly one.
 fn acceptances(case: &proto::Case) -> Vec<i64> {
     let times = case.steps.iter().filter(|step| step.step == "accept").filter_map(|step| step.time);
     times.map(|time| time.seconds * 1_000 + i64::from(time.nanos) / 1_000_000).collect()
 }
 
-/// What stands on a receipt and is not so in the case.
+/// Returns the first difference between a receipt and the stored case.
 fn difference(receipt: &Receipt, case: &proto::Case) -> Option<String> {
     let printed = |case: &proto::Case| {
         let deadline = case.deadline.as_ref().map(|deadline| deadline.date.clone());
@@ -166,14 +168,16 @@ fn difference(receipt: &Receipt, case: &proto::Case) -> Option<String> {
     if !documents.iter().copied().eq((1..).zip(receipt.documents.iter().map(String::as_str))) {
         return Some(format!("case {} has {documents:?} for {:?}", receipt.number, receipt.documents));
     }
-    // A call that crossed a breaking line was decided on both sides of it, each within the time that it took.
+    // A call made while the link broke may be decided on both sides, so the times may differ by up to its
+    // duration.
     match (&acceptances(&receipt.case)[..], &acceptances(case)[..]) {
         ([paper], [kept]) if u128::from(paper.abs_diff(*kept)) <= receipt.accepted_in.as_millis() => None,
         (paper, kept) => Some(format!("case {} was accepted at {paper:?}, not {kept:?}", receipt.number)),
     }
 }
 
-/// Tickets of the last day on which the office gave any: earlier ones have left its queue.
+/// Returns problems with the tickets of the last day on which the office issued any. Earlier tickets have
+/// left its queue.
 fn lost_tickets(
     office: &str,
     given: &[proto::Ticket],
@@ -197,7 +201,7 @@ fn lost_tickets(
     problems
 }
 
-/// Ids of all cases of an office.
+/// Returns the ids of all cases of an office.
 async fn cases(auditor: &Desk, office: &str) -> Vec<String> {
     let (mut ids, mut page_token) = (Vec::new(), String::new());
     loop {
@@ -213,10 +217,10 @@ async fn cases(auditor: &Desk, office: &str) -> Vec<String> {
     }
 }
 
-/// Windows at work, one visitor after the other. A window stops at its first error.
+/// Windows that receive visitors one after another. A window stops at its first error.
 pub struct Receptions {
     ledger: Ledger,
-    /// Between two visitors of a window; `None`: the day is over.
+    /// The pause between two visitors at a window. `None` stops the windows.
     pause: watch::Sender<Option<Duration>>,
     windows: JoinSet<Result<Duration, String>>,
 }
@@ -228,12 +232,12 @@ impl Receptions {
         Self { ledger: ledger.clone(), pause, windows }
     }
 
-    /// From the next visitor on.
+    /// Sets the pause between visitors, starting with the next one.
     pub fn pace(&self, pause: Duration) {
         self.pause.send_replace(Some(pause));
     }
 
-    /// Waits for so many more receipts in the ledger.
+    /// Waits until the ledger has `receipts` more receipts.
     pub async fn more(&mut self, receipts: usize) {
         let aim = self.ledger.receipts() + receipts;
         eventually(&format!("{receipts} more receipts"), WITHIN, async || {
@@ -246,7 +250,7 @@ impl Receptions {
         .await;
     }
 
-    /// Lets every window end with its visitor; returns the longest that a whole reception took.
+    /// Stops every window after its current visitor, and returns the longest duration of a reception.
     pub async fn finish(self) -> Duration {
         self.pause.send_replace(None);
         let ended = self.windows.join_all().await.into_iter();

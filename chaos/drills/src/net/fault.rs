@@ -1,26 +1,26 @@
-//! What is lost between two nodes, by rules on the receiver's input.
+//! Packet faults between two nodes, implemented as iptables rules on the receiver's input. The receiver
+//! always drops, because a sender would get an error if its own output were dropped.
 //!
-//! It is always the receiver that drops: a sender whose own output is dropped would be told so.
-//!
-//! Invariants: a rule is there as long as its value; what it caught is counted when it goes; rules carry a mark of
-//! their own, so that two alike are two.
+//! Invariants:
+//! - A rule exists as long as its [`Rule`] value, and its packet count is read when it is removed.
+//! - Each rule has a unique comment, so that identical rules stay distinct.
 
 use super::lab;
 use crate::tools;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What happens to a packet of one node at another.
+/// The fault applied to packets from one node to another.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Fault {
-    /// It vanishes.
+    /// The packet is dropped.
     Drop,
-    /// It vanishes with this probability.
+    /// The packet is dropped with this probability.
     Lose(f64),
-    /// It is answered by a reset of the connection.
+    /// The packet is answered with a TCP reset.
     Reset,
 }
 
-/// A rule that stands as long as this value.
+/// An iptables rule, which is removed on drop.
 #[derive(Debug)]
 #[must_use = "dropped at once, it ends at once"]
 pub struct Rule {
@@ -30,10 +30,10 @@ pub struct Rule {
     removed: bool,
 }
 
-/// Marks are numbered over the whole program.
+/// The process-wide counter for rule comments.
 static NUMBER: AtomicU64 = AtomicU64::new(1);
 
-/// What `from` sends to `to` meets a fault. The other direction goes on.
+/// Applies a fault to packets from `from` to `to`, leaving the other direction intact.
 pub fn one_way(from: u64, to: u64, fault: Fault) -> Rule {
     let mark = format!("okno-{}", NUMBER.fetch_add(1, Ordering::Relaxed));
     let mut specification = vec!["-s".to_owned(), lab::address(from).to_string()];
@@ -53,30 +53,30 @@ pub fn one_way(from: u64, to: u64, fault: Fault) -> Rule {
     rule
 }
 
-/// Both directions between two nodes.
+/// Applies a fault in both directions between two nodes.
 pub fn between(a: u64, b: u64, fault: Fault) -> Vec<Rule> {
     vec![one_way(a, b, fault), one_way(b, a, fault)]
 }
 
-/// A node and every other.
+/// Applies a fault in both directions between a node and all others.
 pub fn around(node: u64, all: &[u64], fault: Fault) -> Vec<Rule> {
     all.iter().filter(|other| **other != node).flat_map(|other| between(node, *other, fault)).collect()
 }
 
-/// Removes rules; returns how many packets they caught.
+/// Removes rules and returns the number of packets that they matched.
 pub fn heal(rules: Vec<Rule>) -> u64 {
     rules.into_iter().map(Rule::remove).sum()
 }
 
 impl Rule {
-    /// Packets caught so far.
+    /// Returns the number of packets matched so far.
     pub fn caught(&self) -> u64 {
         let shown = self.iptables(&["-L", "INPUT", "-nvx"], &[]).unwrap_or_else(|why| panic!("{why}"));
         packets(&shown, &self.mark)
             .unwrap_or_else(|| panic!("the rule {} is gone from {}", self.mark, self.namespace))
     }
 
-    /// Ends the fault; returns how many packets it caught.
+    /// Removes the rule and returns the number of packets that it matched.
     pub fn remove(mut self) -> u64 {
         let caught = self.caught();
         self.take_away().unwrap_or_else(|why| panic!("{why}"));
@@ -104,7 +104,7 @@ impl Drop for Rule {
     }
 }
 
-/// The packet count of the rule that carries `mark`, from `iptables -L -nvx`.
+/// Parses the packet count of the rule with comment `mark` from the output of `iptables -L -nvx`.
 fn packets(text: &str, mark: &str) -> Option<u64> {
     let carries = |line: &&str| line.split_whitespace().any(|word| word == mark);
     text.lines().find(carries)?.split_whitespace().next()?.parse().ok()

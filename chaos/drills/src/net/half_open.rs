@@ -1,4 +1,4 @@
-//! Connections that a listener accepts and never hears of again.
+//! Connections that a listener accepts but that then stay silent.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -6,11 +6,11 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(3);
-/// The beginning of a TLS record that announces more than ever comes.
+/// The start of a TLS record whose announced length is never sent.
 const HALF_A_HELLO: &[u8] = &[0x16, 0x03, 0x01, 0x02, 0x00, 0x01];
 
-/// Opens `count` connections that stay silent, every other one after half a greeting. Those that the listener did not
-/// take are left out: a full listener may refuse.
+/// Opens `count` silent connections, every second one after a partial TLS hello. Failed connections are
+/// omitted, since a full listener may refuse them.
 pub async fn open(to: SocketAddr, count: usize) -> Vec<TcpStream> {
     let mut open = Vec::with_capacity(count);
     for number in 0..count {
@@ -23,7 +23,7 @@ pub async fn open(to: SocketAddr, count: usize) -> Vec<TcpStream> {
     open
 }
 
-/// How many of them the other side has closed by now.
+/// Returns how many of the connections the other side has closed.
 pub fn closed(streams: &[TcpStream]) -> usize {
     let ended = |stream: &&TcpStream| {
         let mut byte = [0];

@@ -1,23 +1,24 @@
-//! One network namespace a node, joined by a bridge.
+//! A test network with one network namespace per node, joined by a bridge. The drill uses the bridge's own
+//! address, so its clients reach every node regardless of cuts between nodes.
 //!
-//! The bridge's own address belongs to the drill: its clients reach every node whatever is cut between the nodes.
-//!
-//! Invariants: one laboratory at a time on a machine (names and addresses are fixed, and a cluster of drills holds the
-//! machine's lock); what an earlier run left behind is removed first; namespaces, bridge and everything in them go
-//! with the last guard, also when the drill is interrupted.
+//! Invariants:
+//! - Only one such network exists per host. Its names and addresses are fixed, and a drill's cluster holds
+//!   the host-wide lock.
+//! - Leftovers of an earlier run are removed first.
+//! - The namespaces and the bridge are removed with their guard, even if the drill is interrupted.
 
 use crate::cleanup::{self, Guard};
 use crate::tools;
 use std::net::Ipv4Addr;
 
 const BRIDGE: &str = "okno-br";
-/// A private range that is unlikely to be in use here; one host number a node.
+/// A private /24 range that is unlikely to be in use. A node's id is its host number.
 const NETWORK: [u8; 3] = [10, 213, 77];
 const BRIDGE_HOST: u8 = 254;
-/// Nodes a laboratory has room for: far more than a cluster has members.
+/// The limit on node ids, far above any cluster's size.
 const NODES_MAX: u64 = 32;
 
-/// Namespaces that exist as long as this value.
+/// The nodes' network namespaces, which are removed on drop.
 #[derive(Debug)]
 pub struct Lab {
     nodes: Vec<u64>,
@@ -32,7 +33,7 @@ fn outer(node: u64) -> String {
     format!("okno-v{node}")
 }
 
-/// A node's address in the laboratory.
+/// Returns a node's address in the test network.
 pub fn address(node: u64) -> Ipv4Addr {
     let host = u8::try_from(node).ok().filter(|host| u64::from(*host) < NODES_MAX);
     let host = host.expect("clusters are far smaller than the laboratory");
@@ -69,13 +70,13 @@ impl Lab {
         &self.nodes
     }
 
-    /// What stands before a node's command line.
+    /// Returns the command prefix that runs a node in its namespace.
     pub fn prefix(node: u64) -> Vec<String> {
         ["ip", "netns", "exec", &namespace(node)].map(str::to_owned).to_vec()
     }
 }
 
-/// Holds a node's outgoing traffic to a rate, with a queue of at most `queue_ms`.
+/// Limits the rate of a node's outgoing traffic, with at most `queue_ms` of queueing delay.
 pub fn throttle(node: u64, kilobits_per_second: u32, queue_ms: u32) {
     let line = format!(
         "-n {} qdisc replace dev eth0 root tbf rate {kilobits_per_second}kbit burst 32kb latency {queue_ms}ms",
@@ -84,7 +85,7 @@ pub fn throttle(node: u64, kilobits_per_second: u32, queue_ms: u32) {
     tools::run("tc", line.split_whitespace());
 }
 
-/// Ends it; returns how many packets had to wait for their turn.
+/// Removes a node's rate limit and returns the number of packets that it delayed.
 pub fn unthrottle(node: u64) -> u64 {
     let name = namespace(node);
     let shown = tools::run("tc", ["-s", "-n", &name, "qdisc", "show", "dev", "eth0"]);
@@ -92,7 +93,7 @@ pub fn unthrottle(node: u64) -> u64 {
     overlimits(&shown)
 }
 
-/// The count of `overlimits` in what `tc -s qdisc` prints.
+/// Parses the `overlimits` count from the output of `tc -s qdisc`.
 fn overlimits(text: &str) -> u64 {
     let mut words = text.split_whitespace();
     words
@@ -102,7 +103,7 @@ fn overlimits(text: &str) -> u64 {
         .unwrap_or(0)
 }
 
-/// Takes everything away that may be there. What is not there cannot be removed, and that is fine.
+/// Removes the namespaces, interfaces and bridge, ignoring those that do not exist.
 fn remove(nodes: &[u64]) {
     for node in nodes {
         let _ = tools::attempt("ip", ["netns", "del", &namespace(*node)]);

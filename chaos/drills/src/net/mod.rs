@@ -1,12 +1,12 @@
-//! A network of the drill's own, and what can be done to it.
+//! Private networks for drills, and their faults.
 //!
-//! | module | does |
-//! |---|---|
-//! | [`lab`] | one network namespace a node, joined by a bridge that the drill's own clients reach too (root) |
-//! | [`fault`] | what is lost between two nodes: one way, both ways, some of it, answered with a reset (root) |
-//! | [`proxy`] | links through this process, with delay, jitter and a rate: no root needed |
-//! | [`wire`] | two network namespaces with one wire between them, any number at a time (root) |
-//! | [`half_open`] | connections that say nothing, or vanish |
+//! | Module | Provides | Needs root |
+//! |---|---|---|
+//! | [`lab`] | a network namespace per node, joined by a bridge that the drill's clients also reach | yes |
+//! | [`fault`] | dropped, lossy or reset traffic between two nodes, in one or both directions | yes |
+//! | [`proxy`] | links through this process, with delay, jitter and a rate limit | no |
+//! | [`wire`] | pairs of namespaces joined by a veth link, any number at a time | yes |
+//! | [`half_open`] | connections that stay silent | no |
 
 pub mod fault;
 pub mod half_open;

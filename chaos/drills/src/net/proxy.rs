@@ -1,8 +1,11 @@
-//! A link through this process: everything sent over it is held back by a delay, a jitter and a rate, as a long and
-//! narrow line would; it can be cut, or fall silent. No root needed.
+//! A TCP proxy that simulates a long, narrow link with delay, jitter and a rate limit. The link can also be
+//! cut or go silent. It does not need root.
 //!
-//! Invariants: order within a connection is kept (a stream has no other); at most [`BUFFERED_MAX`] chunks wait in one
-//! direction of one connection, so that a sender feels the line's width; every task ends with the proxy.
+//! Invariants:
+//! - Bytes within a connection stay in order.
+//! - At most [`BUFFERED_MAX`] chunks are buffered per direction of a connection, so senders meet
+//!   backpressure.
+//! - All tasks end when the proxy is dropped.
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -18,54 +21,55 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
 const CHUNK_BYTES: usize = 16 * 1024;
-/// Half a mebibyte on its way in one direction: more than the delay times the rates that drills ask for.
+/// The number of chunks buffered per direction. Half a mebibyte exceeds the bandwidth-delay product of any
+/// drill.
 const BUFFERED_MAX: usize = 32;
 
-/// What one connection puts on a shared line before it is the others' turn.
+/// The number of bytes that one connection sends on a shared link before the others get a turn.
 const PACKET_BYTES: usize = 1_400;
 
-/// Whether a line carries.
+/// The state of a link.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum State {
     #[default]
     Whole,
-    /// Every connection is reset, and so is each new one.
+    /// All current and new connections are reset.
     Cut,
-    /// Nothing arrives and nobody is told. What was sent arrives when the line is whole again, as TCP would send it again.
+    /// Traffic is silently held back. It arrives once the link is restored, as with TCP retransmission.
     Silent,
-    /// As `Silent`, for answers only.
+    /// Like `Silent`, but for responses only.
     Deaf,
 }
 
-/// From whoever connected, or back.
+/// The direction of traffic: from the connecting side, or back to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Way {
     Out,
     Back,
 }
 
-/// Makes the socket for a connection onward.
+/// Creates the socket for an outgoing connection.
 pub type Dial = Arc<dyn Fn() -> std::io::Result<TcpSocket> + Send + Sync>;
 
-/// What the line does from now on; all zero: nothing.
+/// The current parameters and counters of a link. With all parameters zero, traffic passes unchanged.
 #[derive(Debug, Default)]
 pub struct Line {
     delay_ms: AtomicU64,
     jitter_ms: AtomicU64,
     bytes_per_second: AtomicU64,
-    /// The rate is that of all connections together, each way.
+    /// If true, all connections share the rate limit in each direction.
     shared: bool,
-    /// Until when a shared line is taken, by way.
+    /// The time until which a shared link is busy, per direction.
     taken: Mutex<[Option<Instant>; 2]>,
     state: watch::Sender<State>,
-    /// Chunks that were held back.
+    /// The number of chunks that were delayed.
     pub held: AtomicU64,
     pub bytes: AtomicU64,
     pub connections: AtomicU64,
 }
 
 impl Line {
-    /// A line whose rate all its connections share, through however many proxies.
+    /// Creates a link whose rate limit is shared by all its connections, across any number of proxies.
     pub fn shared() -> Self {
         Self { shared: true, ..Self::default() }
     }
@@ -75,7 +79,7 @@ impl Line {
     }
 
     async fn is(&self, wanted: impl FnMut(&State) -> bool) {
-        // The sender is this line's own, and outlives the wait.
+        // This cannot fail, because the link owns the sender and outlives the wait.
         let _ = self.state.subscribe().wait_for(wanted).await;
     }
 
@@ -83,10 +87,11 @@ impl Line {
         self.is(|state| *state == State::Whole || (*state == State::Deaf && way == Way::Out)).await;
     }
 
-    /// Takes a shared line for so long; returns when that is over.
+    /// Reserves a shared link for `lasting`, and returns the end of the reservation.
     fn take(&self, way: Way, lasting: Duration) -> Instant {
         let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
-        // Timers wake late; a line that stood idle for that long would be narrower than it was told to be.
+        // Timers fire late. Without this allowance, the idle time would reduce the rate below the configured
+        // one.
         let earliest = Instant::now() - Duration::from_millis(5);
         let until = taken[way as usize].map_or(earliest, |until| until.max(earliest)) + lasting;
         taken[way as usize] = Some(until);
@@ -101,24 +106,25 @@ impl Line {
     }
 }
 
-/// Takes connections at an address of its own and passes them on.
+/// A proxy that accepts connections on its own address and forwards them over a link.
 pub struct Proxy {
     pub address: SocketAddr,
     pub line: Arc<Line>,
     seed: u64,
-    /// Until it is known where to.
+    /// The listener, held until the target is set.
     listener: Option<TcpListener>,
     accepting: Option<JoinHandle<()>>,
 }
 
 impl Proxy {
-    /// Has an address; connections wait until [`Proxy::forward`] says where to. The seed draws the jitter.
+    /// Binds a loopback port. Connections wait until [`Proxy::forward`] sets the target. `seed` seeds the
+    /// jitter.
     pub async fn bind(seed: u64) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port on the loopback address");
         Self::on(listener, Arc::default(), seed)
     }
 
-    /// As [`Proxy::bind`], at a listener and on a line that are there already.
+    /// Like [`Proxy::bind`], but with an existing listener and link.
     pub fn on(listener: TcpListener, line: Arc<Line>, seed: u64) -> Self {
         let address = listener.local_addr().expect("a bound listener has an address");
         Self { address, line, seed, listener: Some(listener), accepting: None }
@@ -128,7 +134,7 @@ impl Proxy {
         self.forward_by(Arc::new(TcpSocket::new_v4), to);
     }
 
-    /// As [`Proxy::forward`], with sockets of another network namespace.
+    /// Like [`Proxy::forward`], but creates sockets with `dial`, for example in another network namespace.
     pub fn forward_by(&mut self, dial: Dial, to: SocketAddr) {
         let listener = self.listener.take().expect("a proxy is told once where to");
         self.accepting = Some(tokio::spawn(accept(listener, dial, to, Arc::clone(&self.line), self.seed)));
@@ -144,7 +150,7 @@ impl Drop for Proxy {
 }
 
 async fn accept(listener: TcpListener, dial: Dial, to: SocketAddr, line: Arc<Line>, seed: u64) {
-    // Dropped with this task, and every connection with it.
+    // Aborting this task drops the set, which closes every connection.
     let mut connections = JoinSet::new();
     let mut number = 0;
     loop {
@@ -160,11 +166,11 @@ async fn pass(mut near: TcpStream, dial: Dial, to: SocketAddr, line: Arc<Line>, 
     let passing = async {
         line.carries(Way::Out).await;
         let mut far = dial()?.connect(to).await?;
-        // Small messages leave at once: the line alone delays.
+        // Disable Nagle's algorithm, so that only the simulated link adds delay.
         near.set_nodelay(true)?;
         far.set_nodelay(true)?;
         let ((near_read, near_write), (far_read, far_write)) = (near.split(), far.split());
-        // Either direction's end is the connection's.
+        // The connection ends when either direction does.
         tokio::select! {
             () = carry(near_read, far_write, &line, Way::Out, seed) => {}
             () = carry(far_read, near_write, &line, Way::Back, !seed) => {}
@@ -175,11 +181,11 @@ async fn pass(mut near: TcpStream, dial: Dial, to: SocketAddr, line: Arc<Line>, 
         _ = passing => return,
         () = line.is(|state| *state == State::Cut) => {}
     }
-    // Closed like this, it is reset. One that is gone already needs no reset.
+    // Closing with zero linger sends a reset. An error means that the connection is already gone.
     let _ = near.set_zero_linger();
 }
 
-/// One direction: read as it comes, written when its time has come.
+/// Forwards one direction, reading data as it arrives and writing it when it is due.
 async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, line: &Line, way: Way, seed: u64) {
     let (queue, mut queued) = mpsc::channel::<(Instant, Vec<u8>)>(BUFFERED_MAX);
     let reading = async move {
@@ -220,7 +226,7 @@ async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, line: &Line, way: 
                 return;
             }
         }
-        // The end of the stream travels too.
+        // The end of the stream is also held back while the link is down.
         line.carries(way).await;
         let _ = to.shutdown().await;
     };
@@ -252,7 +258,7 @@ mod tests {
         let mut got = vec![0; sent.len()];
         stream.read_exact(&mut got).await.expect("read");
         assert_eq!(got, sent);
-        // 100 kB at 1 MiB/s take 95 ms; a line that held nothing back would take none.
+        // 100 kB at 1 MiB/s takes 95 ms, whereas an unthrottled link would take almost no time.
         assert!(began.elapsed() >= Duration::from_millis(80));
         drop(stream);
         let (proxy, rest) = sender.await.expect("no panic");
@@ -261,7 +267,7 @@ mod tests {
         assert_eq!(proxy.line.bytes.load(Ordering::Relaxed), 100_000);
     }
 
-    /// A connection through a proxy on this line: its near end and its far one.
+    /// Opens a connection through a proxy on this link, and returns the proxy and both ends.
     async fn through(line: &Arc<Line>) -> (Proxy, TcpStream, TcpStream) {
         let bound = async || TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let (mut proxy, listener) = (Proxy::on(bound().await, Arc::clone(line), 0), bound().await);

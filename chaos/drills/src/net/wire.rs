@@ -1,7 +1,10 @@
-//! Two network namespaces with one wire between them: an office at its near end, the world at its far end.
+//! Two network namespaces joined by a veth pair, with an office at the near end and everything else at the
+//! far end.
 //!
-//! Invariants: the machine's own network is not touched, so addresses are the same on every wire and any number can be there
-//! at a time; this process reaches either end only by sockets that it makes inside; both go with the guard.
+//! Invariants:
+//! - The host's own network is not touched, so all wires use the same addresses and any number can coexist.
+//! - This process reaches either end only through sockets created inside its namespace.
+//! - Both namespaces are removed with the guard.
 
 use crate::cleanup::{self, Guard};
 use crate::net::proxy::Dial;
@@ -13,9 +16,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::net::TcpSocket;
 
-/// Frames for this hardware address are thrown away by whoever gets them.
+/// An unused MAC address. Frames sent to it are discarded by the receiver.
 const NOBODY: &str = "02:00:00:00:00:ff";
-/// What the queue before a narrow wire holds, as in a plain router.
+/// The queueing delay limit of a rate-limited wire, as in a typical router.
 const QUEUE_MS: u32 = 200;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,7 +52,7 @@ fn run(program: &str, line: &str) -> String {
 }
 
 impl Wire {
-    /// Needs root and iproute2.
+    /// Creates the namespaces and the wire. This needs root and iproute2.
     pub fn lay() -> Self {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -57,7 +60,7 @@ impl Wire {
         let owned = names.clone();
         let guard = cleanup::register("network namespaces of a wire", move || {
             for name in owned {
-                // One that was not made yet cannot be removed.
+                // Ignore the error if the namespace was not created yet.
                 let _ = tools::attempt("ip", ["netns", "del", &name]);
             }
         });
@@ -69,7 +72,8 @@ impl Wire {
         for end in [End::Near, End::Far] {
             wire.ip(end, &format!("addr add {}/24 dev eth0", end.address()));
             wire.ip(end, "link set lo up");
-            // Packets no larger than on a real line: a rate would otherwise let them through by the 64 KiB.
+            // Disable segmentation offload, or the rate limiter would pass 64 KiB at a time instead of
+            // real-sized packets.
             wire.ip(end, &format!("link set eth0 address {} gso_max_segs 1 up", end.hardware()));
             wire.lose(end, false);
         }
@@ -80,24 +84,24 @@ impl Wire {
         run("ip", &format!("-n {} {line}", self.names[end as usize]));
     }
 
-    /// What stands before the command line of a process at the near end.
+    /// Returns the command prefix that runs a process at the near end.
     pub fn prefix(&self) -> [&str; 4] {
         ["ip", "netns", "exec", &self.names[End::Near as usize]]
     }
 
-    /// Whether every packet that an end sends is lost, without anybody being told.
+    /// Sets whether all packets sent from an end are silently lost.
     pub fn lose(&self, from: End, lost: bool) {
         let to = from.other();
         let hardware = if lost { NOBODY.to_owned() } else { to.hardware() };
         self.ip(from, &format!("neigh replace {} lladdr {hardware} nud permanent dev eth0", to.address()));
     }
 
-    /// Whether the near end's link is up. While it is not, there is no route.
+    /// Brings the near end's interface up or down. While it is down, there is no route.
     pub fn plug(&self, plugged: bool) {
         self.ip(End::Near, if plugged { "link set eth0 up" } else { "link set eth0 down" });
     }
 
-    /// Holds both ways to a rate, headers included; 0: to none.
+    /// Limits the rate in both directions, including headers. 0 removes the limit.
     pub fn narrow(&self, kilobits_per_second: u32) {
         let queue = match kilobits_per_second {
             0 => "pfifo limit 1000".to_owned(),
@@ -108,12 +112,12 @@ impl Wire {
         }
     }
 
-    /// Makes sockets that belong to an end, wherever they are used.
+    /// Returns a factory for sockets in an end's namespace, which can be used from any thread.
     pub fn sockets(&self, end: End) -> Dial {
         let path = format!("/var/run/netns/{}", self.names[end as usize]);
         let namespace = File::open(path).expect("the namespace is there as long as the wire");
         Arc::new(move || {
-            // A thread of its own: it never comes back from there.
+            // Use a temporary thread, because it never leaves the namespace.
             let made = std::thread::scope(|scope| {
                 scope.spawn(|| enter(&namespace).and_then(|()| TcpSocket::new_v4())).join()
             });
@@ -125,7 +129,7 @@ impl Wire {
 /// Moves the calling thread into a network namespace.
 #[allow(unsafe_code)]
 fn enter(namespace: &File) -> std::io::Result<()> {
-    // SAFETY: setns(2) touches no memory of ours, and the descriptor is open for as long as it is borrowed.
+    // SAFETY: setns(2) accesses no memory of this process, and the descriptor is open while it is borrowed.
     if unsafe { libc::setns(namespace.as_raw_fd(), libc::CLONE_NEWNET) } == 0 {
         Ok(())
     } else {

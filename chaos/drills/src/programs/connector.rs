@@ -1,6 +1,8 @@
-//! `connector CLUSTER CA CERTIFICATE KEY CHANNEL WORKS_MS ENDPOINT…`: a connector on the SDK. Works on each message for so
-//! long and answers with its body turned round, so that an answer says of which request it is. On SIGTERM it settles what
-//! it has. Says `got MESSAGE DELIVERY` when it begins with a message and `done MESSAGE` when it has an answer.
+//! A test connector built on the SDK: `connector CLUSTER CA CERTIFICATE KEY CHANNEL WORKS_MS ENDPOINT…`.
+//!
+//! It spends `WORKS_MS` on each message and answers with the body reversed, so that a response identifies its
+//! request. On SIGTERM it settles the messages it holds. It prints `got MESSAGE DELIVERY` when it starts a
+//! message and `done MESSAGE` when it has the response.
 
 use super::{caller, say, usage};
 use okno_connectors::{Handler, Message, Setup, Verdict, Work};
@@ -52,7 +54,7 @@ impl Handler for Echo {
     }
 }
 
-/// What is answered to a body.
+/// Returns the response to a body: its bytes reversed.
 pub fn turned_round(body: &[u8]) -> Vec<u8> {
     body.iter().rev().copied().collect()
 }

@@ -1,11 +1,8 @@
-//! Parts that a drill or test gives to processes of their own, so that it can kill or stop them: `okno-chaos play PART …`.
+//! Helper programs that drills and tests run as separate processes in order to kill or pause them:
+//! `okno-chaos play PART …`. [`workstation`] acts as a workstation, and [`connector`] is an SDK connector
+//! that answers every message with its body reversed.
 //!
-//! | part | is |
-//! |---|---|
-//! | [`workstation`] | the program of a workstation |
-//! | [`connector`] | a connector on the SDK, which answers every message with its body turned round |
-//!
-//! Each says on standard output what it does, a line each; whoever started it reads along.
+//! Each prints one line per action on standard output, which the parent process reads.
 
 pub mod connector;
 pub mod workstation;
@@ -14,7 +11,7 @@ use okno_client::{Client, Settings, TlsFiles};
 use std::io::Write as _;
 use std::process::ExitCode;
 
-/// Plays the part that the arguments name, until it is ended.
+/// Runs the helper program named by the arguments until it is terminated.
 pub fn play(arguments: &[String]) -> ExitCode {
     match arguments.split_first() {
         Some((part, rest)) if part == "workstation" => workstation::run(rest),
@@ -41,7 +38,7 @@ fn caller(
     Client::new(settings)
 }
 
-/// Whoever reads may be gone: then nobody needs to know.
+/// Prints a line, ignoring errors because the reader may have exited.
 fn say(line: &str) {
     let mut out = std::io::stdout();
     let _ = writeln!(out, "{line}").and_then(|()| out.flush());

@@ -1,6 +1,8 @@
-//! `workstation CLUSTER CA CERTIFICATE KEY NAME ENDPOINT…`: the program of a workstation. Attaches, keeps its lease up, and
-//! attaches anew, at the next node, whenever a stream ends. Says `attached NODE LEASE` for each stream, `beat SEQUENCE`
-//! for each heartbeat that was answered, and `apart REASON` when a stream has ended.
+//! A test workstation: `workstation CLUSTER CA CERTIFICATE KEY NAME ENDPOINT…`.
+//!
+//! It attaches, renews its lease, and reattaches at the next node whenever a stream ends. It prints `attached
+//! NODE LEASE` for each stream, `beat SEQUENCE` for each answered heartbeat, and `apart REASON` when a stream
+//! ends.
 
 use super::{caller, say, usage};
 use okno_client::{Client, v1 as proto};
@@ -10,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-/// Between two attempts to attach.
+/// The pause between two attempts to attach.
 const AGAIN_AFTER: Duration = Duration::from_millis(250);
 
 pub fn run(arguments: &[String]) -> ExitCode {
@@ -39,7 +41,7 @@ pub fn run(arguments: &[String]) -> ExitCode {
     })
 }
 
-/// One stream, until it ends.
+/// Attaches to one endpoint and sends heartbeats until the stream ends.
 async fn attached(client: &Client, endpoint: usize, name: &str) -> Result<(), String> {
     let (up, outbound) = mpsc::channel(4);
     let send = async |message| {

@@ -1,10 +1,11 @@
-//! System calls that fail, take long or end the process, by `strace`'s tampering.
+//! Uses `strace` fault injection to make system calls fail, stall or kill the process.
 //!
-//! strace attaches to the threads that matter while they run: the raft thread alone syncs the log and `identity`, and
-//! a thread nobody traces runs at full speed.
+//! strace attaches only to the relevant threads of a running process. Only the raft thread syncs the log and
+//! `identity`, and untraced threads run at full speed.
 //!
-//! Invariants: the tracer is gone with its value, also when the drill is interrupted, and detaches then; whether the
-//! fault happened is read from its own record.
+//! Invariants:
+//! - The tracer detaches and exits on drop, and also if the drill is interrupted.
+//! - Whether a fault occurred is determined from strace's own output.
 
 use crate::cleanup::{self, Guard};
 use crate::harness::process;
@@ -12,31 +13,31 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// The thread that syncs log and identity.
+/// The name of the thread that syncs the log and `identity`.
 pub const RAFT_THREAD: &str = "okno-raft";
 const ATTACHED_WITHIN: Duration = Duration::from_secs(10);
-/// Calls of either name make a write durable.
+/// The system calls that make a write durable.
 pub const SYNCS: &str = "fdatasync,fsync";
 
-/// Which threads are traced.
+/// The threads to trace.
 #[derive(Debug, Clone, Copy)]
 pub enum Threads<'a> {
     Named(&'a str),
     All,
 }
 
-/// What happens to a call.
+/// The fault to inject into a system call.
 #[derive(Debug, Clone, Copy)]
 pub enum Tamper {
-    /// It fails with EIO, nothing done; from the `first`-th on, as often as said.
+    /// Fails `times` calls with EIO without executing them, starting with call number `first`.
     Eio { first: u32, times: u32 },
-    /// It begins only after this time.
+    /// Delays the start of every call by this duration.
     Delay(Duration),
-    /// The process is killed at the call, before it is done.
+    /// Kills the process at call number `at`, before the call executes.
     Kill { at: u32 },
 }
 
-/// A tracer at work.
+/// A running strace process.
 pub struct Tracer {
     child: Option<Child>,
     record: PathBuf,
@@ -44,8 +45,8 @@ pub struct Tracer {
 }
 
 impl Tracer {
-    /// Tampers with calls of a running process; `record` is a new file. Returns once every thread is attached to, or
-    /// once the process is gone.
+    /// Starts injecting faults into a running process, writing the trace to the new file `record`. Returns
+    /// once strace has attached, and panics if it does not.
     pub async fn attach(
         process: u32,
         threads: Threads<'_>,
@@ -76,7 +77,8 @@ impl Tracer {
         let guard = cleanup::register("a tracer", {
             let id = process_id(&child);
             move || {
-                // Gone already, or killed now: its threads are detached and run on either way.
+                // Whether the tracer is killed now or has already exited, the traced threads are detached and
+                // continue.
                 let _ = process::send(id, libc::SIGKILL);
             }
         });
@@ -97,19 +99,19 @@ impl Tracer {
         }
     }
 
-    /// Calls that were tampered with so far, by strace's own record.
+    /// Returns the number of calls tampered with so far, according to the trace.
     pub fn injected(&self) -> u64 {
         let text = std::fs::read(&self.record).unwrap_or_default();
         count(&String::from_utf8_lossy(&text))
     }
 
-    /// Calls to `killed by SIGKILL` in the record: the process ended under the tracer.
+    /// Returns true if the trace shows that the process was killed by SIGKILL.
     pub fn killed(&self) -> bool {
         let text = std::fs::read(&self.record).unwrap_or_default();
         String::from_utf8_lossy(&text).contains("killed by SIGKILL")
     }
 
-    /// Detaches; returns how many calls were tampered with.
+    /// Detaches and returns the number of calls that were tampered with.
     pub fn detach(mut self) -> u64 {
         self.end();
         self.injected()
@@ -117,13 +119,14 @@ impl Tracer {
 
     fn end(&mut self) {
         if let Some(mut child) = self.child.take() {
-            // SIGTERM makes strace detach, so that its threads are not left standing; it may have ended before.
+            // SIGTERM makes strace detach cleanly, so that no thread stays stopped. It may have exited
+            // already.
             if child.try_wait().ok().flatten().is_none() {
                 let _ = process::send(process_id(&child), libc::SIGTERM);
             }
             let _ = child.wait();
         }
-        // Its process id may be another's from now on.
+        // Disarm the cleanup, because the process id may now be reused.
         if let Some(guard) = self.guard.take() {
             guard.disarm();
         }
@@ -145,7 +148,7 @@ fn count(record: &str) -> u64 {
     record.lines().filter(tampered).count() as u64
 }
 
-/// The thread of a process by its name.
+/// Returns the id of a process's thread with this name.
 pub fn thread(process: u32, name: &str) -> u32 {
     let tasks = PathBuf::from(format!("/proc/{process}/task"));
     let entries = std::fs::read_dir(&tasks).unwrap_or_else(|error| panic!("{}: {error}", tasks.display()));

@@ -1,4 +1,5 @@
-//! People and devices who work through an office's machine. Accounts are made in the cluster, before the line breaks.
+//! Accounts of the people and devices that work through an office server. They are created in the cluster,
+//! before the link is cut.
 
 use super::WITHIN;
 use crate::harness::cluster::Cluster;
@@ -11,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 use totp_rs::{Algorithm, TOTP};
 
-/// Of every person.
+/// The password of every person's account.
 pub const PASSWORD: &str = "совсем не секрет";
 const FIRST_PASSWORD: &str = "первый пароль";
 const PERIOD_SECONDS: u64 = 30;
@@ -20,14 +21,14 @@ const PERIOD_SECONDS: u64 = 30;
 pub struct Account {
     pub kind: AccountKind,
     pub id: String,
-    /// Of a device: its one-time code, which is spent.
+    /// The account's password. For a device, it is the one-time enrolment code, already used.
     pub password: String,
     pub factor: Option<Factor>,
-    /// The session that it was left with: a device's only one.
+    /// The session opened when the account was created. It is a device's only session.
     pub session: String,
 }
 
-/// An authenticator. Clones know which codes were used.
+/// A TOTP authenticator. Clones share the record of used codes.
 #[derive(Debug, Clone)]
 pub struct Factor {
     pub secret: [u8; 20],
@@ -36,13 +37,14 @@ pub struct Factor {
 }
 
 impl Factor {
-    /// A code that was not used yet, by the cluster's clock. A third one within 30 seconds is waited for.
+    /// Returns an unused code for the cluster's current time. A third code within 30 seconds must wait for
+    /// the next period.
     pub async fn code(&self) -> String {
         let period = eventually("the authenticator's next code", WITHIN, async || {
             let since = desk::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
             let now = since.as_secs() / PERIOD_SECONDS;
             let next = now.max(self.last_period.load(Ordering::Relaxed) + 1);
-            // A code is good one period early.
+            // A code is accepted one period early.
             if next <= now + 1 { Ok(next) } else { Err("all are used") }
         })
         .await;
@@ -53,7 +55,8 @@ impl Factor {
 }
 
 impl Account {
-    /// A web server's calls for this account: a person gets a new session, a device has its own.
+    /// Returns a client that calls through a web server on behalf of this account. A person gets a new
+    /// session, and a device uses its existing one.
     pub async fn sign_in(&self, server: &Desk) -> Result<Desk, CallError> {
         if self.kind == AccountKind::Operator {
             return Ok(behalf(server, &self.open_session(server).await?));
@@ -82,7 +85,7 @@ fn behalf(server: &Desk, session: &str) -> Desk {
     Desk { client: server.client.on_behalf(of) }
 }
 
-/// Opens an account: a person's with a password of their own, a device's enrolled.
+/// Creates an account. A person's initial password is changed to [`PASSWORD`], and a device is enrolled.
 pub async fn account(cluster: &Cluster, kind: AccountKind, id: &str) -> Account {
     queue::levelled(cluster).await;
     let person = kind == AccountKind::Operator;
@@ -106,7 +109,7 @@ pub async fn account(cluster: &Cluster, kind: AccountKind, id: &str) -> Account 
     account
 }
 
-/// A person's account with a second factor.
+/// Creates a person's account with a second factor.
 pub async fn account_with_factor(cluster: &Cluster, id: &str) -> Account {
     let account = account(cluster, AccountKind::Operator, id).await;
     let recovery_codes = (0..10).map(|_| okno_client::new_code(10)).collect();
@@ -122,17 +125,17 @@ pub async fn account_with_factor(cluster: &Cluster, id: &str) -> Account {
     Account { factor: Some(factor), ..account }
 }
 
-/// The quiet office's officer.
+/// Creates the account of the quiet office's officer.
 pub async fn officer(cluster: &Cluster) -> Account {
     account(cluster, AccountKind::Operator, people::OFFICER).await
 }
 
-/// The quiet office's kiosk.
+/// Creates the account of the quiet office's kiosk.
 pub async fn kiosk(cluster: &Cluster) -> Account {
     account(cluster, AccountKind::Kiosk, "hall-tikhaya").await
 }
 
-/// The quiet office's board.
+/// Creates the account of the quiet office's display board.
 pub async fn board(cluster: &Cluster) -> Account {
     account(cluster, AccountKind::Board, "board-tikhaya").await
 }

@@ -1,4 +1,4 @@
-//! One more office: its windows, an officer for each, and its kiosks, all with accounts.
+//! An additional test office with windows, an officer per window, and kiosks, all with accounts.
 
 use super::{Account, account};
 use crate::harness::cluster::Cluster;
@@ -8,14 +8,14 @@ use okno_client::{Client, Settings, v1 as proto};
 use proto::AccountKind;
 use std::time::Duration;
 
-/// People wait for a machine that is being started again.
+/// The call deadline, long enough to outlast a restart of the office server.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 #[derive(Debug, Clone)]
 pub struct Hall {
     pub office: String,
     pub kiosks: Vec<Account>,
-    /// Of windows 1, 2 and so on.
+    /// The officers of windows 1, 2 and so on.
     pub officers: Vec<Account>,
 }
 
@@ -29,7 +29,7 @@ pub struct Window {
 }
 
 impl Hall {
-    /// In the time zone of the other offices, with two kiosks.
+    /// Creates an office with two kiosks, in the same time zone as the other offices.
     pub async fn furnish(cluster: &Cluster, code: &str, windows: usize) -> Self {
         let mut hall = Self { office: code.to_owned(), kiosks: Vec::new(), officers: Vec::new() };
         let kiosks: Vec<String> = (1..=2).map(|n| format!("hall-{code}-{n}")).collect();
@@ -65,17 +65,18 @@ impl Hall {
         hall
     }
 
-    /// Id of the officer at a window.
+    /// Returns the id of the officer at a window.
     pub(super) fn officer(office: &str, window: usize) -> String {
         format!("{office}-{window}")
     }
 
-    /// Name of the computer at a window; it has no account yet.
+    /// Returns the name of the workstation at a window. It has no account yet.
     pub fn workstation(&self, window: usize) -> String {
         format!("ws-{}-{window}", self.office)
     }
 
-    /// Everybody signs in through a web server: a machine's, or the cluster's.
+    /// Signs everybody in through the web server of an office server or of the cluster, and returns the
+    /// windows.
     pub async fn windows(&self, server: &Desk) -> Vec<Window> {
         let settings = Settings { deadline: PATIENCE, ..server.client.settings().clone() };
         let server = Desk { client: Client::new(settings).expect("they served another client") };

@@ -1,7 +1,10 @@
-//! What lies between an office's machine and the nodes.
+//! The controllable WAN link between an office server and the nodes.
 //!
-//! Invariants: the machine knows the nodes only by this line's addresses; whatever is done to the line holds for all its
-//! connections together; the machine's own listeners are reached at the loopback address whatever the line does.
+//! Invariants:
+//! - The office server reaches the nodes only through this link's addresses.
+//! - A fault on the link affects all its connections together.
+//! - The office server's own listeners stay reachable on the loopback address, whatever the state of the
+//!   link.
 
 use crate::drill::Need;
 use crate::harness::cluster::Cluster;
@@ -15,12 +18,13 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, SystemTime};
 use tokio::net::TcpSocket;
 
-/// Longer than tests move clocks on.
+/// The validity of test certificates, longer than tests advance the clocks.
 pub(super) const CERTIFICATES_LAST: Duration = Duration::from_secs(80 * 24 * 3_600);
-/// Small, so that a sender feels a narrow line as soon as it would a real one.
+/// The socket receive buffer size. It is small so that a sender meets backpressure as soon as on a real
+/// narrow link.
 const RECEIVE_BYTES: u32 = 64 << 10;
 
-/// Whether this machine can give a line a wire.
+/// Returns true if this host can run a link over network namespaces.
 pub fn namespaces_here() -> bool {
     [Need::Root, Need::TrafficControl].into_iter().all(|need| need.missing().is_none())
 }
@@ -33,7 +37,8 @@ pub struct Line {
 }
 
 impl Line {
-    /// `namespace`: with a wire, on which the kernel loses and holds back real packets; needs root.
+    /// Creates a link to the cluster. With `namespace`, it runs over a veth pair on which the kernel drops
+    /// and delays real packets, which needs root.
     pub(super) async fn to(cluster: &Cluster, namespace: bool) -> Self {
         let wire = namespace.then(Wire::lay);
         let (host, sockets): (_, Dial) = match &wire {
@@ -59,12 +64,13 @@ impl Line {
         Self { shared, to_nodes, to_machine: Vec::new(), wire }
     }
 
-    /// Where the machine calls the nodes.
+    /// Returns the addresses at which the office server reaches the nodes.
     pub fn nodes(&self) -> Vec<String> {
         self.to_nodes.iter().map(|proxy| proxy.address.to_string()).collect()
     }
 
-    /// Gives a free port of the loopback address to the machine; returns where it listens, and is reached.
+    /// Assigns a free loopback port to the office server, forwarding it into the namespace if there is one.
+    /// Returns its address.
     pub(super) fn give(&mut self, port: TcpListener) -> SocketAddr {
         let address = port.local_addr().expect("a bound listener has an address");
         if let Some(wire) = &self.wire {
@@ -77,17 +83,17 @@ impl Line {
         address
     }
 
-    /// What stands before the machine's command line.
+    /// Returns the command prefix for starting the office server.
     pub(super) fn prefix(&self) -> Vec<&str> {
         self.wire.as_ref().map(|wire| wire.prefix().to_vec()).unwrap_or_default()
     }
 
-    /// Every connection is reset, and so is each new one.
+    /// Resets all current and new connections.
     pub fn cut(&self) {
         self.shared.turn(State::Cut);
     }
 
-    /// Nothing arrives either way, and nobody is told.
+    /// Silently stops all traffic in both directions.
     pub fn silence(&self) {
         match &self.wire {
             Some(wire) => [End::Far, End::Near].into_iter().for_each(|end| wire.lose(end, true)),
@@ -95,12 +101,12 @@ impl Line {
         }
     }
 
-    /// Requests arrive, answers do not.
+    /// Lets requests through but holds back responses.
     pub fn deafen(&self) {
         self.shared.turn(State::Deaf);
     }
 
-    /// The machine's link goes down. Without a namespace that is silence.
+    /// Takes the office server's network interface down. Without a namespace, this is the same as `silence`.
     pub fn unplug(&self) {
         match &self.wire {
             Some(wire) => wire.plug(false),
@@ -108,7 +114,7 @@ impl Line {
         }
     }
 
-    /// It carries again, as narrow as it was.
+    /// Restores the link, retaining its bandwidth limit.
     pub fn mend(&self) {
         self.shared.turn(State::Whole);
         if let Some(wire) = &self.wire {
@@ -117,7 +123,7 @@ impl Line {
         }
     }
 
-    /// So many kbit/s each way (0: any number), and a delay each way.
+    /// Sets the bandwidth in kbit/s (0 for unlimited) and the delay, both per direction.
     pub fn narrow(&self, kilobits: u32, delay: Duration) {
         match &self.wire {
             Some(wire) => {
@@ -128,13 +134,14 @@ impl Line {
         }
     }
 
-    /// Sent both ways so far, without the headers of TCP and IP.
+    /// Returns the bytes sent in both directions so far, excluding TCP and IP headers.
     pub fn bytes(&self) -> u64 {
         self.shared.bytes.load(Ordering::Relaxed)
     }
 }
 
-/// Renews the nodes' certificates with one more address, and waits until the running ones show them.
+/// Reissues the nodes' certificates with an additional address, and waits until the running nodes present
+/// them.
 async fn answer_at(cluster: &Cluster, host: Ipv4Addr) {
     let (authority, running) = (cluster.authority("clients"), cluster.running());
     for node in &cluster.file.nodes {

@@ -1,7 +1,9 @@
-//! The program `okno-office` as a child process: its files, its life, and what it says of itself.
+//! The office server `okno-office` as a child process: its files, lifecycle and status.
 //!
-//! Invariants: its files lie in the cluster's folder and go with it; its addresses stay the same over restarts; a failing test
-//! prints the end of its log.
+//! Invariants:
+//! - Its files are in the cluster's directory and are deleted with it.
+//! - Its addresses stay the same across restarts.
+//! - A failing test prints the end of its log.
 
 use super::line::{CERTIFICATES_LAST, Line};
 use super::{Account, Time};
@@ -22,23 +24,24 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 pub const PROGRAM: &str = "okno-office";
-/// For whatever a machine is waited for, on two busy cores.
+/// The timeout for any wait on an office server, allowing for a busy two-core host.
 pub const WITHIN: Duration = Duration::from_secs(90);
 const LOG_LINES_SHOWN: usize = 60;
 
-/// What differs from the quiet office's machine behind a wide line through this process.
+/// Options for an office server. The default serves the quiet office over an unlimited link proxied by this
+/// process.
 #[derive(Debug, Clone)]
 pub struct Setup {
     pub office: String,
-    /// In a network namespace of its own; needs root.
+    /// Runs the server in its own network namespace, which needs root.
     pub namespace: bool,
-    /// The cluster's, where it has a clock that is moved.
+    /// The cluster's adjustable clock, if it has one.
     pub time: Option<Time>,
-    /// Case numbers at hand; 0: as many as the cluster gives unasked.
+    /// The number of case numbers to reserve for offline use, or 0 for the cluster's default.
     pub reserve: u32,
-    /// Width of the line in kbit/s; 0: any.
+    /// The link's bandwidth in kbit/s, or 0 for unlimited.
     pub kilobits: u32,
-    /// Officers and heads must have one.
+    /// Requires officers and heads to use a second factor.
     pub second_factor: bool,
 }
 
@@ -49,25 +52,25 @@ impl Default for Setup {
     }
 }
 
-/// What `/status` says. Counts that it does not know, while the disk is not open, are 0 here.
+/// The response of `/status`. Counts that are unknown while the disk is locked are 0.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct Status {
-    /// locked, linked, alone, waiting, fenced or too-long.
+    /// One of `locked`, `linked`, `alone` (offline), `waiting`, `fenced` or `too-long`.
     pub state: String,
-    /// It has all that it needs to work alone.
+    /// True if the server has everything it needs to work offline.
     pub ready: bool,
     pub line_up: bool,
-    /// Entries of its journal that the cluster has not taken.
+    /// The number of journal entries not yet synced to the cluster.
     #[serde(deserialize_with = "count")]
     pub untold: u64,
-    /// Cases and tickets that those are about.
+    /// The number of cases and tickets that the unsynced entries concern.
     #[serde(deserialize_with = "count")]
     pub things: u64,
-    /// Files that wait to be sent.
+    /// The number of files waiting to be uploaded.
     #[serde(deserialize_with = "count")]
     pub files: u64,
-    /// Case numbers at hand.
+    /// The number of reserved case numbers left.
     #[serde(deserialize_with = "count")]
     pub numbers: u64,
     pub alone_since_ms: Option<i64>,
@@ -79,17 +82,17 @@ fn count<'de, D: serde::Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
 
 pub struct Machine {
     pub office: String,
-    /// Empty until it has joined.
+    /// The recovery code. It is empty until the server has joined.
     pub recovery: String,
-    /// As [`Machine::start`] was invited; otherwise 0.
+    /// The generation from the invitation in [`Machine::start`], otherwise 0.
     pub generation: u64,
     pub data: PathBuf,
     pub settings: PathBuf,
-    /// Its certificate.
+    /// The server's certificate and key.
     pub pair: Pair,
     pub ops: SocketAddr,
     pub clients: SocketAddr,
-    /// Where its pages listen, and their address for a browser.
+    /// The listen address of its web pages. `pages` is their URL for a browser.
     pub web: SocketAddr,
     pub pages: String,
     process: Option<Process>,
@@ -101,7 +104,7 @@ pub struct Machine {
     caller: TlsFiles,
 }
 
-/// Begins a generation; returns the one-time code and the generation's number.
+/// Invites an office server, starting a new generation. Returns the one-time code and the generation number.
 pub async fn invite(cluster: &Cluster, office: &str, reserve: u32) -> (String, u64) {
     let code = okno_client::new_code(24);
     let request =
@@ -109,14 +112,15 @@ pub async fn invite(cluster: &Cluster, office: &str, reserve: u32) -> (String, u
     (code, cluster.admin().call(request).await.expect("a machine is invited").generation)
 }
 
-/// What the cluster knows of an office's machines.
+/// Returns the cluster's record of an office's servers.
 pub async fn machines(admin: &Desk, office: &str) -> proto::OfficeMachines {
     let request = proto::ListOfficeMachinesRequest { read: None, office: office.to_owned() };
     admin.call(request).await.expect("machines are listed").offices.pop().unwrap_or_default()
 }
 
 impl Machine {
-    /// A machine that was invited, has joined, runs, and could work alone. Accounts that were made before are in its copy.
+    /// Invites, joins and starts an office server, and waits until it could work offline. Its replica
+    /// includes the accounts created earlier.
     pub async fn start(cluster: &Cluster, setup: Setup) -> Self {
         queue::levelled(cluster).await;
         let (code, generation) = invite(cluster, &setup.office, setup.reserve).await;
@@ -128,7 +132,7 @@ impl Machine {
         machine
     }
 
-    /// Certificates, settings and a line; nothing runs yet.
+    /// Creates certificates, settings and a link, without starting the server.
     pub async fn prepare(cluster: &Cluster, setup: Setup) -> Self {
         static NUMBER: AtomicU64 = AtomicU64::new(1);
         let folder = cluster.scratch().join(format!("office-{}", NUMBER.fetch_add(1, Ordering::Relaxed)));
@@ -189,7 +193,7 @@ impl Machine {
         self.set("log", "format", "text");
     }
 
-    /// Sets one setting, from the next start on. `section` may have dots.
+    /// Sets one setting, effective from the next start. `section` may be a dotted path.
     pub fn set(&self, section: &str, key: &str, value: impl Into<toml::Value>) {
         let text = std::fs::read_to_string(&self.settings).expect("the settings are readable");
         let mut all: toml::Table = text.parse().expect("the settings are TOML");
@@ -200,8 +204,8 @@ impl Machine {
         std::fs::write(&self.settings, all.to_string()).expect("the settings are writable");
     }
 
-    /// A twin that does not run, with a copy of the data directory and a line and ports of its own. A running machine stands
-    /// still meanwhile, so the copy is what a power cut would leave.
+    /// Returns a stopped clone with a copy of the data directory and its own link and ports. A running server
+    /// is paused during the copy, so the copy is what a power cut would leave.
     pub async fn copy(&self, cluster: &Cluster) -> Self {
         let mut twin = Self::prepare(cluster, self.setup.clone()).await;
         twin.recovery.clone_from(&self.recovery);
@@ -235,7 +239,7 @@ impl Machine {
         command
     }
 
-    /// Starts the program and does not wait for it.
+    /// Starts the server without waiting for it to be ready.
     pub fn run(&mut self) {
         assert!(self.process.is_none(), "the machine runs already");
         let log = File::options().create(true).append(true).open(self.folder.join("office.log"));
@@ -244,7 +248,7 @@ impl Machine {
         self.process = Some(Process::start(command, PROGRAM).expect("okno-office can be started"));
     }
 
-    /// Runs the program with this machine's settings and these arguments to its end.
+    /// Runs `okno-office` to completion with this server's settings and the given arguments.
     pub async fn command(&self, arguments: &[&str]) -> Output {
         self.command_with(arguments, "").await
     }
@@ -265,30 +269,30 @@ impl Machine {
         Output { status, stdout, stderr }
     }
 
-    /// Takes an invitation; returns the recovery code, or what the program said.
+    /// Joins with an invitation code. Returns the recovery code, or the program's output as an error.
     pub async fn join(&mut self, code: &str) -> Result<String, String> {
         let said = said(&self.command(&["join", "--code", code]).await)?;
         said.lines().last().unwrap_or_default().trim().clone_into(&mut self.recovery);
         Ok(self.recovery.clone())
     }
 
-    /// Gives the locked, running program a recovery code; the error is what it said.
+    /// Unlocks the running server with a recovery code. The error is the program's output.
     pub async fn unlock(&self, code: &str) -> Result<(), String> {
         said(&self.command_with(&["unlock"], &format!("{code}\n")).await).map(drop)
     }
 
-    /// SIGKILL; returns once the process is gone.
+    /// Kills the server with SIGKILL and waits for it to exit.
     pub fn kill(&mut self) {
         drop(self.process.take().expect("a running machine"));
     }
 
-    /// SIGTERM, and the wait for the end it asks for.
+    /// Sends SIGTERM and waits for the server to exit.
     pub async fn terminate(&mut self) -> ExitStatus {
         self.signal(libc::SIGTERM);
         self.ended(STOP_WITHIN).await.expect("the machine ends on SIGTERM")
     }
 
-    /// Waits for the program to end by itself, and returns how it did.
+    /// Waits for the server to exit by itself. Returns its status, or `None` on timeout.
     pub async fn ended(&mut self, within: Duration) -> Option<ExitStatus> {
         let status = self.process.as_mut().expect("a running machine").ended(within).await?;
         self.process = None;
@@ -299,7 +303,8 @@ impl Machine {
         self.process.as_ref().expect("a running machine").signal(number);
     }
 
-    /// A power cut while the line is down: killed, started, and opened with its recovery code.
+    /// Simulates a power cut while offline: kills and restarts the server, and unlocks it with its recovery
+    /// code.
     pub async fn reopen(&mut self) {
         self.process = None;
         self.run();
@@ -308,13 +313,14 @@ impl Machine {
         self.until("the machine is open", |status| status.state != "locked").await;
     }
 
-    /// From now on this machine's clock is so far from the cluster's; negative: behind. Needs [`Setup::time`].
+    /// Offsets this server's clock from the cluster's. A negative offset puts it behind. Requires
+    /// [`Setup::time`].
     pub fn clock_off(&self, off_ms: i64) {
         let (time, clock) = self.setup.time.as_ref().zip(self.clock).expect("it was set up with a time");
         time.set_off(clock, off_ms);
     }
 
-    // ---- What it says ----
+    // ---- Status ----
 
     async fn get(&self, path: &str) -> Result<String, String> {
         let answer = http::get(self.ops, path).await.map_err(|error| error.to_string())?;
@@ -330,12 +336,13 @@ impl Machine {
         eventually("the machine's figures", WITHIN, async || self.get("/metrics").await).await
     }
 
-    /// Waits up to [`WITHIN`].
+    /// Waits up to [`WITHIN`] for the status to satisfy `holds`. Panics on timeout.
     pub async fn until(&self, what: &str, holds: impl Fn(&Status) -> bool) -> Status {
         self.within(WITHIN, what, holds).await.unwrap_or_else(|objection| panic!("{objection}"))
     }
 
-    /// As [`Machine::until`]; the error tells the last status.
+    /// Like [`Machine::until`], but with a given timeout, after which it returns an error with the last
+    /// status.
     pub async fn within(
         &self,
         within: Duration,
@@ -353,7 +360,7 @@ impl Machine {
         self.until(&format!("the machine is {state}"), |status| status.state == state).await
     }
 
-    /// Waits until it is linked, could work alone, and has nothing to send.
+    /// Waits until the server is online, ready to work offline, and has nothing left to sync.
     pub async fn settled(&self) -> Status {
         self.until("the machine is linked and has told everything", |status| {
             status.state == "linked" && status.ready && status.untold == 0 && status.files == 0
@@ -366,12 +373,12 @@ impl Machine {
             .into_owned()
     }
 
-    /// The most memory that the running program has had resident, in bytes.
+    /// Returns the running server's peak resident memory in bytes.
     pub fn peak_memory(&self) -> u64 {
         self.memory("VmHWM:")
     }
 
-    /// What is resident now of the program and its libraries, in bytes.
+    /// Returns the resident size of the server's binary and libraries in bytes.
     pub fn resident_code(&self) -> u64 {
         self.memory("RssFile:")
     }
@@ -383,15 +390,15 @@ impl Machine {
         line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number of KiB") * 1_024
     }
 
-    // ---- What the cluster says of it ----
+    // ---- The cluster's view of the server ----
 
-    /// Entries of its generation's journal that the cluster has taken.
+    /// Returns the number of journal entries of this server's generation that the cluster has synced.
     pub async fn told(&self, cluster: &Cluster) -> u64 {
         let machines = machines(&cluster.admin(), &self.office).await.machines;
         machines.iter().find(|one| one.generation == self.generation).map_or(0, |own| own.told)
     }
 
-    /// Waits until the cluster has taken more entries than so many.
+    /// Waits until the cluster has synced more than `before` entries.
     pub async fn tells_beyond(&self, cluster: &Cluster, before: u64) -> u64 {
         eventually("a telling", WITHIN, async || match self.told(cluster).await {
             told if told > before => Ok(told),
@@ -402,18 +409,18 @@ impl Machine {
 
     // ---- Callers ----
 
-    /// A web server that calls this machine, without a session.
+    /// Returns a client that calls this server as a web server, without a session.
     pub fn server(&self) -> Desk {
         Desk::at(&self.cluster, self.caller.clone(), vec![self.clients.to_string()])
     }
 
-    /// A caller of this machine with a session.
+    /// Signs an account in at this server and returns its client.
     pub async fn sign_in(&self, account: &Account) -> Result<Desk, CallError> {
         account.sign_in(&self.server()).await
     }
 }
 
-/// Standard output of a command that succeeded, or all that it said.
+/// Returns the standard output of a successful command, or all its output as an error.
 fn said(output: &Output) -> Result<String, String> {
     let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     if output.status.success() {

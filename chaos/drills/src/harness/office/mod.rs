@@ -1,13 +1,8 @@
-//! An office's machine beside a cluster, behind a line that breaks.
+//! A harness for an office server (`okno-office`) connected to a cluster by a breakable WAN link.
 //!
-//! | module | does |
-//! |---|---|
-//! | `machine` | the program `okno-office`: its files, its process, what it says of itself |
-//! | `line` | what lies between it and the nodes: through this process, or a wire between network namespaces |
-//! | `time` | clocks of cluster and offices that are moved on together |
-//! | `accounts` | people and devices who work through it |
-//! | `hall` | one more office, with windows, officers and kiosks |
-//! | `reception` | a visitor's way from the kiosk to the receipt |
+//! [`Machine`] runs the server, [`Line`] controls its link, and [`Time`] advances the clocks of the cluster
+//! and its offices together. [`Hall`] and [`Account`] set up an office's windows, people and devices, and
+//! [`receive`] takes a visitor from the kiosk to the receipt.
 
 mod accounts;
 mod hall;
@@ -26,7 +21,8 @@ pub use time::Time;
 use crate::harness::cluster::Cluster;
 use crate::harness::queue;
 
-/// A cluster that serves at the level of its program, with the shipped catalogue and a small directory; and its clock.
+/// Starts a cluster at its binary's feature level, with the shipped catalogue and a small directory. Returns
+/// it with its clock.
 pub async fn cluster(nodes: usize) -> (Cluster, Time) {
     let mut cluster = Cluster::prepare(nodes);
     let time = Time::of(&mut cluster);

@@ -1,4 +1,4 @@
-//! A visitor's way from the kiosk to the receipt, at a machine or at the cluster.
+//! Takes a visitor from the kiosk to the receipt, at an office server or at the cluster.
 
 use super::{Hall, WITHIN};
 use crate::harness::cluster::Cluster;
@@ -11,22 +11,23 @@ use std::time::{Duration, Instant};
 
 const DOCUMENTS: u32 = 3;
 
-/// What a visitor leaves with.
+/// The receipt that a visitor leaves with.
 #[derive(Debug, Clone)]
 pub struct Receipt {
     pub ticket: Option<proto::Ticket>,
     pub case_id: String,
     pub number: String,
-    /// References, in the order in which they were handed in.
+    /// The document references, in the order in which they were submitted.
     pub documents: Vec<String>,
-    /// As it was read right after the acceptance.
+    /// The case as read right after its acceptance.
     pub case: proto::Case,
-    /// How long the call that accepted it took.
+    /// The duration of the call that accepted the case.
     pub accepted_in: Duration,
 }
 
-/// Takes a ticket, calls the next one to a window, accepts an application with three documents, and ends the service. The
-/// receipt has the ticket that was called: with several windows at work that may be another than was taken.
+/// Takes a ticket, calls the next visitor to a window, accepts an application with three documents, and
+/// finishes the visit. The receipt has the called ticket, which may differ from the taken one if several
+/// windows are working.
 pub async fn receive(
     kiosk: &Desk,
     officer: &Desk,
@@ -38,7 +39,7 @@ pub async fn receive(
     serve(officer, office, window, visitor).await
 }
 
-/// As [`receive`], of somebody who has a ticket already.
+/// Like [`receive`], but for a visitor who already has a ticket.
 pub async fn serve(officer: &Desk, office: &str, window: &str, visitor: u32) -> Result<Receipt, CallError> {
     let ticket = officer.call_next(office, window).await?;
     officer.begin(&ticket, window).await?;
@@ -52,8 +53,8 @@ pub async fn apply(officer: &Desk, office: &str, visitor: u32) -> Result<Receipt
     accept(officer, officer, office, visitor, None).await
 }
 
-/// The portal sends an application with three documents to the office of a [`Hall`], whose first officer accepts it from the
-/// inbox. Both call the cluster itself.
+/// Submits an application with three documents through the portal to the office of a [`Hall`], whose first
+/// officer accepts it from the inbox. Both call the cluster directly.
 pub async fn apply_by_portal(cluster: &Cluster, office: &str, visitor: u32) -> Result<Receipt, CallError> {
     let uri = format!("okno://{}/operator/{}", cluster.file.cluster, Hall::officer(office, 1));
     let leaf = Leaf::client(&uri, pki::fresh_serial());
@@ -82,11 +83,11 @@ async fn accept(
     Ok(Receipt { ticket, documents, ..receipt(officer, &case_id, began.elapsed()).await? })
 }
 
-/// The receipt of a case that has just been accepted, as it is shown.
+/// Reads a newly accepted case and returns its receipt.
 pub async fn receipt(officer: &Desk, case_id: &str, accepted_in: Duration) -> Result<Receipt, CallError> {
     let until = Instant::now() + WITHIN;
     let mut case = officer.case(case_id).await?;
-    // In the cluster the number comes by a message.
+    // In the cluster, the case number arrives asynchronously in a message.
     while case.number.is_empty() {
         assert!(Instant::now() < until, "case {case_id} got no number within {WITHIN:?}");
         tokio::time::sleep(POLL).await;
