@@ -6,8 +6,8 @@
 //! - The operator must type the cluster's name ([`Live::confirm`]).
 //! - Nothing is written except markers, which compare the members' rows and do not affect any office's work.
 //!
-//! Only then is leadership transferred or one node stopped. The node is stopped with the operator's own
-//! command, and is always restarted with the operator's command, whatever happened in between.
+//! Only then is leadership transferred or one node stopped. The node is stopped and restarted with the
+//! operator's own commands. The restart is attempted even if an earlier step of the drill failed.
 
 use crate::harness::POLL;
 use okno_checks::invariants::{Invariant, Verdict};
