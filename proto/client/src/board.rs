@@ -1,5 +1,6 @@
-//! Following a hall board across nodes (R-Q3): when the stream breaks or falls silent, it is taken up at another endpoint
-//! behind the last sequence seen. Sequences are the queue's own, so it goes on wherever it was.
+//! Watches a hall's display board across nodes (R-Q3). When the stream breaks or goes silent, it resumes at
+//! another endpoint after the last sequence number seen. The queue assigns these numbers, so they are valid
+//! on every node.
 
 use crate::{client::Client, error::CallError, resumed::Resumed};
 use okno_proto::v1::{TicketRef, WatchBoardRequest, WatchBoardResponse};
@@ -7,16 +8,16 @@ use std::collections::BTreeMap;
 
 const PATH: &str = "/okno.v1.QueueService/WatchBoard";
 
-/// What a board shows, kept from its frames.
+/// The contents of a display board, built from the frames of a watch.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Board {
-    /// Everything up to it is in.
+    /// The sequence number up to which all changes have been applied.
     pub sequence: u64,
     shown: BTreeMap<(String, String), okno_proto::v1::BoardEntry>,
 }
 
 impl Board {
-    /// Takes a frame in.
+    /// Applies a frame to the board.
     pub fn take(&mut self, frame: &WatchBoardResponse) {
         use okno_proto::v1::BoardState;
         if frame.anew {
@@ -32,7 +33,8 @@ impl Board {
         self.sequence = frame.sequence;
     }
 
-    /// In the order of calling. Those whose change is too long ago to have a sequence come first, by their time.
+    /// Returns the entries in call order. Entries too old to have a sequence number come first, ordered by
+    /// time.
     pub fn entries(&self) -> Vec<&okno_proto::v1::BoardEntry> {
         let mut entries: Vec<_> = self.shown.iter().collect();
         entries.sort_by_key(|(name, entry)| {
@@ -43,7 +45,7 @@ impl Board {
     }
 }
 
-/// A board's frames that survive the loss of a node. None is missed and none comes twice.
+/// A stream of board frames that survives the loss of a node. No frame is missed or repeated.
 #[derive(Debug)]
 pub struct BoardWatch(Resumed<WatchBoardRequest, WatchBoardResponse>);
 
@@ -54,14 +56,14 @@ impl BoardWatch {
         }))
     }
 
-    /// The same, which begins with the whole picture whenever it is taken up. For an office's machine: alone, it counts other
-    /// sequences than the cluster.
+    /// Creates a watch that starts with the full board on every reconnection. Use it with an office server,
+    /// whose sequence numbers differ from the cluster's while it is offline.
     pub fn afresh(client: Client, request: WatchBoardRequest) -> Self {
         Self(Resumed::new(client, PATH, WatchBoardRequest { after: None, ..request }, |_, _| {}))
     }
 
-    /// The next frame; one without entries is a sign of life. Fails when the cluster refuses the watch, or when no node
-    /// has taken it up for as long as a call may last.
+    /// Returns the next frame; a frame without entries is a heartbeat. Fails if the cluster refuses the
+    /// watch, or if no node resumes it within the call deadline.
     pub async fn next(&mut self) -> Result<WatchBoardResponse, CallError> {
         self.0.next().await
     }
@@ -89,12 +91,12 @@ mod tests {
         board.take(&frame(3, true, vec![called(2, "А001"), called(3, "А002")]));
         board.take(&frame(5, false, vec![entry(4, "А001", BoardState::Gone), called(5, "Б001")]));
         assert_eq!(numbers(&board), ["А002", "Б001"]);
-        // Called once more: last in the order.
+        // A ticket that is called again moves to the end.
         board.take(&frame(6, false, vec![called(6, "А002")]));
         assert_eq!((numbers(&board), board.sequence), (vec!["Б001".to_owned(), "А002".to_owned()], 6));
         board.take(&frame(900, true, vec![called(899, "Р001")]));
         assert_eq!(numbers(&board), ["Р001"]);
-        // Without a sequence: by their time, whatever their numbers.
+        // Entries without a sequence number are ordered by time, not by ticket number.
         let mut old = called(0, "А009");
         old.at = Some(prost_types::Timestamp { seconds: 1, nanos: 0 });
         let mut later = called(0, "А001");

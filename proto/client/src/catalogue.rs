@@ -1,5 +1,5 @@
-//! What catalogue files would change. Records of the files and records of the cluster are brought into the same form, the one
-//! that people edit (ops/catalogue/README.md), and compared key by key.
+//! Computes what loading catalogue files would change. Records from the files and from the cluster are
+//! converted to the file format (ops/catalogue/README.md) and compared key by key.
 
 use okno_proto::v1;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use toml::{Table, Value};
 /// The tables that a catalogue file may hold.
 pub const KINDS: [&str; 3] = ["authority", "service", "calendar"];
 
-/// The records of a file, each with its kind.
+/// Parses a catalogue file into its records, each with its kind.
 pub fn records(text: &str) -> Result<Vec<(&'static str, Table)>, toml::de::Error> {
     let mut file: Table = toml::from_str(text)?;
     let mut records = Vec::new();
@@ -23,10 +23,10 @@ pub fn records(text: &str) -> Result<Vec<(&'static str, Table)>, toml::de::Error
     Ok(records)
 }
 
-/// A record of the catalogue: `execution.days` → `5`. Absent and empty are the same.
+/// A catalogue record flattened to dotted keys: `execution.days` → `5`. An empty value equals an absent one.
 pub type Record = BTreeMap<String, String>;
 
-/// One key that would change: its path, what stands now, what comes.
+/// One difference between two records: the key's path, its current value and its new value.
 pub type Line = (String, String, String);
 
 pub fn compare(now: &Record, file: &Record) -> Vec<Line> {
@@ -40,7 +40,7 @@ pub fn compare(now: &Record, file: &Record) -> Vec<Line> {
         .collect()
 }
 
-/// A record as a file has it, with the defaults of the format.
+/// Flattens a record from a file, filling in the format's defaults.
 pub fn of_file(kind: &str, table: &Table) -> Record {
     let mut table = table.clone();
     if kind == "service" {
@@ -48,7 +48,7 @@ pub fn of_file(kind: &str, table: &Table) -> Record {
             table.entry(key).or_insert(Value::Boolean(true));
         }
     }
-    // Stated for people, and checked against the days.
+    // This key is only for readers; it is checked against the listed days.
     table.remove("working_days");
     flat(table)
 }
@@ -59,7 +59,7 @@ fn flat(table: Table) -> Record {
     record
 }
 
-/// What names an item of a list, so that one more item does not change all behind it.
+/// Keys that identify a list item, so that inserting an item does not show all later ones as changed.
 const NAMES: [&str; 3] = ["code", "date", "from"];
 
 fn put(record: &mut Record, path: String, value: &Value) {
@@ -110,7 +110,7 @@ fn text(text: Option<&v1::Text>) -> Value {
     text.map_or(line(""), |text| table([("ru", line(&text.ru)), ("en", line(&text.en))]))
 }
 
-/// A value of the contract as files write it: `DOCUMENT_NEED_WHEN_APPLIES` → `when_applies`.
+/// Converts a protobuf enum name to its spelling in files: `DOCUMENT_NEED_WHEN_APPLIES` → `when_applies`.
 fn word(name: &str, prefix: &str) -> Value {
     line(&name.trim_start_matches(prefix).to_lowercase())
 }

@@ -1,4 +1,4 @@
-//! The client: connections, and calls that are made again as [`Course`] says.
+//! The client: its connections, and calls that are retried as [`Course`] decides.
 //!
 //! Invariant: every attempt of a call carries the same request id.
 
@@ -33,36 +33,37 @@ use uuid::Uuid;
 pub const MAX_MESSAGE: usize = 1024 * 1024;
 /// Largest response that the client accepts, in bytes: a page of large cases is far smaller.
 const MAX_RESPONSE: usize = 16 * 1024 * 1024;
-/// Of the headers of a response, in bytes. Nodes of this release stay within the 8 KiB that any client takes;
-/// those before told more.
+/// Largest response headers that the client accepts, in bytes. Nodes of this release stay within the 8 KiB
+/// that any client accepts; older nodes send more.
 const MAX_HEADERS: u32 = 256 * 1024;
-/// The slowest link that the cluster is made for, in bytes a second (R-R9, a reserve link of 128 kbit/s): a
-/// request gets the time that it takes there, on top of an attempt's.
+/// Speed of the slowest supported link, in bytes per second (R-R9: a backup link of 128 kbit/s). A request's
+/// transfer time at this speed is added to the attempt timeout.
 const SLOWEST_LINK: u64 = 16 * 1024;
-/// A change that takes longer than this on that link needs all of an attempt's time, and stays with its endpoint.
+/// A mutating request that takes longer than this on the slowest link gets the full attempt timeout and does
+/// not switch endpoints early.
 const SMALL_WITHIN: Duration = Duration::from_millis(250);
-/// A silent connection is found dead within interval + timeout.
+/// A dead connection is detected within this interval plus `KEEPALIVE_TIMEOUT`.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How a client is set up.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// host:port, at least one.
+    /// Node addresses as `host:port`; at least one is required.
     pub endpoints: Vec<String>,
     pub tls: TlsFiles,
     /// Name of the cluster; empty: not checked.
     pub cluster: String,
-    /// Recorded with every change; may be empty.
+    /// The workstation name recorded with every change; may be empty.
     pub workstation: String,
-    /// Of a whole call with its retries.
+    /// Time limit of a whole call, including retries.
     pub deadline: Duration,
-    /// Of one attempt: longer than electing a new leader takes.
+    /// Time limit of one attempt. It should exceed the time needed to elect a leader.
     pub attempt_timeout: Duration,
     pub route: Route,
-    /// Index of the endpoint to begin with; clients of one process spread by it.
+    /// Index of the first endpoint to try. Clients in one process use different values to spread their load.
     pub start: usize,
-    /// `accept-language` of texts for people; `None`: Russian.
+    /// The `accept-language` of human-readable messages; `None` means Russian.
     pub language: Option<String>,
 }
 
@@ -82,13 +83,13 @@ impl Settings {
     }
 }
 
-/// Exceptions for one call.
+/// Options that override the client's settings for one call.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct CallOptions {
     pub deadline: Option<Duration>,
-    /// Only this endpoint (by index): for reads from a named node's own store.
+    /// Restricts the call to the endpoint with this index, for reads from a specific node's store.
     pub endpoint: Option<usize>,
-    /// One attempt and no more.
+    /// Disables retries.
     pub once: bool,
 }
 
@@ -111,21 +112,21 @@ struct Endpoint {
 struct Inner {
     settings: Settings,
     endpoints: Vec<Endpoint>,
-    /// What is known of them, by the same indexes.
+    /// Health and leadership of the endpoints, indexed like `endpoints`.
     known: Endpoints,
     began: Instant,
 }
 
-/// For whom a web server calls. Only certificates of the kind `web` may name somebody.
+/// The user on whose behalf a web server calls. Only certificates of kind `web` may act for a user.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OnBehalf {
-    /// The session of a person or device, as `SignIn` gave it; empty: the server's own call.
+    /// The session of a person or device, as returned by `SignIn`; empty for the server's own calls.
     pub session: String,
-    /// The browser's address, for the cluster's security log; empty: not told.
+    /// The browser's address, for the cluster's security log; empty to omit it.
     pub address: String,
-    /// `accept-language` of texts for people; empty: that of the client.
+    /// The `accept-language` of human-readable messages; empty to use the client's.
     pub language: String,
-    /// Recorded with every change in place of the client's own; empty: that.
+    /// The workstation name recorded with every change; empty to use the client's.
     pub workstation: String,
 }
 
@@ -161,7 +162,7 @@ impl Client {
                         expected: "host:port",
                     })
                 };
-                // TLS is the connector's: with the scheme https tonic would want to add its own.
+                // The connector handles TLS; with the scheme https, tonic would add its own.
                 let channel = tonic::transport::Endpoint::from(uri("http")?)
                     .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
                     .keep_alive_timeout(KEEPALIVE_TIMEOUT)
@@ -174,8 +175,8 @@ impl Client {
         Ok(Self::of(settings, endpoints))
     }
 
-    /// A client of one node over a channel that somebody else has made, such as one within the node's own process.
-    /// `settings` name no endpoint and no files.
+    /// Creates a client for one node over an existing channel, such as an in-process one. `settings` needs no
+    /// endpoints or certificate files.
     pub fn over(channel: Channel, settings: Settings) -> Self {
         let endpoint = Endpoint {
             address: "in-process".to_owned(),
@@ -191,7 +192,7 @@ impl Client {
         Self { inner, on_behalf: None }
     }
 
-    /// The same connections, calling for somebody.
+    /// Returns a client that shares these connections and calls on behalf of a user.
     #[must_use]
     pub fn on_behalf(&self, of: OnBehalf) -> Self {
         Self { inner: Arc::clone(&self.inner), on_behalf: Some(Arc::new(of)) }
@@ -206,24 +207,25 @@ impl Client {
         self.inner.endpoints.iter().map(|endpoint| endpoint.address.as_str())
     }
 
-    /// The endpoint of a node, once it has answered there.
+    /// Returns the index of a node's endpoint, known once the node has responded there.
     pub fn endpoint_of(&self, node: u64) -> Option<usize> {
         self.inner.known.of_node(node)
     }
 
-    /// The node that leads, as last heard.
+    /// Returns the id of the last known leader.
     pub fn leader(&self) -> Option<u64> {
         self.inner.known.leader()
     }
 
-    /// Asks every endpoint who it is and who leads; the leader's endpoint, if it is among them.
+    /// Queries the status of every endpoint and returns the index of the leader's, if the leader is among
+    /// them.
     pub async fn find_leader(&self) -> Option<usize> {
         let answers = (0..self.inner.endpoints.len()).map(|endpoint| {
             let options = CallOptions { endpoint: Some(endpoint), once: true, ..CallOptions::default() };
             self.call_with(GetStatusRequest {}, options)
         });
-        // An endpoint that does not answer leads nothing now. Who leads in the highest term does: a node that has
-        // fallen behind may still name the one before.
+        // Ignore endpoints that do not respond, and trust the highest term: a lagging node may still name the
+        // previous leader.
         let latest = futures::future::join_all(answers)
             .await
             .into_iter()
@@ -242,8 +244,8 @@ impl Client {
         self.call_with(request, CallOptions::default()).await
     }
 
-    /// As [`Client::call`], with exceptions. A request that brings an id and an attempt number above 1 continues an
-    /// earlier call whose outcome is unknown.
+    /// Like [`Client::call`], with per-call options. A request that has an id and an attempt number above 1
+    /// continues an earlier call whose outcome is unknown.
     pub async fn call_with<C: Call>(
         &self,
         mut request: C,
@@ -319,8 +321,8 @@ impl Client {
             let codec = ProstCodec::<C, C::Response>::default();
             grpc.server_streaming(message, PathAndQuery::from_static(C::PATH), codec).await
         };
-        // The attempt's own time runs in the channel, from when the request leaves: connecting comes before it. An
-        // answer that has begun may take longer, as a large one does on a slow link.
+        // The channel enforces the attempt timeout from the moment the request is sent, so connecting takes
+        // extra time. A response that has started may take longer, as a large one does on a slow link.
         let over = tokio::time::Instant::now() + attempt.whole;
         let begins_within = (attempt.patience + CONNECT_TIMEOUT).min(attempt.whole);
         let response = tokio::time::timeout(begins_within, call)
@@ -330,7 +332,7 @@ impl Client {
         let (metadata, mut body, _) = response.into_parts();
         let whole = async {
             let message = body.message().await?;
-            // Success is said behind the message.
+            // The gRPC status follows the message, in the trailers.
             body.trailers().await?;
             message.ok_or_else(|| Status::internal("the answer is empty"))
         };
@@ -384,7 +386,7 @@ impl Client {
         self.opened(index, call).await.map(|stream| (index, stream)).map_err(|status| (index, status))
     }
 
-    /// Waits for the beginning of a stream, and turns away from an endpoint that does not open it.
+    /// Waits for a stream to open, and fails over to another endpoint if it does not.
     async fn opened<R>(
         &self,
         index: usize,
@@ -416,8 +418,8 @@ impl Client {
             .map_err(|(_, status)| read_error(&status))
     }
 
-    /// What happened to an office's tickets, in the form of the universal interface (R-Q13): an export of what there is, or
-    /// as it happens. Taken up again with the last resume token.
+    /// Streams the ticket events of an office in the format of the universal interface (R-Q13), either as an
+    /// export or live. To resume, call again with the last resume token.
     pub async fn watch_queue(
         &self,
         endpoint: Option<usize>,
@@ -429,7 +431,7 @@ impl Client {
             .map_err(|(_, status)| read_error(&status))
     }
 
-    /// What a node gives to those who look for a fault, part by part.
+    /// Streams a node's diagnostic data for support staff, in parts.
     pub async fn support_data(
         &self,
         endpoint: usize,
@@ -441,7 +443,8 @@ impl Client {
             .map_err(|(_, status)| read_error(&status))
     }
 
-    /// Has one node (or whichever answers) take a backup: progress, then the backup. It is not ended by hanging up.
+    /// Starts a backup on the given node (or any that responds) and streams its progress, then the result.
+    /// Disconnecting does not cancel the backup.
     pub async fn create_backup(
         &self,
         endpoint: Option<usize>,
@@ -452,7 +455,8 @@ impl Client {
             .map_err(|(_, status)| read_error(&status))
     }
 
-    /// Attaches a workstation to one node (or to whichever answers): heartbeats go up, leases and notices come down.
+    /// Attaches a workstation to the given node (or any that responds). The client sends heartbeats and
+    /// receives leases and notices.
     pub async fn attach<S>(
         &self,
         endpoint: Option<usize>,
@@ -464,7 +468,8 @@ impl Client {
         self.both_ways(endpoint, "/okno.v1.WorkstationService/Attach", outbound).await
     }
 
-    /// Attaches a connector to one node (or to whichever answers): messages come down, verdicts go up.
+    /// Attaches a connector to the given node (or any that responds). The client receives messages and sends
+    /// verdicts.
     pub async fn attach_connector<S>(
         &self,
         endpoint: Option<usize>,
@@ -476,7 +481,7 @@ impl Client {
         self.both_ways(endpoint, "/okno.v1.Connectors/AttachConnector", outbound).await
     }
 
-    /// Opens a stream that goes both ways.
+    /// Opens a bidirectional stream.
     async fn both_ways<U, D, S>(
         &self,
         endpoint: Option<usize>,
@@ -500,7 +505,7 @@ impl Client {
         self.opened(index, call).await.map_err(|status| read_error(&status))
     }
 
-    /// Turns away from an endpoint whose stream failed or went silent.
+    /// Switches away from an endpoint whose stream failed or went silent.
     pub(crate) fn fail_over(&self, index: usize, status: &Status) {
         self.learn(index, status.metadata(), Hints::default());
         let reading = classify(status, Effect::Reads);
@@ -512,7 +517,7 @@ impl Client {
         self.inner.known.pick(self.now())
     }
 
-    /// Since the client began.
+    /// Returns the time elapsed since the client was created.
     fn now(&self) -> Duration {
         self.inner.began.elapsed()
     }
@@ -526,19 +531,19 @@ impl Client {
     }
 }
 
-/// The request did not leave this process.
+/// Builds the status for a request that never left this process.
 fn not_sent(message: &str) -> Status {
     let mut status = Status::unavailable(message);
     status.set_source(Arc::new(tonic::ConnectError(message.into())));
     status
 }
 
-/// Whether the node had the request, nobody knows.
+/// Builds the status for a timed-out attempt, which the node may or may not have received.
 fn silent() -> Status {
     Status::deadline_exceeded("the node did not answer in time")
 }
 
-/// The channel's own timer has ended the attempt.
+/// Returns true if the channel's own timer ended the attempt.
 fn ran_out(status: &Status) -> bool {
     let mut cause = status.source();
     while let Some(error) = cause {

@@ -21,15 +21,16 @@ use std::{
 use tokio::{io::AsyncBufReadExt, net::TcpStream};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-/// TCP and TLS together; a node in reach answers within milliseconds, one behind a slow link (R-R9) within a second.
+/// Time limit for the TCP and TLS handshakes together. A nearby node responds within milliseconds, one behind
+/// a slow link (R-R9) within a second.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Where the certificates are.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TlsFiles {
-    /// Authority of the nodes' certificates.
+    /// The CA certificate that issued the nodes' certificates.
     pub ca: PathBuf,
-    /// Own certificate with its chain, and its key.
+    /// The client's certificate chain; `key` is its private key.
     pub cert: PathBuf,
     pub key: PathBuf,
 }
@@ -58,7 +59,8 @@ impl TlsFiles {
         Ok(config)
     }
 
-    /// What the holder should know of the own certificate and key before nodes refuse them; each names its file.
+    /// Returns warnings about the client's certificate and key, so that they can be fixed before nodes refuse
+    /// them. Each warning names its file.
     pub fn remarks(&self) -> Vec<Remark> {
         let chain = files::read(&self.cert).ok().and_then(|bytes| files::certificates(&bytes).ok());
         let of_chain = chain.map_or_else(Vec::new, |chain| remarks(&chain, Role::Client, now()));
@@ -77,7 +79,7 @@ pub struct Connector {
     server_name: ServerName<'static>,
     files: Arc<TlsFiles>,
     last_good: Arc<Mutex<Arc<ClientConfig>>>,
-    /// Name of the cluster the node must belong to; empty: its authority is trusted to say so.
+    /// The cluster that the node must belong to. If empty, any node certified by the CA is accepted.
     cluster: Arc<str>,
 }
 
@@ -109,7 +111,8 @@ impl Connector {
         &self.address
     }
 
-    /// Connects, shakes hands and is accepted within [`CONNECT_TIMEOUT`].
+    /// Connects, completes the TLS handshake and waits for the node to accept, all within
+    /// [`CONNECT_TIMEOUT`].
     pub async fn connect(&self) -> std::io::Result<TlsStream<TcpStream>> {
         tokio::time::timeout(CONNECT_TIMEOUT, self.connect_unbounded())
             .await
@@ -133,9 +136,9 @@ impl Connector {
         let name = self.server_name.clone();
         let mut tls = TlsConnector::from(config).connect(name, tcp).await.map_err(explained)?;
         self.check_cluster(&tls)?;
-        // In TLS 1.3 a client has shaken hands before the node has looked at its certificate. A node that accepts it speaks
-        // first (HTTP/2's settings); one that does not says why. Only now is it certain that a call leaves for somebody who
-        // takes it, and not for a connection that is already refused.
+        // In TLS 1.3 the client finishes its handshake before the node has checked its certificate. A node
+        // that accepts it sends HTTP/2 settings first; one that refuses sends an alert. Wait for either, so
+        // that no call is sent on a connection that is already refused.
         if tls.fill_buf().await.map_err(explained)?.is_empty() {
             let closed = "the node closed the connection at once: it may have as many as it takes";
             return Err(std::io::Error::new(std::io::ErrorKind::ConnectionAborted, closed));
@@ -143,7 +146,8 @@ impl Connector {
         Ok(tls)
     }
 
-    /// If a node's certificate names identities, one of them must be of this cluster: clients check nodes too.
+    /// Checks that the node's certificate, if it names any Okno identities, names one in the expected
+    /// cluster.
     fn check_cluster(&self, tls: &TlsStream<TcpStream>) -> std::io::Result<()> {
         if self.cluster.is_empty() {
             return Ok(());

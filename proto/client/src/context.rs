@@ -24,12 +24,12 @@ use std::{
     time::Duration,
 };
 
-/// Far above any real context; a wrong file named by mistake is not read whole.
+/// Size limit of a context file, so that a large file named by mistake is not read whole.
 const FILE_MAX: u64 = 64 * 1024;
-/// A region has three nodes, a test a few more.
+/// Limit on the number of endpoints. A region has three nodes, a test a few more.
 const ENDPOINTS_MAX: usize = 16;
 
-/// What a context file says; everything may also come from flags or the environment.
+/// The contents of a context file. Every value may also come from flags or the environment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Context {
@@ -41,8 +41,8 @@ pub struct Context {
     pub workstation: String,
     #[serde(deserialize_with = "duration")]
     pub deadline: Option<Duration>,
-    /// Further identities by name, usually their kind: one person may hold an administrator's certificate and an
-    /// officer's, and no node lets the one do what is the other's.
+    /// Additional identities by name, usually their kind. One person may hold both an administrator's and an
+    /// officer's certificate, and nodes keep the two sets of rights apart.
     pub identity: BTreeMap<String, IdentityFiles>,
 }
 
@@ -82,7 +82,7 @@ impl Context {
         Ok(context)
     }
 
-    /// Makes a further identity of the file the one that calls are made with; false: there is none of this name.
+    /// Switches to the named additional identity. Returns false if there is none with this name.
     pub fn assume(&mut self, name: &str) -> bool {
         let Some(files) = self.identity.get(name).cloned() else { return false };
         self.cert = Some(files.cert);
@@ -90,7 +90,7 @@ impl Context {
         true
     }
 
-    /// Complete settings, or what is missing.
+    /// Builds client settings, or returns an error that names the missing or invalid value.
     pub fn settings(&self) -> Result<Settings, SetupError> {
         if self.endpoints.is_empty() {
             return Err(SetupError::Missing { key: "endpoints" });
@@ -120,7 +120,7 @@ impl Context {
     }
 }
 
-/// `host:port`, also with `https://` before it.
+/// Validates an endpoint written as `host:port` or `https://host:port` and returns `host:port`.
 pub fn parse_endpoint(text: &str) -> Result<String, SetupError> {
     let bare = text.trim().strip_prefix("https://").unwrap_or(text.trim()).trim_end_matches('/');
     let address = bare.parse::<Address>().map_err(|error| SetupError::Value {

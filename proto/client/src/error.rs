@@ -1,4 +1,4 @@
-//! What a caller learns when a call does not succeed (docs/contributor/rules.md, "three honest outcomes"), and how it is read from a
+//! The errors of a call (docs/contributor/rules.md, "three honest outcomes") and how they are derived from a
 //! gRPC status.
 
 use crate::mistrust::Mistrust;
@@ -24,7 +24,7 @@ pub enum SetupError {
 /// The three classes of failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Class {
-    /// A rule said no; retrying does not help.
+    /// The call was rejected by a rule; retrying does not help.
     Refused,
     /// Nothing happened and nothing will: a new call is safe.
     NotApplied,
@@ -49,22 +49,22 @@ pub struct Problem {
     /// accept the caller's certificate.
     pub reason: String,
     pub code: Code,
-    /// For people, in the language asked for.
+    /// A human-readable message in the requested language.
     pub message: String,
     /// Facts about the refusal.
     pub details: BTreeMap<String, String>,
-    /// Field and what was expected there.
+    /// Invalid fields, each with a description of what was expected.
     pub violations: Vec<(String, String)>,
     /// How long the cluster asks to wait.
     pub retry_after: Option<Duration>,
-    /// Of the call; present when it mutates.
+    /// The request id; present for mutating calls.
     pub request_id: Option<Uuid>,
     /// Attempts made.
     pub attempts: u32,
 }
 
 impl Problem {
-    /// A problem that no node described.
+    /// Creates a problem detected by the client rather than reported by a node.
     #[doc(hidden)]
     pub fn local(code: Code, reason: &str, message: impl Into<String>) -> Self {
         Self {
@@ -133,40 +133,42 @@ impl CallError {
     }
 }
 
-/// One attempt's status, read.
+/// The classification of one failed attempt.
 #[derive(Debug)]
 pub struct Reading {
     pub class: Class,
     pub problem: Problem,
-    /// A node of the cluster said so (`ErrorInfo` with our domain), not the layers between.
+    /// The error came from a cluster node (`ErrorInfo` with Okno's domain), not from the transport or a
+    /// proxy.
     pub authentic: bool,
     /// The request never left: no connection.
     pub unreachable: bool,
-    /// The node serves nobody now; another may.
+    /// The node is not serving any clients now; another node may be.
     pub closed: bool,
-    /// Certificates are the reason: another node may have newer files, and waiting changes nothing.
+    /// A certificate was rejected. Waiting does not help, but another node may have newer files.
     pub mistrust: bool,
 }
 
-/// What a node answers that serves nobody, whatever the others do.
+/// Reason codes of a node that is not serving any clients, regardless of the other nodes' state.
 const CLOSED: [&str; 3] = ["NODE_CLOSED", "NODE_NOT_READY", "NODE_QUARANTINED"];
 
-/// Who said how an attempt ended.
+/// The origin of a failed attempt's status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Said {
     /// A node of the cluster: `ErrorInfo` with our domain.
     ByNode,
-    /// The layers between: a connection that broke, a time that ran out, a proxy.
+    /// The transport: a broken connection, a timeout or a proxy.
     Between,
-    /// Nobody: there was no connection, so the request never left.
+    /// The client itself: there was no connection, so the request was never sent.
     Unsent,
 }
 
 impl Reading {
-    /// What an attempt came to that ended with `problem`.
+    /// Classifies an attempt that ended with `problem`.
     ///
-    /// Only the cluster itself can promise that nothing happened: a bare UNAVAILABLE may come from a connection that
-    /// broke after the request had left, so for a mutating call it means unknown. A failed connect is the exception.
+    /// Only the cluster can guarantee that nothing happened. A bare UNAVAILABLE may come from a connection
+    /// that broke after the request was sent, so for a mutating call the outcome is unknown. A failed connect
+    /// is the exception.
     pub fn new(problem: Problem, said: Said, effect: Effect) -> Self {
         let class = match (said, problem.code) {
             (Said::ByNode, Code::Unavailable | Code::ResourceExhausted) | (Said::Unsent, _) => {
@@ -188,7 +190,7 @@ impl Reading {
                 | Code::FailedPrecondition
                 | Code::Unimplemented,
             ) => Class::Refused,
-            // The answer is larger than this client takes: it would be so again.
+            // The response exceeds this client's size limit, and would again on a retry.
             (Said::Between, Code::OutOfRange) if effect == Effect::Reads => Class::Refused,
             (Said::Between, _) => Class::Unknown,
         };
@@ -220,7 +222,7 @@ pub fn classify(status: &Status, effect: Effect) -> Reading {
         .bad_request()
         .map(|bad| bad.field_violations.iter().map(|v| (v.field.clone(), v.description.clone())).collect())
         .unwrap_or_default();
-    // The cluster's text for people stands in LocalizedMessage when it differs from the status's own.
+    // The human-readable text is in LocalizedMessage when it differs from the status message.
     let message =
         details.localized_message().map_or_else(|| status.message().to_owned(), |text| text.message.clone());
     let problem = Problem {

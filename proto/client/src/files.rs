@@ -1,4 +1,5 @@
-//! Files to and from the cluster, in pieces. Both ways go on after a broken connection and at another node.
+//! Uploads and downloads files in pieces. Both resume after a broken connection, at another node if
+//! necessary.
 
 use crate::{
     client::{CallOptions, Client},
@@ -14,15 +15,16 @@ use std::{
 };
 use tonic::Code;
 
-/// A piece is halved or doubled so that it takes about a second: other calls on a slow link wait no longer than that.
+/// Smallest piece, in bytes. The size is halved or doubled so that a piece takes about a second, which bounds
+/// the delay of other calls on a slow link.
 const PIECE_MIN: u64 = 16 * 1024;
 const PIECE_MAX: u64 = 256 * 1024;
 const PIECE_TAKES: Duration = Duration::from_secs(1);
-/// How long a node may work on a file that it has whole.
+/// How long a node may process a file after receiving all of it.
 const WORK_MAX: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The bytes of a file as they come.
+/// A download in progress, read piece by piece.
 #[derive(Debug)]
 pub struct FileContent {
     stream: Resumed<GetFileContentRequest, GetFileContentResponse>,
@@ -31,12 +33,12 @@ pub struct FileContent {
 }
 
 impl FileContent {
-    /// Without a name.
+    /// Returns the file's metadata, without its name.
     pub fn file(&self) -> &FileRef {
         &self.file
     }
 
-    /// The next piece, never an empty one; `None`: that was all.
+    /// Returns the next non-empty piece, or `None` at the end.
     pub async fn next(&mut self) -> Result<Option<GetFileContentResponse>, CallError> {
         // A node that opens the stream and then fails must not keep the caller for ever.
         let mut opened = 0;
@@ -56,7 +58,7 @@ impl FileContent {
     }
 }
 
-/// Streams that are opened one after the other and give no byte.
+/// How often the stream may be reopened in a row without delivering a byte.
 const REOPENINGS_MAX: usize = 6;
 
 fn unreadable(error: &io::Error) -> CallError {
@@ -67,16 +69,16 @@ fn unreadable(error: &io::Error) -> CallError {
 }
 
 impl Client {
-    /// Uploads a file for an office; portals and connectors name none.
+    /// Uploads a file for an office. Portals and connectors pass an empty `office`.
     pub async fn upload_file(&self, office: &str, name: &str, bytes: &[u8]) -> Result<FileRef, CallError> {
         let id = crate::new_request_id().to_string();
         let upload = Upload { id, office: office.into(), size: bytes.len() as u64, name: name.into() };
         self.upload_from(upload, "", Cursor::new(bytes), |_| {}).await
     }
 
-    /// The same from a source that is read piece by piece. With the id of an upload that broke off, it goes on where that
-    /// ended. `sha256` may be empty. `progress` hears how many bytes the node has. Gives up when nothing has moved for as
-    /// long as a call may last.
+    /// Uploads a file from a source that is read piece by piece. Given the id of an interrupted upload, it
+    /// resumes that upload. `sha256` may be empty. `progress` is called with the number of bytes that the
+    /// node has. Fails if there is no progress within the call deadline.
     pub async fn upload_from(
         &self,
         upload: Upload,
@@ -89,7 +91,7 @@ impl Client {
         let (mut endpoint, mut received, mut piece) = (None, 0, 4 * PIECE_MIN);
         loop {
             let began = Instant::now();
-            // One attempt: whether to stay with a node is decided here.
+            // Make a single attempt, because this loop decides whether to stay with a node.
             let options = CallOptions { endpoint, once: endpoint.is_some(), deadline: None };
             let error = if endpoint.is_some() && received >= upload.size {
                 match self.call_with(finish.clone(), options).await {
@@ -97,7 +99,7 @@ impl Client {
                     Err(error) => error,
                 }
             } else {
-                // The first call only asks.
+                // The first call sends no data; it only queries how much the node has.
                 let mut data = vec![0; endpoint.map_or(0, |_| piece.min(upload.size - received)) as usize];
                 let read = source.seek(SeekFrom::Start(received)).and_then(|_| source.read_exact(&mut data));
                 read.map_err(|error| unreadable(&error))?;
@@ -133,10 +135,10 @@ impl Client {
                 _ if moved.elapsed() > self.settings().deadline => return Err(error),
                 "UPLOAD_INCOMPLETE" => received = 0,
                 _ if error.class() == Class::Refused => return Err(error),
-                // Another node would hear the same, and has none of the bytes.
+                // Another node would fail in the same way, and has none of the bytes.
                 "FILE_NO_QUORUM" | "NO_LEADER" | "OVERLOADED" | "OUTCOME_UNKNOWN" => {}
                 _ => {
-                    // A node that is only slow is asked again first.
+                    // Probe the same node first, in case it is only slow.
                     let ask = UploadPieceRequest { upload: Some(upload.clone()), ..Default::default() };
                     if self.call_with(ask, options).await.is_err() {
                         (endpoint, received) = (None, 0);

@@ -1,14 +1,15 @@
-//! Letters of an office's tickets (docs/administrator/queue.md): what each stands for, and which no window calls.
+//! Ticket prefixes ("letters") of an office (docs/administrator/queue.md): what each one means, and which
+//! ones no window calls.
 
 use okno_proto::v1::{Service, ServiceGroup, VisitPurpose, Window};
 use std::collections::BTreeMap;
 
-/// What a letter stands for.
+/// The meaning of a ticket prefix.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Of<'a> {
-    /// A group of the office's own.
+    /// A service group defined by the office.
     Group(&'a ServiceGroup),
-    /// A service that has the letter of the catalogue.
+    /// A service that uses its prefix from the catalogue.
     Service(&'a Service),
     /// Visitors who name no service.
     Purpose(VisitPurpose),
@@ -23,7 +24,7 @@ const PURPOSES: [(&str, VisitPurpose); 4] = [
     ("П", VisitPurpose::Other),
 ];
 
-/// The letters that tickets can have in an office with these groups.
+/// Returns the ticket prefixes possible in an office with these groups.
 pub fn letters<'a>(groups: &'a [ServiceGroup], services: &'a [Service]) -> Letters<'a> {
     let mut letters = Letters::new();
     for group in groups {
@@ -39,7 +40,7 @@ pub fn letters<'a>(groups: &'a [ServiceGroup], services: &'a [Service]) -> Lette
     letters
 }
 
-/// Those of them whose tickets no window calls. An office without windows calls nobody yet.
+/// Returns the prefixes whose tickets no window calls. Returns none for an office that has no windows yet.
 pub fn uncalled<'a>(letters: &Letters<'a>, windows: &[Window]) -> Vec<&'a str> {
     let calls = |window: &Window, letter: &str| {
         window.ticket_groups.is_empty() || window.ticket_groups.iter().any(|own| own == letter)

@@ -34,7 +34,7 @@ pub use files::FileContent;
 pub use retry::{MAX_ATTEMPTS, Route};
 pub use watch::{CaseWatch, QueueWatch};
 
-/// Text files as people save them, for programs that read some besides their context.
+/// Reading of text files as editors save them, for programs that read other files besides their context file.
 pub use okno_settings::text;
 
 pub use okno_proto::{
@@ -42,11 +42,11 @@ pub use okno_proto::{
     v1,
 };
 
-/// A code that people read from one place and type into another: letters and digits that are not taken for each other, five random
-/// bits each.
+/// Returns a random code for people to read and retype. It has no look-alike characters; each character
+/// carries five random bits.
 pub fn new_code(characters: usize) -> String {
     const ALPHABET: &[u8; 32] = b"23456789ABCDEFGHJKLMNPQRSTUVWXYZ";
-    // The first six bytes of such an id are all random.
+    // The first six bytes of a UUIDv4 are all random.
     let bytes =
         std::iter::repeat_with(|| *uuid::Uuid::new_v4().as_bytes()).flat_map(|id| id.into_iter().take(6));
     bytes.take(characters).map(|byte| char::from(ALPHABET[usize::from(byte % 32)])).collect()

@@ -1,4 +1,4 @@
-//! Why certificates kept a connection from coming about, in words for whoever can mend it.
+//! Turns certificate errors of a TLS handshake into messages that tell an operator what to fix.
 
 use crate::connect::TlsFiles;
 use okno_pki::{Validity, files, moment, now};
@@ -10,12 +10,12 @@ use std::{error::Error, io, path::Path};
 #[error("{text}")]
 pub(crate) struct Mistrust {
     pub reason: &'static str,
-    /// The node refuses this caller; else this caller does not trust the node.
+    /// True if the node rejects this client; false if the client rejects the node.
     pub refused: bool,
     text: String,
 }
 
-/// Reason of a node that is not trusted: to the caller it is as if it were not there.
+/// Reason code for an untrusted node, which the caller treats as unreachable.
 const UNREACHABLE: &str = "UNREACHABLE";
 
 impl Mistrust {
@@ -23,16 +23,16 @@ impl Mistrust {
         Self { reason: UNREACHABLE, refused: false, text }
     }
 
-    /// The node at `address` belongs to another cluster.
+    /// Builds the error for a node at `address` that belongs to another cluster.
     pub fn foreign(address: &str, found: &str, expected: &str) -> io::Error {
         io::Error::other(Self::of_node(format!("{address} belongs to cluster {found}, expected {expected}")))
     }
 
-    /// What stands behind a failed attempt, if it is this.
+    /// Finds a certificate error in the source chain of `error`.
     pub fn behind<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a Self> {
         let mut next = Some(error);
         while let Some(error) = next {
-            // An I/O error shows what is behind the error within, and not that error itself.
+            // `io::Error::source` skips the wrapped error, so check that one explicitly.
             let within = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
             if let Some(found) = within.and_then(|error| error.downcast_ref::<Self>()) {
                 return Some(found);
@@ -43,7 +43,7 @@ impl Mistrust {
     }
 }
 
-/// Puts an error of a handshake into words; what has nothing to do with certificates stays as it is.
+/// Adds an explanation to a handshake error caused by a certificate. Other errors are returned unchanged.
 pub(crate) fn explain(error: io::Error, address: &str, own: &TlsFiles) -> io::Error {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<TlsError>());
     let found = match cause {
@@ -57,7 +57,8 @@ pub(crate) fn explain(error: io::Error, address: &str, own: &TlsFiles) -> io::Er
     }
 }
 
-/// What a node says of the certificate that it was shown. TLS has a word for each case, and no more than that word.
+/// Explains the TLS alert with which a node rejected the client's certificate. An alert carries only a code,
+/// with no details.
 fn refused(alert: Alert, own: &Path) -> Option<Mistrust> {
     let (reason, why) = match alert {
         Alert::CertificateRevoked => ("CERTIFICATE_REVOKED", "revoked".to_owned()),
@@ -79,7 +80,7 @@ fn refused(alert: Alert, own: &Path) -> Option<Mistrust> {
     Some(Mistrust { reason, refused: true, text })
 }
 
-/// The word for "ended" also stands for "not valid yet", and it is the node's clock that counts.
+/// Explains the "expired" alert, which also means "not valid yet" and is based on the node's clock.
 fn out_of_time(own: &Path) -> String {
     let chain = files::read(own).ok().and_then(|bytes| files::certificates(&bytes).ok());
     let Some(validity) = chain.as_ref().and_then(|chain| Validity::of(&chain[0])) else {
@@ -97,7 +98,7 @@ fn out_of_time(own: &Path) -> String {
     )
 }
 
-/// Why the node's certificate is not accepted here.
+/// Explains why the client rejects the node's certificate.
 fn distrusted(fault: &CertificateError, address: &str, ca: &Path) -> Mistrust {
     let seconds =
         |time: &rustls_pki_types::UnixTime| moment(i64::try_from(time.as_secs()).unwrap_or(i64::MAX));

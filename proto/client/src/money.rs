@@ -1,6 +1,6 @@
 //! Sums of money as people read them.
 
-/// `1 300,00 руб.` for 130,000 kopecks, with spaces at which no line breaks.
+/// Formats kopecks as roubles with non-breaking spaces: 130,000 becomes `1 300,00 руб.`.
 pub fn roubles(kopecks: i64) -> String {
     let whole = (kopecks / 100).unsigned_abs().to_string();
     let mut told = String::from(if kopecks < 0 { "−" } else { "" });

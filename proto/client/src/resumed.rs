@@ -1,5 +1,5 @@
-//! A server's stream that survives the loss of a node: when it breaks or falls silent, it is opened again at another endpoint
-//! behind the last response seen. Which that is, the request says.
+//! A server stream that survives the loss of a node. When it breaks or goes silent, it is reopened at another
+//! endpoint after the last response seen. The request holds that position.
 
 use crate::{
     client::{Client, read_error},
@@ -8,9 +8,10 @@ use crate::{
 use std::time::{Duration, Instant};
 use tonic::{Status, Streaming};
 
-/// A sign of life comes at least every 10 s; twice that in silence means the node or the way to it is gone.
+/// Nodes send a heartbeat at least every 10 s, so twice that without a message means that the node or the
+/// link is down.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
-/// Between attempts to open the stream.
+/// Delay between attempts to open the stream.
 const REOPEN_PAUSE: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
@@ -18,7 +19,7 @@ pub(crate) struct Resumed<Q, R> {
     client: Client,
     path: &'static str,
     pub request: Q,
-    /// Moves the request behind a response.
+    /// Updates the request so that a reopened stream resumes after the given response.
     behind: fn(&mut Q, &R),
     stream: Option<(usize, Streaming<R>)>,
 }
@@ -32,8 +33,8 @@ where
         Self { client, path, request, behind, stream: None }
     }
 
-    /// The next response. Fails when the cluster refuses the stream, or when no node has taken it up for as long as a call
-    /// may last.
+    /// Returns the next response. Fails if the cluster refuses the stream, or if no node resumes it within
+    /// the call deadline plus `SILENCE_MAX`.
     pub async fn next(&mut self) -> Result<R, CallError> {
         let give_up = Instant::now() + self.client.settings().deadline + SILENCE_MAX;
         loop {
