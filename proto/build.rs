@@ -123,6 +123,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .file_descriptor_set();
     let out = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out.join("okno.bin"), descriptors.encode_to_vec())?;
+    println!("cargo::metadata=descriptors={}", out.join("okno.bin").display());
     fs::write(out.join("calls.rs"), calls(&descriptors)?)?;
     let mut config = tonic_prost_build::Config::new();
     // Bodies travel without a copy; maps keep a fixed order wherever they are printed or hashed; messages know

@@ -15,6 +15,9 @@ pub use bytesize::ByteSize;
 pub use text::{decode as decode_text, read_text};
 pub use value::{Bytes, Value, form};
 
+/// The prefix of environment variables that override a node's settings.
+pub const ENV_PREFIX: &str = "OKNO_";
+
 /// One setting's row in the generated settings reference.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Row {

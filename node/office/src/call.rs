@@ -4,9 +4,9 @@ use bytes::{BufMut, Bytes, BytesMut};
 use http::{HeaderMap, HeaderValue, Request, Response, header};
 use http_body::Frame;
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
+use okno_api::failure::{Failure, Language};
 use okno_client::{Effect, MAX_MESSAGE, PATHS, Problem, classify};
 use okno_domain::entity::RefusalClass;
-use okno_node::failure::{Failure, Language};
 use okno_proto::v1;
 use prost::Message;
 use std::time::Duration;
@@ -208,7 +208,7 @@ pub fn language_of(headers: &HeaderMap) -> Language {
 }
 
 fn time_given(headers: &HeaderMap) -> Duration {
-    okno_node::front::deadline_of(headers, DEADLINE_DEFAULT).min(DEADLINE_MAX)
+    okno_api::middleware::deadline_of(headers, DEADLINE_DEFAULT).min(DEADLINE_MAX)
 }
 
 fn timeout(left: Duration) -> HeaderValue {

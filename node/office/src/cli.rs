@@ -7,8 +7,8 @@ use crate::{
 };
 use anyhow::{Context as _, Result, bail};
 use clap::{CommandFactory, Parser, Subcommand};
-use okno_node::{
-    observability::chain,
+use okno_infra::{
+    chain,
     settings::{Override, SettingsError, load_as},
 };
 use okno_sealed::RecoveryCode;
@@ -60,7 +60,7 @@ enum Command {
     #[command(hide = true)]
     Paper { into: PathBuf },
     /// Look into one file for the program that has started this process.
-    #[command(hide = true, name = okno_node::cli::SCAN_WORKER)]
+    #[command(hide = true, name = okno_scans::SUBCOMMAND)]
     ScanWorker,
 }
 
@@ -68,10 +68,10 @@ enum Command {
 pub fn run() -> ExitCode {
     let cli = Cli::parse();
     let outcome = match &cli.command {
-        Some(Command::ScanWorker) => return okno_node::cli::scan_worker(),
-        Some(Command::Paper { into }) => {
-            okno_node::cli::write_paper(Cli::command(), into).map(|()| ExitCode::SUCCESS).map_err(Into::into)
-        }
+        Some(Command::ScanWorker) => return okno_scans::serve(),
+        Some(Command::Paper { into }) => okno_program::man_pages::write(Cli::command(), into)
+            .map(|()| ExitCode::SUCCESS)
+            .map_err(Into::into),
         command => match load(&cli) {
             Ok(settings) => with_settings(command.as_ref(), &settings),
             Err(error) => {

@@ -18,7 +18,7 @@ const AGAIN_AFTER: Duration = Duration::from_millis(250);
 pub async fn join(settings: &Settings, invitation: &str) -> Result<(u64, RecoveryCode)> {
     let mut exchange = Exchange::new(Nodes::new(settings)?);
     let mut machine = Machine::create(&settings.office.data_dir, &settings.office.code)?;
-    let (code, pass) = (okno_node::office::invitation(invitation), pass_of(&machine));
+    let (code, pass) = (okno_api::offline::pass::invitation(invitation), pass_of(&machine));
     let claim = Ask::Claim { code, pass: pass.clone(), secret: Content(Secret::random()?.bytes().to_vec()) };
     let standing = answer(&mut exchange, claim).await.context("the invitation was not taken")?.standing;
     if standing.verdict != Verdict::InCharge {

@@ -25,5 +25,6 @@ mod ops;
 mod passing;
 mod report;
 mod serve;
+mod services;
 pub mod settings;
 mod switch;

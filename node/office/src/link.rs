@@ -1,15 +1,14 @@
 //! The two loops that keep an open office going: its asks, one after the other, and its clock.
 
+use crate::services::Services;
 use crate::{
     exchange::Exchange,
     report::{Report, State},
 };
 use anyhow::Result;
+use okno_api::offline::handle::Shared;
 use okno_domain::outpost::Verdict;
-use okno_node::{
-    keepers::pulse,
-    office::{Services, Shared},
-};
+use okno_infra::systemd;
 use okno_runtime::office::Frame;
 use okno_sealed::Machine;
 use okno_web::OfficeNews;
@@ -116,7 +115,7 @@ pub async fn tick(
         let (Ok(words) | Err(words)) = report.health();
         if report.state != State::Waiting && said.replace(words) != Some(words) {
             tracing::info!(untold = report.untold, files = report.files, "the office's machine: {words}");
-            pulse::tell(&[NotifyState::Status(words)]);
+            systemd::notify(&[NotifyState::Status(words)]);
         }
         news.send_if_modified(|told| {
             let fresh = report.news(now_ms);
@@ -129,7 +128,7 @@ pub async fn tick(
         });
         if fed_at.elapsed() >= Duration::from_secs(1) {
             fed_at = Instant::now();
-            pulse::tell(&[NotifyState::Watchdog]);
+            systemd::notify(&[NotifyState::Watchdog]);
         }
     }
 }

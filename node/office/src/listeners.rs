@@ -2,7 +2,7 @@
 
 use crate::switch::Switch;
 use hyper_util::rt::TokioIo;
-use okno_node::tls::{self, ListenerBounds, Side};
+use okno_infra::tls::{self, ListenerBounds, Side, watch};
 use std::{io, sync::Arc, time::Duration};
 use tokio::{io::duplex, net::TcpListener, sync::mpsc};
 use tokio_stream::wrappers::ReceiverStream;
@@ -51,7 +51,7 @@ pub fn for_pages(switch: Switch, stop: CancellationToken) -> okno_client::Client
 
 /// Serves the clients' listener until `stop`; calls under way end first.
 pub async fn for_clients(switch: Switch, socket: TcpListener, side: Arc<Side>, stop: CancellationToken) {
-    tokio::spawn(tls::watch(vec![side.clone()], Arc::default(), stop.clone()));
+    tokio::spawn(watch(vec![side.clone()], Arc::default(), stop.clone()));
     let incoming = tls::accept(socket, side, BOUNDS, Arc::default(), stop.clone());
     let served = Server::builder()
         .max_concurrent_streams(STREAMS_MAX)

@@ -156,7 +156,7 @@ impl Node {
         *request.headers_mut() = headers;
         sender.try_send_request(request).await.map_err(|mut error| Broken {
             sent: error.take_message().is_none(),
-            why: okno_node::observability::chain(&error.into_error()),
+            why: okno_infra::chain(&error.into_error()),
         })
     }
 }

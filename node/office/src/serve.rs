@@ -1,5 +1,6 @@
 //! The program's life: locked, open, and its end.
 
+use crate::services::{Parts, Services};
 use crate::{
     exchange::Exchange,
     link, listeners,
@@ -12,12 +13,8 @@ use crate::{
     switch::Switch,
 };
 use anyhow::{Context as _, Result, anyhow, bail};
-use okno_node::{
-    keepers::pulse,
-    observability::{logs, panics},
-    office::{Parts, Services, Shared, pass_header},
-    tls::Side,
-};
+use okno_api::offline::{handle::Shared, pass::pass_header};
+use okno_infra::{logs, panics, systemd, tls::Side};
 use okno_runtime::office::SILENT_MS;
 use okno_sealed::Machine;
 use okno_web::OfficeNews;
@@ -135,7 +132,7 @@ async fn serve(settings: &Settings) -> Result<End> {
     let door = || Door::new(knock.clone(), program.report.subscribe());
     let ops = program.serve_ops(door())?;
     tracing::info!(office, generation = machine.generation(), start = machine.starts(), "started, locked");
-    pulse::tell(&[NotifyState::Ready, NotifyState::Status("locked")]);
+    systemd::notify(&[NotifyState::Ready, NotifyState::Status("locked")]);
     let work = async {
         let mut exchange = Exchange::new(program.nodes.clone());
         let opened = program.locked(&mut machine, &mut exchange, door(), knocks).await?;
@@ -143,7 +140,7 @@ async fn serve(settings: &Settings) -> Result<End> {
     };
     let asked = async {
         tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
-        pulse::tell(&[NotifyState::Stopping]);
+        systemd::notify(&[NotifyState::Stopping]);
         program.stop_listeners.cancel();
         program.listeners.close();
         // The link goes on meanwhile: answers wait for it. Streams would never end by themselves.
@@ -195,7 +192,7 @@ impl Program<'_> {
     ) -> Result<Opened> {
         let unlocked = self.stop_listeners.child_token();
         if let Some(socket) = self.web_socket()? {
-            let tls = okno_node::pages::of_web(&self.settings.web).tls;
+            let tls = okno_api::web::of_web(&self.settings.web).tls;
             let router = locked::page::router(door, self.report.subscribe());
             let served = okno_web::listen(tls, router, socket, unlocked.clone().cancelled_owned());
             self.listeners.spawn(served.context("web.certificate")?);
@@ -203,7 +200,7 @@ impl Program<'_> {
         let _ends = unlocked.drop_guard();
         let alive = async {
             loop {
-                pulse::tell(&[NotifyState::Watchdog]);
+                systemd::notify(&[NotifyState::Watchdog]);
                 sleep(Duration::from_secs(1)).await;
             }
         };
@@ -283,7 +280,7 @@ impl Program<'_> {
             self.listeners.spawn(listeners::for_clients(switch.clone(), socket, side.clone(), stop));
         }
         let Some(socket) = self.web_socket()? else { return Ok(()) };
-        let web = okno_web::Settings { office: Some(news), ..okno_node::pages::of_web(&self.settings.web) };
+        let web = okno_web::Settings { office: Some(news), ..okno_api::web::of_web(&self.settings.web) };
         let client = listeners::for_pages(switch, self.stop.clone());
         let served = okno_web::serve(web, client, socket, self.stop_listeners.clone().cancelled_owned());
         self.listeners.spawn(async move {

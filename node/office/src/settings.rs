@@ -1,11 +1,12 @@
 //! What an office's machine is told: a TOML file, and flags over it. Sections and errors are those of a node.
 
+use okno_api::web::settings::WebSection;
 use okno_client::TlsFiles;
-use okno_node::{
+use okno_infra::{
+    chain,
     identity::{Caller, Kind, check_cluster_name},
-    observability::chain,
-    settings::{LogSection, TlsSection, WebSection},
-    tls::{Finding, Material},
+    logs::LogSection,
+    tls::{Finding, Material, TlsSection},
 };
 use okno_pki::files;
 use okno_settings::{Wrong, section};
@@ -148,7 +149,7 @@ impl ListenerSection {
 impl Settings {
     /// What is wrong with the files that the settings name, or soon will be.
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        let mut found = okno_node::pages::check_files(&self.web);
+        let mut found = okno_api::web::check_files(&self.web);
         if self.web.listen.is_none() && self.clients.listen.is_none() {
             found.push(Finding::fault(
                 "web.listen: neither it nor clients.listen is set, so the machine serves nobody".to_owned(),
@@ -182,7 +183,7 @@ impl Settings {
         match Caller::of_certificate(leaf, name) {
             Ok(caller) if caller.kind == Kind::Office && *caller.id == **code => Ok(()),
             _ => {
-                let claimed = okno_node::identity::claimed(leaf);
+                let claimed = okno_infra::identity::claimed(leaf);
                 Err(told(format!("expected a certificate of okno://{name}/office/{code}, found {claimed}")))
             }
         }

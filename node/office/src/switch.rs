@@ -4,6 +4,7 @@
 //! one that finds the office's services closed goes to the cluster. Only streams end, as "not applied": their callers open them
 //! again.
 
+use crate::services::{Passage, Services, not_here, reads_the_world};
 use crate::{
     call::{Answer, Call, language_of, not_now, problem_of},
     nodes::Nodes,
@@ -14,17 +15,16 @@ use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, Request, Response};
 use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
+use okno_api::{
+    failure::{Failure, Language},
+    offline::handle::Shared,
+};
 use okno_client::Call as _;
 use okno_domain::{
     entity::RefusalClass,
     refusal::{LINE_NEEDED, OFFICE_MACHINE_FENCED},
 };
-use okno_node::{
-    failure::{Failure, Language},
-    identity::Kind,
-    office::{Passage, Services, Shared, not_here, reads_the_world},
-    tls::ConnectionInfo,
-};
+use okno_infra::{identity::Kind, tls::ConnectionInfo};
 use okno_proto::{metadata, v1};
 use okno_runtime::office::Route;
 use prometheus::IntCounterVec;

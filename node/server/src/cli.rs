@@ -1,16 +1,16 @@
 //! The command line of `okno`. Exit codes: 0 done, 1 refused or an invariant broken, 2 usage.
 
 use crate::{
-    certificates, data, dev,
+    certificates, data,
     moves::{self, Move},
-    observability::chain,
-    settings::{self, Override, SETTINGS_PATH, Settings},
+    settings::{SETTINGS_PATH, Settings},
     verify,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand};
-pub use okno_program::man_pages::write as write_paper;
+use okno_infra::{chain, settings::Override};
+use okno_program::man_pages;
 use okno_proto::address::Address;
-pub use okno_scans::{SUBCOMMAND as SCAN_WORKER, serve as scan_worker};
+use okno_scans::{SUBCOMMAND as SCAN_WORKER, serve as scan_worker};
 use okno_storage::identity::{IdentityRecord, Member};
 use std::{
     path::{Path, PathBuf},
@@ -44,7 +44,7 @@ enum Command {
     /// Certificates for a region without an authority of its own: make, renew and revoke them
     Certificates(certificates::CertificatesArgs),
     /// Run a cluster on this machine for development, and tell a story with it.
-    Dev(dev::DevArgs),
+    Dev(okno_dev::DevArgs),
     /// Write manual pages and completion scripts into a folder; for packages.
     #[command(hide = true)]
     Paper { into: PathBuf },
@@ -124,9 +124,11 @@ pub fn run() -> ExitCode {
         Command::Verify(arguments) => verify(&arguments),
         Command::Certificates(arguments) => certificates::run(&arguments)
             .map_err(|error| Refusal { code: REFUSED, text: format!("{error:#}") }),
-        Command::Dev(arguments) => return dev::run(&arguments),
+        Command::Dev(arguments) => return okno_dev::run(&arguments),
         Command::ScanWorker => return scan_worker(),
-        Command::Paper { into } => write_paper(Cli::command(), &into).map_err(|error| Refusal::of(&error)),
+        Command::Paper { into } => {
+            man_pages::write(Cli::command(), &into).map_err(|error| Refusal::of(&error))
+        }
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
@@ -154,12 +156,12 @@ fn load(arguments: &SettingsArgs) -> Result<Settings, Refusal> {
 }
 
 fn load_from(path: &Path, set: &[String]) -> Result<Settings, Refusal> {
-    let usage = |error: settings::SettingsError| Refusal { code: USAGE, text: chain(&error) };
+    let usage = |error: okno_infra::settings::SettingsError| Refusal { code: USAGE, text: chain(&error) };
     let mut overrides = Override::from_environment(std::env::vars());
     for flag in set {
         overrides.push(Override::from_flag(flag).map_err(usage)?);
     }
-    settings::load(Some(path), &overrides).map_err(usage)
+    okno_infra::settings(Some(path), &overrides).map_err(usage)
 }
 
 fn members(list: &str) -> Result<Vec<Member>, Refusal> {
@@ -270,7 +272,7 @@ fn verify(arguments: &VerifyArgs) -> Result<(), Refusal> {
         Some(directory) => directory.clone(),
         None => {
             let settings = load(&arguments.settings)?;
-            key = Some(crate::files::key_path(&settings));
+            key = Some(settings::key_path(&settings));
             // Nothing may have gone there yet.
             let usual = settings.security.archive_of(settings.node.id).filter(|folder| folder.is_dir());
             archive = archive.or(usual);

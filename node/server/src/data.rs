@@ -10,6 +10,7 @@
 //! ```
 //! A node id dies with its data: a missing identity is never made anew.
 
+use crate::settings::Settings;
 use okno_ops::volume;
 use okno_storage::{
     error::{ENGINE, StorageError},
@@ -27,8 +28,6 @@ use std::{
     path::{Path, PathBuf},
 };
 use uuid::Uuid;
-
-use crate::settings::Settings;
 
 const DATABASE: &str = "db";
 

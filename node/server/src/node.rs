@@ -7,41 +7,63 @@
 //! Stop, on SIGTERM or SIGINT: not ready → leadership handed over → no new calls, those in flight end → runtime →
 //! cluster → database. SIGHUP reads certificates again.
 
-mod shown;
+mod health;
 
 use crate::{
-    access::Listener,
-    files::{self, Shelf},
-    front::{FrontLayer, FrontState, passing::PassingLayer},
-    keepers::{self, attendance::Attendance, power, pulse},
-    machines::Machines,
-    observability::{
-        alarms::Alarms,
-        figures,
-        http::{Checks, Ops, router},
-        logs::{self, Logs},
-        metrics::{MethodFigures, Metrics},
-        panics,
-        population::{self, Population},
-        security::SecurityLog,
-        traces::Traces,
-    },
+    certificates::listeners::{self, Sides},
+    features::operations::http::{Checks, Ops, router},
+    metrics::population::Population,
     pages, quarantine,
-    services::ground::{Ground, Member},
-    services::{self, backend::Backend, board::Boards, hand_out, notices, workstations},
-    sessions::Sessions,
-    settings::{Settings, doubts},
+    settings::Settings,
     stores::{Claim, Started},
-    tls::{self, Finding, ListenerBounds, ListenerFigures, PeerDialer, Side, Sides},
-    token::Tokens,
+    tasks::{
+        backups, case_migration, connectors, disk, feeds, office_alarms, office_leases, power, power_notes,
+        report_mail, scrub, watchdog,
+    },
     wiring,
 };
+use anyhow::ensure;
 use anyhow::{Context, Result, anyhow};
 use arc_swap::ArcSwap;
 use http::HeaderValue;
+use okno_api::rpc::{self, Routes};
+use okno_api::{
+    access::Listener,
+    backend::Backend,
+    features::{
+        self,
+        cluster::notices,
+        connectors::dispatch,
+        files::{self, store::Shelf},
+        offices::servers::Machines,
+        queue::board::Boards,
+        reports,
+        workstations::{
+            self,
+            attendance::{self, Attendance},
+        },
+    },
+    middleware::{FrontLayer, FrontState, office_proxy::PassingLayer},
+    node_backend::Member,
+    node_backend::NodeBackend,
+    rpc,
+    sessions::Sessions,
+    tokens::Tokens,
+    web,
+};
 use okno_cluster::{
     ClusterHandle, NodePhase, PeerService,
     api::{Proposer, Role},
+};
+use okno_infra::{
+    alarms::Alarms,
+    logs::{self, Logs},
+    metrics::{MethodFigures, Metrics},
+    panics,
+    security_log::SecurityLog,
+    systemd,
+    tls::{self, Finding, ListenerBounds, ListenerFigures, PeerDialer, Side, watch},
+    traces::Traces,
 };
 use okno_runtime::{Runtime, RuntimeHandle, intake::Intake};
 use okno_storage::snapshot::Home;
@@ -79,7 +101,7 @@ const HEADERS_BYTES_MAX: u32 = 16 * 1024;
 /// Everything that is wrong with the files that the settings name, or soon will be; each finding names file and setting.
 pub fn check_files(settings: &Settings) -> Vec<Finding> {
     let power = power::check_files(&settings.power).err().map(|error| Finding::fault(format!("{error:#}")));
-    let files = power.into_iter().chain(pages::check_files(&settings.web)).chain(tls::check(settings));
+    let files = power.into_iter().chain(web::check_files(&settings.web)).chain(listeners::check(settings));
     files.chain(doubts(settings)).collect()
 }
 
@@ -143,15 +165,15 @@ struct Node {
     security: SecurityLog,
     sides: Sides,
     /// `None`: no target is set.
-    backups: Option<Arc<keepers::backups::Backups>>,
+    backups: Option<Arc<backups::Backups>>,
     files: Arc<Shelf>,
-    figures: Arc<keepers::reports::Figures>,
+    figures: Arc<reports::facts::Figures>,
     /// Who attends the windows, while this node leads.
     attendance: Arc<Attendance>,
     machines: Arc<Machines>,
     /// How the connectors beside this node get on.
-    connectors: Arc<keepers::connectors::Connectors>,
-    life: Arc<pulse::Life>,
+    connectors: Arc<connectors::Connectors>,
+    life: Arc<watchdog::Life>,
     /// The thread that serves pages.
     pages: Mutex<Option<pages::Pages>>,
     /// Taken by their keeper; `None`: the settings name none.
@@ -174,7 +196,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let mut hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
 
     let claim = Claim::take(&settings)?;
-    let starting = pulse::Starting::begin();
+    let starting = watchdog::Starting::begin();
     let mut supplies = power::Power::start(&settings)?;
     if let Some(supplies) = &mut supplies {
         tokio::select! {
@@ -187,7 +209,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let alarms = Arc::new(Alarms::default());
     let sides = Sides::load(&settings, &alarms)?;
     let sockets = Sockets::bind(&settings).await?;
-    keepers::disk::make_room(&settings.node.data_dir, &settings.disk);
+    disk::make_room(&settings.node.data_dir, &settings.disk);
     let security = SecurityLog::open(&settings.node.data_dir, settings.node.id, &settings.security)?;
     let connector = Arc::new(wiring::Connector(PeerDialer::new(sides.peers.clone())));
     let Started { cluster, peer_service, home, record, lock: _lock } =
@@ -212,16 +234,22 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     };
     cluster.set_forward_handler(Arc::new(forwarded));
 
-    let files = Shelf::new(&settings, PeerDialer::new(sides.peers.clone()), alarms.clone(), intake.clone());
+    let files = Shelf::new(
+        settings.files.clone(),
+        settings.node.data_dir.clone(),
+        crate::settings::key_path(&settings),
+        PeerDialer::new(sides.peers.clone()),
+        alarms.clone(),
+        intake.clone(),
+    );
     let files = Arc::new(files.context("starting the threads of files")?);
     if home.is_some() {
         files.open();
     }
-    let backups =
-        keepers::backups::new(&settings, &cluster, home.as_ref(), record.as_ref(), &files, &alarms)?;
-    let connectors = Arc::new(keepers::connectors::Connectors::new(alarms.clone()));
+    let backups = backups::new(&settings, &cluster, home.as_ref(), record.as_ref(), &files, &alarms)?;
+    let connectors = Arc::new(connectors::Connectors::new(alarms.clone()));
     let node = Node {
-        figures: Arc::new(keepers::reports::Figures::new(&settings.node.data_dir, &settings.reports)),
+        figures: Arc::new(reports::facts::Figures::new(&settings.node.data_dir, &settings.reports)),
         settings,
         cluster,
         runtime: Arc::new(Mutex::new(Some(runtime))),
@@ -251,7 +279,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     node.start(sockets, peer_service, &reload).await?;
     drop(starting);
     // Ready means started: a quarantined node is up, to say why it is closed.
-    pulse::tell(&[sd_notify::NotifyState::Ready]);
+    systemd::notify(&[sd_notify::NotifyState::Ready]);
     loop {
         tokio::select! {
             _ = terminate.recv() => break,
@@ -260,7 +288,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
             () = node.leave.cancelled() => break,
         }
     }
-    pulse::tell(&[sd_notify::NotifyState::Stopping]);
+    systemd::notify(&[sd_notify::NotifyState::Stopping]);
     let switch_off =
         if node.leave.is_cancelled() { node.settings.power.shutdown_command.clone() } else { Vec::new() };
     node.stop().await?;
@@ -271,11 +299,11 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
 impl Node {
     async fn start(&self, sockets: Sockets, peer_service: PeerService, reload: &Arc<Notify>) -> Result<()> {
         let mut metrics = Metrics::new()?;
-        let calls = MethodFigures::register(&metrics.registry)?;
+        let calls = MethodFigures::register(&metrics.registry, okno_api::access::methods())?;
         let served_by = HeaderValue::from(self.settings.node.id);
         let backend = self.backend();
         let roles = self.settings.web.second_factor_roles();
-        let sessions = Arc::new(Sessions::new(backend.ground.clone(), backend.query.clone(), roles));
+        let sessions = Arc::new(Sessions::new(backend.platform.clone(), backend.query.clone(), roles));
         let front = |listener| {
             Arc::new(FrontState {
                 listener,
@@ -314,25 +342,21 @@ impl Node {
             self.security.clone(),
             self.stop.clone(),
         ));
-        self.tasks.spawn(workstations::sweep(backend.clone()));
-        self.tasks.spawn(hand_out::follow(backend.clone()));
-        self.tasks.spawn(keepers::attendance::tell(backend.clone(), self.attendance.clone()));
-        self.tasks.spawn(keepers::attendance::keep(backend.clone(), self.attendance.clone()));
-        self.tasks.spawn(keepers::offices::tell(backend.clone(), self.machines.clone()));
-        self.tasks.spawn(keepers::offices::keep(backend.clone(), self.machines.clone()));
-        self.tasks.spawn(keepers::office_alarms::keep(
-            backend.clone(),
-            self.cluster.clone(),
-            self.alarms.clone(),
-        ));
-        self.tasks.spawn(keepers::older_cases::keep(backend.clone()));
-        self.tasks.spawn(keepers::feeds::keep(backend.clone(), self.alarms.clone()));
+        self.tasks.spawn(workstations::sweep(backend.shared()));
+        self.tasks.spawn(dispatch::follow(backend.clone()));
+        self.tasks.spawn(attendance::tell(backend.shared(), self.attendance.clone()));
+        self.tasks.spawn(attendance::keep(backend.shared(), self.attendance.clone()));
+        self.tasks.spawn(office_leases::tell(backend.shared(), self.machines.clone()));
+        self.tasks.spawn(office_leases::keep(backend.shared(), self.machines.clone()));
+        self.tasks.spawn(office_alarms::keep(backend.shared(), self.cluster.clone(), self.alarms.clone()));
+        self.tasks.spawn(case_migration::keep(backend.clone()));
+        self.tasks.spawn(feeds::keep(backend.clone(), self.alarms.clone()));
         self.tasks.spawn(quarantine::keep(
             self.cluster.clone(),
             self.settings.node.data_dir.clone(),
             self.stop.clone(),
         ));
-        self.tasks.spawn(tls::watch(self.sides.both().to_vec(), reload.clone(), self.stop.clone()));
+        self.tasks.spawn(watch(self.sides.both().to_vec(), reload.clone(), self.stop.clone()));
         self.tasks.spawn(pages::watch_certificate(
             self.settings.web.clone(),
             self.alarms.clone(),
@@ -355,20 +379,20 @@ impl Node {
             }
         });
         if let Some(backups) = &self.backups {
-            keepers::backups::start(backups).context("starting the threads of backups")?;
+            backups::start(backups).context("starting the threads of backups")?;
         }
         if let Some(supplies) = self.supplies.lock().take() {
             self.tasks.spawn(supplies.keep(self.power_parts()));
         }
-        self.tasks.spawn(keepers::power_notes::keep(keepers::power_notes::Parts {
+        self.tasks.spawn(power_notes::keep(power_notes::Parts {
             cluster: self.cluster.clone(),
             query: backend.query.clone(),
             own: self.runtime.lock().as_ref().expect("taken only when the node stops").own(),
             stop: self.stop.clone(),
         }));
-        self.tasks.spawn(pulse::keep(
+        self.tasks.spawn(watchdog::keep(
             self.cluster.clone(),
-            backend.gateway().clone(),
+            backend.gateway.clone(),
             self.life.clone(),
             self.stop.clone(),
         ));
@@ -376,26 +400,26 @@ impl Node {
         if self.home.is_some() {
             for (name, connector) in self.settings.connectors.clone() {
                 let connectors = self.connectors.clone();
-                self.tasks.spawn(keepers::connectors::keep(name, connector, connectors, self.stop.clone()));
+                self.tasks.spawn(connectors::keep(name, connector, connectors, self.stop.clone()));
             }
         }
         Ok(())
     }
 
     /// The keepers of disk and data; a quarantined node leaves its data alone.
-    fn look_after_data(&self, metrics: &mut Metrics, backend: &Arc<Backend>) {
+    fn look_after_data(&self, metrics: &mut Metrics, backend: &Arc<NodeBackend>) {
         let Some(home) = self.home.clone() else { return };
-        let (disk, scrub): (Arc<keepers::disk::Figures>, Arc<keepers::scrub::Figures>) = Default::default();
+        let (disk, scrub): (Arc<disk::Figures>, Arc<scrub::Figures>) = Default::default();
         let shown = disk.clone();
         metrics.add("disk", Box::new(move || shown.list()));
         let shown = scrub.clone();
         metrics.add("scrub", Box::new(move || shown.list()));
         let shown = self.files.clone();
         metrics.add("files", Box::new(move || shown.figures()));
-        self.tasks.spawn(files::keep(backend.clone()));
+        self.tasks.spawn(files::store::keep(backend.clone()));
         self.figures.start(self.cluster.state(), self.stop.clone());
-        self.tasks.spawn(keepers::report_mail::keep(backend.clone()));
-        self.tasks.spawn(keepers::disk::keep(keepers::disk::Parts {
+        self.tasks.spawn(report_mail::keep(backend.clone()));
+        self.tasks.spawn(disk::keep(disk::Parts {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
             intake: self.intake.clone(),
@@ -404,7 +428,7 @@ impl Node {
             figures: disk,
             stop: self.stop.clone(),
         }));
-        self.tasks.spawn(keepers::scrub::keep(keepers::scrub::Parts {
+        self.tasks.spawn(scrub::keep(scrub::Parts {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
             home,
@@ -427,27 +451,28 @@ impl Node {
         }
     }
 
-    fn backend(&self) -> Arc<Backend> {
+    fn backend(&self) -> Arc<NodeBackend> {
         let runtime = self.runtime.lock();
         let runtime = runtime.as_ref().expect("taken only when the node stops");
         let clients = &self.settings.clients;
         let cluster_id = self.cluster.status().cluster;
-        Arc::new(Backend {
+        let member = Member {
+            cluster: self.cluster.clone(),
+            gateway: runtime.gateway.clone(),
+            traffic: Arc::new(dispatch::Traffic::new(runtime.channels.clone(), &self.settings.channels)),
+            reports: self.figures.clone(),
+        };
+        NodeBackend::new(member, |platform| Backend {
             node_id: self.settings.node.id,
             started_at: self.started_at,
             tokens: Tokens::new(cluster_id),
-            ground: Ground::Member(Member {
-                cluster: self.cluster.clone(),
-                gateway: runtime.gateway.clone(),
-                traffic: Arc::new(hand_out::Traffic::new(runtime.channels.clone(), &self.settings.channels)),
-                figures: self.figures.clone(),
-            }),
+            platform,
             query: runtime.query.clone(),
             security: self.security.clone(),
             record_reads: self.settings.security.record_reads,
             notices: Arc::default(),
             leases: workstations::Leases::new(clients.workstation_lease, clients.workstations_max),
-            press: crate::forms::Press::new(&self.settings.web.addresses),
+            press: okno_api::features::forms::renderer::Press::new(&self.settings.web.addresses),
             boards: Boards::default(),
             files: self.files.clone(),
             easel: Default::default(),
@@ -461,7 +486,7 @@ impl Node {
         &self,
         socket: TcpListener,
         service: PeerService,
-        backend: &Arc<Backend>,
+        backend: &Arc<NodeBackend>,
         front: Arc<FrontState>,
         figures: &Arc<ListenerFigures>,
     ) {
@@ -483,7 +508,7 @@ impl Node {
             .http2_keepalive_interval(Some(Duration::from_secs(5)))
             .http2_keepalive_timeout(Some(Duration::from_secs(5)))
             .add_service(service)
-            .add_service(files::peer_service(backend.clone()))
+            .add_service(files::store::peer_service(backend.clone()))
             .serve_with_incoming_shutdown(incoming, self.stop_peers.clone().cancelled_owned());
         self.tasks.spawn(async move {
             if let Err(error) = server.await {
@@ -495,11 +520,11 @@ impl Node {
     async fn serve_clients(
         &self,
         socket: TcpListener,
-        backend: &Arc<Backend>,
+        backend: &Arc<NodeBackend>,
         ops: &Arc<Ops>,
         front: Arc<FrontState>,
         figures: &Arc<ListenerFigures>,
-    ) -> Result<services::ClientServices> {
+    ) -> Result<rpc::Router> {
         let clients = &self.settings.clients;
         let bounds = ListenerBounds {
             connections_max: clients.connections_max,
@@ -520,29 +545,23 @@ impl Node {
                 .register_encoded_file_descriptor_set(okno_proto::FILE_DESCRIPTOR_SET)
                 .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
             // On the port for clients, so without the service for peers.
-            for name in services::service_names().chain(["grpc.health.v1.Health"]) {
+            for name in rpc::service_names().chain(["grpc.health.v1.Health"]) {
                 builder = builder.with_service_name(name);
             }
             builder
         };
         let message_bytes_max = usize::try_from(clients.message_size_max.as_u64()).unwrap_or(usize::MAX);
         let (reflection_v1, reflection_v1alpha) = (reflection().build_v1()?, reflection().build_v1alpha()?);
-        let backups = self.backups.clone();
+        let mut routes = Routes::new(backend.shared(), message_bytes_max);
         let sessions = front.sessions.as_ref().expect("clients have sessions");
-        let sessions = (sessions, &self.settings.web);
-        let services = services::services(
-            backend,
-            ops,
-            self.home.as_ref(),
-            backups,
-            sessions,
-            message_bytes_max,
-            |routes| {
-                services::with_offices(routes, backend, &self.machines, message_bytes_max)
-                    .add_service(health)
-                    .add_service(reflection_v1)
-                    .add_service(reflection_v1alpha)
-            },
+        okno_api::features::routes(&mut routes, sessions, &self.settings.web);
+        okno_api::features::offices::link::routes(&mut routes, self.machines.clone());
+        crate::features::backups::routes(&mut routes, self.backups.clone(), message_bytes_max);
+        crate::features::operations::routes(&mut routes, ops, self.home.clone());
+        let missing = routes.missing();
+        ensure!(missing.is_empty(), "these methods have no handler: {missing:?}");
+        let services = routes.finish(
+            tonic::service::Routes::new(health).add_service(reflection_v1).add_service(reflection_v1alpha),
         );
         let server = Server::builder()
             .layer(PassingLayer { front: front.clone(), machines: self.machines.clone() })
@@ -646,7 +665,7 @@ async fn report_health(
     loop {
         let serving = phases.borrow_and_update().is_serving() && !stop.is_cancelled();
         let status = if serving { ServingStatus::Serving } else { ServingStatus::NotServing };
-        for name in services::service_names() {
+        for name in rpc::service_names() {
             let always = ["okno.v1.ClusterService", "okno.v1.OperationsService"].contains(&name);
             reporter.set_service_status(name, if always { ServingStatus::Serving } else { status }).await;
         }

@@ -6,16 +6,20 @@
 //!
 //! Pages have threads of their own. Those of the network carry raft's traffic as well.
 
-use crate::{
-    front::{FrontLayer, FrontState},
-    identity::{Caller, Kind},
-    observability::alarms::{Alarms, kinds},
-    services::ClientServices,
-    settings::{Settings, WebSection},
-    tls::{ConnectionInfo, Finding},
-};
+use crate::settings::Settings;
 use anyhow::{Context as _, Result};
 use hyper_util::rt::TokioIo;
+use okno_api::web::{check_files, of_web};
+use okno_api::{
+    middleware::{FrontLayer, FrontState},
+    rpc::Router,
+    web::settings::WebSection,
+};
+use okno_infra::{
+    alarms::{Alarms, kinds},
+    identity::{Caller, Kind},
+    tls::{ConnectionInfo, Finding},
+};
 use okno_pki::{Role, now, remarks};
 use std::{
     io,
@@ -63,27 +67,6 @@ impl Pages {
     }
 }
 
-/// What can be said of the files before the node starts.
-pub fn check_files(web: &WebSection) -> Vec<Finding> {
-    let esia = crate::esia::certificates(&web.esia).err().map(Finding::fault);
-    esia.into_iter().chain(check_certificate(web)).collect()
-}
-
-fn check_certificate(web: &WebSection) -> Vec<Finding> {
-    let Some(files) = of_web(web).tls else { return Vec::new() };
-    let chain = match files.chain() {
-        Ok(chain) => chain,
-        Err(detail) => return vec![Finding::fault(format!("web.certificate: {detail}"))],
-    };
-    let remarks = |hosts: &[String]| remarks(&chain, Role::Server { hosts }, now());
-    let found = remarks(&[]);
-    // The addresses are those of all nodes: the certificate has to be for one of them.
-    let hosts: Vec<String> = web.hosts().map(str::to_owned).collect();
-    let own = hosts.iter().any(|host| remarks(std::slice::from_ref(host)).len() == found.len());
-    let found = if own { found } else { remarks(&hosts) };
-    found.into_iter().map(|remark| Finding::of("web.certificate", &web.certificate, remark)).collect()
-}
-
 /// Keeps the alarm about the certificate that browsers see.
 pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: CancellationToken) {
     if web.listen.is_none() {
@@ -103,24 +86,11 @@ pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: Cance
     }
 }
 
-/// What a server of pages is told of the section.
-pub fn of_web(web: &WebSection) -> okno_web::Settings {
-    let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
-    okno_web::Settings {
-        addresses: web.addresses.clone(),
-        domain: web.domain.clone(),
-        proxies: web.proxy_addresses(),
-        esia: web.esia.is_on(),
-        office: None,
-        tls: (!web.certificate.as_os_str().is_empty()).then(files),
-    }
-}
-
 /// Begins to serve pages.
 pub fn start(
     settings: &Settings,
     socket: TcpListener,
-    services: ClientServices,
+    services: Router,
     front: Arc<FrontState>,
     stop: Stops,
 ) -> Result<Pages> {
@@ -153,7 +123,7 @@ pub fn start(
 /// A client whose connections end at the node's own services.
 fn client(
     settings: &Settings,
-    services: ClientServices,
+    services: Router,
     front: Arc<FrontState>,
     stop: CancellationToken,
 ) -> okno_client::Client {

@@ -15,3 +15,8 @@ pub fn check(page: &str, name: &str, list: &str) {
         assert_eq!(body, list, "run with UPDATE_GOLDENFILES=1");
     }
 }
+
+#[test]
+fn the_list_of_metrics_is_complete() {
+    check("operator/metrics.md", "families", &okno_infra::metrics::catalogue::markdown());
+}

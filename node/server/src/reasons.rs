@@ -3,8 +3,6 @@
 //! Those of the domain stand in `okno_domain::refusal`, those of the runtime in `okno_runtime::REASONS`. A code is
 //! part of the public interface: stable, and never given another meaning.
 
-use crate::observability::alarms::KINDS;
-
 /// Code, gRPC code, meaning.
 pub const REASONS: &[(&str, &str, &str)] = &[
     (
@@ -226,6 +224,7 @@ pub const NOTICES: &[(&str, &str)] = &[
 
 /// The lists as Markdown, for `docs/client-developer/reasons.md`.
 pub fn markdown() -> String {
+    use okno_infra::alarms::KINDS;
     use std::fmt::Write;
     let mut text = String::from("| Reason | gRPC code | Meaning |\n|---|---|---|\n");
     for (code, status, meaning) in REASONS {
@@ -271,12 +270,10 @@ mod tests {
 
     /// Everything in quotes that looks like a code, in the files where failures are made.
     fn codes_in_sources() -> BTreeSet<String> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-        let mut files: Vec<_> = ["front.rs", "failure.rs", "forms.rs", "identity.rs", "signer.rs"]
-            .iter()
-            .map(|file| root.join(file))
-            .collect();
-        let mut folders = ["files", "front", "keepers", "services"].map(|folder| root.join(folder)).to_vec();
+        let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let mut files = vec![node.join("infra/src/identity.rs")];
+        let mut folders =
+            ["api/src", "server/src/features", "server/src/tasks"].map(|folder| node.join(folder)).to_vec();
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder).expect("listed") {
                 let path = entry.expect("an entry").path();

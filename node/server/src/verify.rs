@@ -2,11 +2,11 @@
 
 use crate::{
     data::{DataDirectory, DataError},
-    observability::{
-        chain as chain_text,
-        security::{self, Held},
-    },
     quarantine::{self, Remembered},
+};
+use okno_infra::{
+    chain as chain_text,
+    security_log::{self, Held},
 };
 use okno_ops::backup::files::named;
 use okno_storage::{
@@ -200,7 +200,7 @@ pub fn verify(
     if let LogTail::Damaged(detail) = log_tail {
         doubts.push(format!("{TORN} ({detail})"));
     }
-    let security_events = match security::verify(directory, security_archive) {
+    let security_events = match security_log::verify(directory, security_archive) {
         Ok(Held { head, elsewhere }) => {
             doubts.extend(elsewhere.iter().map(|(from, to)| {
                 format!(

@@ -1,15 +1,16 @@
 //! Small adapters between the parts, because none of them knows another.
 
-use crate::{
-    keepers::attendance::Attendance, machines::Machines, observability::traces::Traces, services::members,
-    settings::Settings, tls::PeerDialer,
-};
+use crate::settings::Settings;
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use okno_api::features::{
+    cluster::members, offices::servers::Machines, workstations::attendance::Attendance,
+};
 use okno_cluster::{
     ClusterHandle, ClusterSettings, ConnectError, ForwardError, ForwardHandler, NodeId, PeerConnector,
     REMEDY_REBUILD, shell::fatal::EXIT_PANIC,
 };
+use okno_infra::{tls::PeerDialer, traces::Traces};
 use okno_runtime::{
     End, Forwarder, RuntimeFigures, RuntimeSettings,
     codec::{WIRE_FORM_ATTENDANCE, WIRE_FORM_MEMBERS, WIRE_FORM_OFFICES, trace_of},
@@ -28,7 +29,7 @@ impl PeerConnector for Connector {
     ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>> {
         Box::pin(async move {
             let channel = self.0.channel(node, address).await;
-            channel.map_err(|error| ConnectError(crate::observability::chain(&error)))
+            channel.map_err(|error| ConnectError(okno_infra::chain(&error)))
         })
     }
 }

@@ -1,9 +1,9 @@
 //! What a panic leaves behind, seen from outside of the process: hook, logs and environment belong to a process as a
 //! whole, so this program runs itself and is no test harness.
 
-use okno_node::{
-    observability::{logs, panics},
-    settings::LogSection,
+use okno_infra::{
+    logs::{self, LogSection},
+    panics,
 };
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},

@@ -25,6 +25,7 @@
 //! - Adding a document changes no index row, so it writes only the root and the document.
 
 mod ask;
+pub mod charges;
 mod check;
 mod correct;
 mod days;
@@ -41,6 +42,7 @@ mod officer;
 pub use decide::faults;
 pub mod life;
 mod listing;
+pub mod printable;
 pub mod prints;
 mod retell;
 pub mod scans;

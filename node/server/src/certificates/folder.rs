@@ -11,8 +11,8 @@
 //! Invariants: a certificate stands in `issued.json` before its file is written; a file is written over only by a renewal; one
 //! process at a time works in the folder.
 
-use crate::identity::{Caller, Kind, check_cluster_name};
 use anyhow::{Context, Result, anyhow, bail};
+use okno_infra::identity::{Caller, Kind, check_cluster_name};
 use okno_pki::{Authority, Revoked, Usage, Wanted, files};
 use rustls::pki_types::ServerName;
 use serde::{Deserialize, Serialize};

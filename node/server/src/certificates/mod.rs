@@ -1,11 +1,13 @@
 //! `okno certificates`: authorities for a region that has none, and what they issue. No node is asked and none need run;
 //! `docs/operator/certificates.md` is the manual.
 
+pub mod listeners;
+
 mod folder;
 
+use self::folder::Folder;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
-use folder::Folder;
 use okno_pki::moment;
 use std::{path::PathBuf, time::Duration};
 

@@ -7,28 +7,30 @@
 //! Each part of the program declares its own section, with defaults, bounds and meanings (`okno_settings::section`). Here
 //! they are put together, with those of the process and its listeners. `docs/operator/settings.md` is made from them.
 
-mod doubts;
-mod esia;
-mod load;
 #[cfg(test)]
 mod page;
-mod web;
+#[cfg(test)]
+mod tests;
+pub mod warnings;
 
-pub use crate::{
-    files::FilesSection,
-    keepers::{connectors::ConnectorSection, reports::ReportsSection, scrub::ScrubSection},
-    observability::{
-        logs::{LogFormat, LogSection},
-        security::SecuritySection,
-        traces::TracingSection,
-    },
-    services::hand_out::ChannelsSection,
-    signer::SignerSection,
+use crate::tasks::{connectors::ConnectorSection, scrub::ScrubSection};
+use okno_api::features::accounts::esia::settings::EsiaSection;
+use okno_api::features::{
+    connectors::dispatch::ChannelsSection, files::store::FilesSection, reports::facts::ReportsSection,
+    signatures::signer::SignerSection,
 };
-pub use doubts::doubts;
-pub use esia::EsiaSection;
-pub use load::{ENV_PREFIX, Override, SettingsError, Source, load, load_as};
-pub use web::WebSection;
+use okno_api::settings::ClientsSection;
+use okno_api::web::settings::WebSection;
+use okno_infra::settings::{Override, SettingsError, load_as};
+use okno_infra::tls::TlsSection;
+use okno_infra::{
+    logs::{LogFormat, LogSection},
+    security_log::SecuritySection,
+    traces::TracingSection,
+};
+use okno_storage::files::KEY_NAME;
+use std::path::Path;
+pub use warnings::doubts;
 
 use okno_cluster::RaftSection;
 use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection};
@@ -71,7 +73,7 @@ section! {
 }
 
 fn named_connectors(settings: &Settings) -> Result<(), Wrong> {
-    crate::keepers::connectors::check_names(settings.connectors.keys())
+    crate::tasks::connectors::check_names(settings.connectors.keys())
 }
 
 section! {
@@ -89,7 +91,7 @@ section! {
 }
 
 fn one_cluster(cluster: &ClusterSection) -> Result<(), Wrong> {
-    crate::identity::check_cluster_name(&cluster.name).map_err(|detail| Wrong::new("name", detail))?;
+    okno_infra::identity::check_cluster_name(&cluster.name).map_err(|detail| Wrong::new("name", detail))?;
     if cluster.id.is_none() {
         return Err(Wrong::new("id", "required: the id given to `okno init`, a UUID"));
     }
@@ -119,66 +121,6 @@ fn some_node(node: &NodeSection) -> Result<(), Wrong> {
     match node.id {
         0 => Err(Wrong::new("id", "required: this node's id, a number from 1")),
         _ => Ok(()),
-    }
-}
-
-section! {
-    /// Certificates of this side, PEM. The files are watched: a change is taken over without a restart.
-    pub struct TlsSection {
-        /// Required. Authorities whose certificates are accepted here. Clients and peers have separate ones.
-        ca: PathBuf = PathBuf::new();
-        /// Required. This node's certificate.
-        certificate: PathBuf = PathBuf::new();
-        /// Required. Its key.
-        key: PathBuf = PathBuf::new();
-        /// Revocation lists; of several of one authority the newest counts. Once any is named, a certificate whose status no list
-        /// tells is refused, and so is everything when a list has passed its next update.
-        revocation_lists: Vec<PathBuf> = Vec::new();
-    }
-    check = no_plain_text;
-}
-
-fn no_plain_text(tls: &TlsSection) -> Result<(), Wrong> {
-    let mut files = [("ca", &tls.ca), ("certificate", &tls.certificate), ("key", &tls.key)].into_iter();
-    match files.find(|(_, path)| path.as_os_str().is_empty()) {
-        Some((key, _)) => {
-            Err(Wrong::new(key, "required: path of a PEM file; there is no listener without TLS"))
-        }
-        None => Ok(()),
-    }
-}
-
-section! {
-    /// The listener for clients.
-    pub struct ClientsSection {
-        /// Where it listens.
-        listen: SocketAddr = SocketAddr::from(([0, 0, 0, 0], 7400));
-        /// host:port clients reach this node at; `listen` if empty.
-        advertise: String = String::new();
-        tls: TlsSection = TlsSection::default();
-        /// Connections beyond this are closed at once.
-        connections_max: usize = 4_096, at_least(1);
-        /// Handshakes at a time: they are the expensive part of a connection and come before authentication.
-        handshakes_max: usize = 64, at_least(1);
-        /// A handshake that takes longer is cut off.
-        handshake_timeout: Duration = Duration::from_secs(5);
-        /// A connection is asked to end after this, so that new certificates reach every client.
-        connection_age_max: Duration = Duration::from_secs(3_600);
-        /// HTTP/2 streams of one connection at a time.
-        streams_per_connection_max: u32 = 256;
-        /// A request larger than this is refused.
-        message_size_max: ByteSize = ByteSize::mib(1), between(ByteSize::kib(64), ByteSize::mib(16));
-        /// For calls that carry no deadline.
-        deadline_default: Duration = Duration::from_secs(15);
-        /// Watch streams at a time, over all clients.
-        watches_max: usize = 2_048;
-        /// Attached workstations at a time.
-        workstations_max: usize = 8_192;
-        /// A workstation is lost when nothing was heard of it for this long.
-        workstation_lease: Duration = Duration::from_secs(15),
-            // The leader needs the rest of the 30 s (R-R1).
-            between(Duration::from_secs(1), Duration::from_secs(25))
-                .because("an unattended window is marked within 30 s");
     }
 }
 
@@ -217,4 +159,14 @@ impl Settings {
     pub fn to_toml(&self) -> String {
         toml::to_string_pretty(self).expect("settings are tables of plain values, which TOML can hold")
     }
+}
+
+/// Loads the file at `path` (if any) under `overrides`, which are given in ascending precedence.
+pub fn load(path: Option<&Path>, overrides: &[Override]) -> Result<Settings, SettingsError> {
+    load_as(path, overrides)
+}
+
+/// Returns the path of the key that encrypts this node's files.
+pub fn key_path(settings: &Settings) -> PathBuf {
+    settings.files.key.clone().unwrap_or_else(|| settings.peers.tls.key.with_file_name(KEY_NAME))
 }

@@ -1,0 +1,388 @@
+//! Which kind of identity may call which method: one rule per method; what has none is denied.
+//!
+//! The methods that give commands have their rules from the commands' own rows (`okno_domain::command`); here stand the
+//! others: reads, and what concerns the cluster itself. This is the coarse half, by certificate, where a call is received.
+//! The finer half — which person, which office, which command — is `Entity::authorise` on the leader when it decides.
+
+pub(crate) mod audit;
+pub(crate) mod scope;
+
+use okno_domain::{command::Class, registry::AnyCommand};
+use okno_infra::identity::Kind;
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::LazyLock,
+};
+
+/// A set of kinds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KindSet(u16);
+
+impl KindSet {
+    /// By their names.
+    fn named(kinds: &[&str]) -> Self {
+        let known: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| kinds.contains(&kind.name())).collect();
+        Self::of(&known)
+    }
+
+    const fn of(kinds: &[Kind]) -> Self {
+        let mut bits = 0;
+        let mut at = 0;
+        while at < kinds.len() {
+            bits |= 1 << kinds[at] as u16;
+            at += 1;
+        }
+        Self(bits)
+    }
+
+    pub const fn contains(self, kind: Kind) -> bool {
+        self.0 & (1 << kind as u16) != 0
+    }
+}
+
+/// Where a method is served: the two listeners share nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Listener {
+    Clients,
+    Peers,
+}
+
+/// What the caller's kind decides about one method.
+#[derive(Debug, Clone, Copy)]
+pub struct Rule {
+    pub method: &'static str,
+    pub listener: Listener,
+    pub kinds: KindSet,
+    /// Answers hold personal data: the read is recorded in the security log.
+    pub personal: bool,
+    /// Answered also while the node is in quarantine or has not joined yet, so that an operator learns why.
+    pub always: bool,
+    /// Answers with a stream, which lives as long as its caller and has no deadline of ours.
+    pub stream: bool,
+    /// Whether it begins or completes work, for a node that is short of power. `None`: it gives no command, and is always
+    /// served.
+    pub class: Option<Class>,
+}
+
+const fn rule(method: &'static str, kinds: &[Kind]) -> Rule {
+    Rule {
+        method,
+        listener: Listener::Clients,
+        kinds: KindSet::of(kinds),
+        personal: false,
+        always: false,
+        stream: false,
+        class: None,
+    }
+}
+
+const fn personal(mut rule: Rule) -> Rule {
+    rule.personal = true;
+    rule
+}
+
+const fn always(mut rule: Rule) -> Rule {
+    rule.always = true;
+    rule
+}
+
+const fn stream(mut rule: Rule) -> Rule {
+    rule.stream = true;
+    rule
+}
+
+const fn peers(mut rule: Rule) -> Rule {
+    rule.listener = Listener::Peers;
+    rule
+}
+
+use Kind::{Admin, Auditor, Board, Connector, Kiosk, Operator, Partner, Peer, Portal, Web, Workstation};
+
+/// Everybody who is a client.
+const CLIENTS: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin];
+/// The same, and a server of pages for somebody who has not signed in.
+const ANYBODY: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Web];
+/// Who reads what is told to anybody who asks: clients, and a call centre.
+const INFORMED: &[Kind] =
+    &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
+/// Those who read reports; the service knows whose figures each sees.
+const REPORTS: &[Kind] = &[Operator, Auditor, Admin, Partner];
+/// Those who work at or with a window.
+const WINDOW: &[Kind] = &[Operator, Workstation];
+
+/// The methods that give no command of the domain.
+const OTHERS: &[Rule] = &[
+    personal(rule("/okno.v1.CaseService/GetCase", &[Operator, Portal, Connector, Auditor, Admin])),
+    personal(rule("/okno.v1.CaseService/ListCases", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.CaseService/GetCaseHistory", &[Operator, Portal, Connector, Auditor, Admin])),
+    personal(rule("/okno.v1.ScanService/ListScans", &[Operator, Portal, Connector, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/ListSignatures", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/GetStatement", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/CheckSignature", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.SignatureService/GetSignatory", &[Operator, Auditor, Admin])),
+    stream(personal(rule("/okno.v1.CaseService/WatchCases", &[Operator, Connector, Auditor, Admin]))),
+    rule(
+        "/okno.v1.QueueService/ListTickets",
+        &[Operator, Workstation, Kiosk, Board, Connector, Auditor, Admin],
+    ),
+    rule("/okno.v1.QueueService/ListDesks", &[Operator, Workstation, Board, Connector, Auditor, Admin]),
+    // References are free texts of whoever booked.
+    personal(rule("/okno.v1.QueueService/ListBookings", &[Operator, Connector, Portal, Auditor, Admin])),
+    // Notes are free texts, too.
+    personal(rule("/okno.v1.QueueService/ListConsultations", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.QueueService/ListSlots", CLIENTS),
+    rule("/okno.v1.QueueService/GetQueueStatistics", &[Operator, Connector, Auditor, Admin]),
+    stream(rule(
+        "/okno.v1.QueueService/WatchBoard",
+        &[Operator, Workstation, Kiosk, Board, Connector, Auditor, Admin],
+    )),
+    // A portal is told of its own bookings alone.
+    stream(rule("/okno.v1.QueueService/WatchQueue", &[Operator, Connector, Portal, Auditor, Admin])),
+    rule("/okno.v1.CatalogueService/GetService", INFORMED),
+    rule("/okno.v1.CatalogueService/ListServices", INFORMED),
+    rule("/okno.v1.CatalogueService/GetCalendar", CLIENTS),
+    rule("/okno.v1.DirectoryService/GetOffice", INFORMED),
+    rule("/okno.v1.DirectoryService/ListOffices", INFORMED),
+    rule("/okno.v1.DirectoryService/ListWindows", CLIENTS),
+    rule("/okno.v1.TroubleService/ListSigns", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.DirectoryService/GetPerson", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.DirectoryService/ListPeople", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.DirectoryService/GetQueueSettings", CLIENTS),
+    always(rule("/okno.v1.ClusterService/GetStatus", CLIENTS)),
+    always(rule("/okno.v1.ClusterService/ListMembers", CLIENTS)),
+    rule("/okno.v1.ClusterService/TransferLeader", &[Admin]),
+    rule("/okno.v1.ClusterService/AddMember", &[Admin]),
+    rule("/okno.v1.ClusterService/MoveMember", &[Admin]),
+    rule("/okno.v1.ClusterService/PromoteMember", &[Admin]),
+    rule("/okno.v1.ClusterService/RemoveMember", &[Admin]),
+    // Shows an entity's state in full, personal data included.
+    personal(rule("/okno.v1.ClusterService/ShowEntity", &[Auditor, Admin])),
+    rule("/okno.v1.ClusterService/ReleaseEntity", &[Admin]),
+    rule("/okno.v1.ClusterService/PlaceMarker", &[Auditor, Admin]),
+    rule("/okno.v1.ClusterService/RaiseLevel", &[Admin]),
+    always(rule("/okno.v1.ClusterService/GetDigests", &[Auditor, Admin])),
+    rule("/okno.v1.ClusterService/ListSystemEvents", &[Operator, Auditor, Admin]),
+    stream(always(rule("/okno.v1.ClusterService/WatchNotices", CLIENTS))),
+    always(rule("/okno.v1.OperationsService/ListAlarms", &[Operator, Auditor, Admin])),
+    always(rule("/okno.v1.OperationsService/GetHealth", &[Auditor, Admin])),
+    always(rule("/okno.v1.OperationsService/GetMetrics", &[Auditor, Admin])),
+    always(rule("/okno.v1.OperationsService/GetLogFilter", &[Auditor, Admin])),
+    always(rule("/okno.v1.OperationsService/SetLogFilter", &[Admin])),
+    always(rule("/okno.v1.OperationsService/ListCallers", &[Auditor, Admin])),
+    stream(always(rule("/okno.v1.OperationsService/GetSupportData", &[Admin]))),
+    stream(rule("/okno.v1.WorkstationService/Attach", WINDOW)),
+    // Leases of messages. The channel decides which connector may work for it.
+    stream(rule("/okno.v1.Connectors/AttachConnector", &[Connector])),
+    rule("/okno.v1.Connectors/AcknowledgeMessages", &[Connector]),
+    personal(rule("/okno.v1.Connectors/FindCaseByNumber", &[Connector])),
+    personal(rule("/okno.v1.Connectors/FetchBody", &[Connector])),
+    rule("/okno.v1.DeskService/ListDataKinds", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.DeskService/ProposeRequests", &[Operator])),
+    personal(rule("/okno.v1.DeskService/CheckRequest", &[Operator])),
+    personal(rule("/okno.v1.DeskService/ListKindRequests", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.DeskService/GetAnswer", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.ExchangeService/ListExchanges", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.ExchangeService/GetMessageBody", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.HandoverService/ListReadyCases", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.HandoverService/GetTransfer", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.HandoverService/GetDocumentSet", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.HandoverService/ListInbox", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.HandoverService/ListTransfers", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.NoticeService/ListCaseNotices", &[Operator, Portal, Connector, Auditor, Admin])),
+    rule("/okno.v1.NoticeService/GetNoticeRules", &[Operator, Portal, Connector, Auditor, Admin]),
+    rule("/okno.v1.ChannelService/ListChannels", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.ChannelService/ShowChannel", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.ChannelService/ListDeadLetters", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.ChannelService/ListParkedLetters", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.ChannelService/GetChannelBody", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.RegisterService/ListRegisters", ANYBODY),
+    rule("/okno.v1.RegisterService/ListPublicEntries", ANYBODY),
+    personal(rule("/okno.v1.RegisterService/ListRegisterEntries", &[Operator, Connector, Auditor, Admin])),
+    personal(rule("/okno.v1.RegisterService/GetRegisterEntry", &[Operator, Connector, Auditor, Admin])),
+    personal(rule("/okno.v1.ComplaintService/GetComplaint", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.ComplaintService/ListComplaints", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.ComplaintService/GetComplaintCounts", &[Operator, Connector, Auditor, Admin]),
+    personal(rule("/okno.v1.CorrespondenceService/ListWaitingRequests", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.GuideService/GetGuide", INFORMED),
+    rule("/okno.v1.GuideService/ListGuides", INFORMED),
+    rule("/okno.v1.ReportService/ListReports", REPORTS),
+    rule("/okno.v1.ReportService/GetReport", REPORTS),
+    rule("/okno.v1.ReportService/GetReportFile", REPORTS),
+    rule("/okno.v1.ReportService/ListReportFacts", REPORTS),
+    rule("/okno.v1.ReportService/ListReportSettings", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.ReportService/CheckFigures", &[Auditor, Admin]),
+    rule("/okno.v1.ReportService/ListJournalLines", &[Auditor, Admin]),
+    rule("/okno.v1.AccountService/GetSession", &[Operator, Workstation, Kiosk, Board]),
+    rule("/okno.v1.EsiaService/BeginEsia", &[Web]),
+    rule("/okno.v1.AccountService/ListAccounts", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.FormService/ListForms", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.FormService/GetForm", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.FormService/PreviewForm", &[Operator, Admin]),
+    personal(rule("/okno.v1.FormService/ListPrints", &[Operator, Auditor, Admin])),
+    personal(rule("/okno.v1.FormService/GetSheet", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.FormService/RenderTicket", &[Operator, Workstation, Kiosk]),
+    rule("/okno.v1.FormService/RenderConsultation", &[Operator]),
+    personal(rule("/okno.v1.DraftService/GetDraft", &[Operator])),
+    // The node commits a file itself, once the bytes are on a quorum.
+    rule("/okno.v1.FileService/UploadPiece", &[Operator, Portal, Connector, Kind::Office]),
+    rule("/okno.v1.FileService/FinishUpload", &[Operator, Portal, Connector, Kind::Office]),
+    rule("/okno.v1.FileService/GetFile", &[Operator, Portal, Connector, Auditor, Admin]),
+    stream(personal(rule(
+        "/okno.v1.FileService/GetFileContent",
+        &[Operator, Portal, Connector, Auditor, Admin],
+    ))),
+    personal(rule("/okno.v1.PictureService/GetPicture", &[Operator, Portal, Connector, Auditor, Admin])),
+    always(rule("/okno.v1.FileService/GetFilesStatus", &[Auditor, Admin])),
+    // What an applicant may do with the receipt in hand. The web server's own right, beside signing people in.
+    personal(rule("/okno.v1.ApplicantService/GetProgress", &[Web])),
+    rule("/okno.v1.ApplicantService/ListVisitSlots", &[Web]),
+    rule("/okno.v1.ApplicantService/BookVisit", &[Web]),
+    rule("/okno.v1.ApplicantService/CancelVisit", &[Web]),
+    rule("/okno.v1.MarkService/CheckMark", &[Kiosk, Web]),
+    rule("/okno.v1.MarkService/GetMarkSummary", &[Operator, Auditor, Admin]),
+    rule("/okno.v1.MarkService/GetMarkRules", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.TelephoneService/GetCaseByTelephone", &[Kind::Telephone])),
+    personal(rule("/okno.v1.TelephoneService/ListCallerCases", &[Kind::Telephone])),
+    rule("/okno.v1.PublicationService/GetPublication", &[Portal, Auditor, Admin, Web, Kind::Telephone]),
+    rule("/okno.v1.OfficeService/ListOfficeMachines", &[Operator, Auditor, Admin]),
+    personal(rule("/okno.v1.OfficeService/ListOfficeTasks", &[Operator, Auditor, Admin])),
+    rule("/okno.v1.OfficeLineService/RecordOfficeEvents", &[Kind::Office]),
+    stream(rule("/okno.v1.BackupService/CreateBackup", &[Admin])),
+    rule("/okno.v1.BackupService/ListBackups", &[Auditor, Admin]),
+    rule("/okno.v1.BackupService/ListMissingFiles", &[Auditor, Admin]),
+    rule("/okno.v1.BackupService/ReturnFile", &[Admin]),
+    stream(peers(always(rule("/okno.peer.v1.PeerService/Link", &[Peer])))),
+    stream(peers(always(rule("/okno.peer.v1.PeerService/SendSnapshot", &[Peer])))),
+    peers(rule("/okno.peer.v1.PeerFileService/KeepFile", &[Peer])),
+    stream(peers(rule("/okno.peer.v1.PeerFileService/ReadFile", &[Peer]))),
+    peers(rule("/okno.peer.v1.PeerFileService/CountFiles", &[Peer])),
+    always(rule("/grpc.health.v1.Health/Check", CLIENTS)),
+    stream(always(rule("/grpc.health.v1.Health/Watch", CLIENTS))),
+    stream(always(rule("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", CLIENTS))),
+    stream(always(rule("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", CLIENTS))),
+];
+
+/// Methods that give a command and answer with personal data.
+const PERSONAL_COMMANDS: &[&str] = &[
+    "/okno.v1.FormService/PrintCaseForm",
+    "/okno.v1.DeskService/AskKinds",
+    "/okno.v1.SignatureService/SignStatement",
+    "/okno.v1.SignatureService/AskSigned",
+    "/okno.v1.DeskService/PrintPaymentDocument",
+];
+
+/// The methods that give commands, as the commands' rows say.
+fn commands() -> impl Iterator<Item = Rule> {
+    let mut rules: BTreeMap<&str, Rule> = BTreeMap::new();
+    for row in AnyCommand::rows() {
+        for method in row.methods {
+            let of_row =
+                Rule { kinds: KindSet::named(row.callers), class: Some(row.class), ..rule(method, &[]) };
+            let known = rules.entry(method).or_insert(of_row);
+            known.personal = PERSONAL_COMMANDS.contains(method);
+            // A method may give several commands. It is let in for those that complete work: the leader knows which it is.
+            if row.class == Class::Completion {
+                known.class = Some(Class::Completion);
+            }
+        }
+    }
+    rules.into_values()
+}
+
+/// The table. A method that is missing here is served to nobody.
+pub static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| commands().chain(OTHERS.iter().copied()).collect());
+
+static BY_METHOD: LazyLock<HashMap<&'static str, usize>> =
+    LazyLock::new(|| RULES.iter().enumerate().map(|(place, rule)| (rule.method, place)).collect());
+
+/// The place of a method's rule in [`RULES`]; `None` for a method nobody may call.
+pub fn find(method: &str) -> Option<usize> {
+    BY_METHOD.get(method).copied()
+}
+
+/// Returns the paths of all methods, in the order of [`RULES`].
+pub fn methods() -> impl Iterator<Item = &'static str> {
+    RULES.iter().map(|rule| rule.method)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use prost::Message;
+    use std::collections::BTreeSet;
+
+    /// Methods of the packages we serve, from their descriptors.
+    fn served() -> BTreeSet<String> {
+        let mut methods = BTreeSet::new();
+        for set in [
+            okno_proto::FILE_DESCRIPTOR_SET,
+            tonic_health::pb::FILE_DESCRIPTOR_SET,
+            tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET,
+            tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET,
+        ] {
+            let set = prost_types::FileDescriptorSet::decode(set).expect("a descriptor set");
+            for file in set.file {
+                let package = file.package().to_owned();
+                for service in &file.service {
+                    for method in &service.method {
+                        methods.insert(format!("/{package}.{}/{}", service.name(), method.name()));
+                    }
+                }
+            }
+        }
+        methods
+    }
+
+    #[test]
+    fn table_is_exactly_the_methods_served() {
+        let table: BTreeSet<String> = RULES.iter().map(|rule| rule.method.to_owned()).collect();
+        assert_eq!(table.len(), RULES.len(), "a method stands twice");
+        assert_eq!(table, served());
+    }
+
+    #[test]
+    fn denied_by_default() {
+        assert!(find("/okno.v1.CaseService/Nothing").is_none());
+        assert!(find("").is_none());
+        for rule in RULES.iter() {
+            assert!(rule.kinds != KindSet::of(&[]), "{} is served to nobody", rule.method);
+            assert_eq!(rule.kinds.contains(Kind::Peer), rule.listener == Listener::Peers, "{}", rule.method);
+        }
+    }
+
+    #[test]
+    fn a_method_of_several_commands_is_for_the_same_callers_and_completes_work_if_any_does() {
+        for row in AnyCommand::rows() {
+            for method in row.methods {
+                let found = RULES[find(method).expect("a method")];
+                assert_eq!(found.kinds, KindSet::named(row.callers), "{method}");
+                assert!(row.callers.iter().all(|name| Kind::ALL.iter().any(|kind| kind.name() == *name)));
+            }
+        }
+        let class = |method: &str| RULES[find(method).expect("a method")].class;
+        assert_eq!(class("/okno.v1.CaseService/OpenCase"), Some(Class::New));
+        assert_eq!(class("/okno.v1.QueueService/CallNext"), Some(Class::Completion));
+        assert_eq!(class("/okno.v1.QueueService/TellOutsideEvent"), Some(Class::Completion));
+        assert_eq!(class("/okno.v1.QueueService/ListTickets"), None);
+    }
+
+    #[test]
+    fn who_may_do_what() {
+        let check = |method: &str, allowed: &[Kind]| {
+            let rule = &RULES[find(method).expect("a method")];
+            let found: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| rule.kinds.contains(*kind)).collect();
+            assert_eq!(found, allowed, "{method}");
+        };
+        check("/okno.v1.CaseService/AdvanceCase", &[Operator, Connector, Portal]);
+        check("/okno.v1.CatalogueService/LoadCatalogue", &[Operator, Admin]);
+        check("/okno.v1.ClusterService/TransferLeader", &[Admin]);
+        check("/okno.v1.QueueService/TakeTicket", &[Operator, Workstation, Kiosk]);
+        check("/okno.peer.v1.PeerService/Link", &[Peer]);
+        // An auditor reads everything and changes nothing.
+        for rule in RULES.iter().filter(|rule| rule.kinds.contains(Auditor)) {
+            let name = rule.method.rsplit('/').next().unwrap_or_default();
+            let reads = ["Get", "List", "Show", "Watch", "Check", "PlaceMarker", "ServerReflectionInfo"];
+            assert!(reads.iter().any(|read| name.starts_with(read)), "{name}");
+        }
+    }
+}

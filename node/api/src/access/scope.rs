@@ -1,0 +1,116 @@
+//! Which cases, and which letters of channels, a caller may read (R-S1), by person and office. The table of methods is
+//! checked before.
+
+use crate::failure::Failure;
+use okno_domain::{
+    directory::{Directory, Role},
+    entity::RefusalClass,
+};
+use okno_infra::identity::Kind;
+
+/// Letters that belong to no office, because a channel is the region's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Letters {
+    /// Dead letters, of cases of all offices: for those who may redrive or discard them.
+    Dead,
+    /// Parked letters, whose case is not known yet: for those who may assign them.
+    Parked,
+}
+
+impl Letters {
+    /// Allows those who handle them, and auditors; nobody else, whatever certificate they have.
+    pub fn check(self, kind: Kind, id: &str, directory: &Directory) -> Result<(), Failure> {
+        let allowed = match kind {
+            Kind::Admin | Kind::Auditor => true,
+            Kind::Operator => match (self, directory.person(id).ok_or_else(person_unknown)?.role) {
+                (_, Role::Administrator | Role::Auditor) => true,
+                (Self::Parked, Role::Officer | Role::Head) => true,
+                (Self::Dead, Role::Officer | Role::Head) => false,
+            },
+            _ => false,
+        };
+        if allowed {
+            return Ok(());
+        }
+        Err(Failure::refused(
+            RefusalClass::PermissionDenied,
+            "ACCESS_DENIED",
+            "Сообщения канала видят те, кто ими распоряжается",
+            "letters of a channel are read by those who deal with them",
+        ))
+    }
+}
+
+fn person_unknown() -> Failure {
+    Failure::refused(
+        RefusalClass::PermissionDenied,
+        "PERSON_UNKNOWN",
+        "Такого сотрудника нет в справочнике",
+        "the directory knows no such person",
+    )
+}
+
+/// The offices whose cases a caller may read.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Scope {
+    All,
+    Offices(Vec<String>),
+}
+
+impl Scope {
+    /// Operators may read the cases of their offices, auditors all; the table of methods has checked everybody else.
+    pub fn of(kind: Kind, id: &str, directory: &Directory) -> Result<Self, Failure> {
+        match kind {
+            Kind::Operator => {
+                let person = directory.person(id).ok_or_else(person_unknown)?;
+                match person.role {
+                    Role::Officer | Role::Head => Ok(Self::Offices(person.offices.clone())),
+                    Role::Auditor => Ok(Self::All),
+                    Role::Administrator => Err(Failure::refused(
+                        RefusalClass::PermissionDenied,
+                        "ACCESS_DENIED",
+                        "Администратору дела не показываются",
+                        "an administrator does not read cases",
+                    )),
+                }
+            }
+            Kind::Connector | Kind::Portal | Kind::Auditor | Kind::Admin => Ok(Self::All),
+            Kind::Peer
+            | Kind::Workstation
+            | Kind::Kiosk
+            | Kind::Board
+            | Kind::Web
+            | Kind::Telephone
+            | Kind::Partner
+            | Kind::Office => Err(Failure::refused(
+                RefusalClass::PermissionDenied,
+                "ACCESS_DENIED",
+                "Доступ к делам не предоставлен",
+                "cases are not read by this kind of caller",
+            )),
+        }
+    }
+
+    pub fn is_all(&self) -> bool {
+        *self == Self::All
+    }
+
+    pub fn covers(&self, office: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Offices(offices) => offices.iter().any(|own| own == office),
+        }
+    }
+
+    pub fn check(&self, office: &str) -> Result<(), Failure> {
+        if self.covers(office) {
+            return Ok(());
+        }
+        Err(Failure::refused(
+            RefusalClass::PermissionDenied,
+            "OFFICE_FOREIGN",
+            "Дело другого офиса",
+            "the case is another office's",
+        ))
+    }
+}

@@ -1,0 +1,259 @@
+//! `okno.v1.EsiaService`: signing in through ESIA, and the links that it rests on.
+
+pub mod protocol;
+pub mod settings;
+pub(crate) mod token;
+
+use self::protocol::{Esia, Fault};
+use super::{Shared, known, own, target};
+use crate::{
+    attempts::Tries,
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    sessions::session_id,
+    web::settings::WebSection,
+};
+use futures::{FutureExt, future::BoxFuture};
+use lru::LruCache;
+use okno_domain::{
+    account::{Account, Command, EsiaSignIn, Holder},
+    entity::RefusalClass::{FailedPrecondition, PermissionDenied},
+    level,
+    refusal::{ESIA_NOT_ENOUGH, refuse},
+    validators::expect_code,
+};
+use okno_proto::v1::{self};
+use parking_lot::Mutex;
+use std::{
+    num::NonZeroUsize,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::Semaphore;
+use tonic::{Request, Response, Status};
+
+const CODE_BYTES_MAX: usize = 4_096;
+/// Signatures that one address may have us make in an hour, two a sign-in: a hundred people may share it.
+const SIGNATURES_OF_ADDRESS: u32 = 2_000;
+/// Codes that are exchanged at a time.
+const EXCHANGES_MAX: usize = 32;
+/// A code is good once, but a call is repeated when ESIA is slow or the leader changes. So many exchanges are kept for that, for so long.
+const REMEMBERED: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
+const REMEMBERED_FOR: Duration = Duration::from_secs(60);
+
+/// Of a code for an oid. It goes on when its caller gives up, and the next attempt joins it.
+type Exchange = futures::future::Shared<BoxFuture<'static, Result<u64, Fault>>>;
+
+struct Door {
+    accounts: Arc<Shared>,
+    web: WebSection,
+    signatures: Tries,
+    exchanges: Arc<Semaphore>,
+    /// By the session that is opened or the account that links, and the code.
+    people: Mutex<LruCache<(String, String), (Exchange, Instant)>>,
+}
+
+impl Door {
+    /// The way to ESIA, for a caller who may use it once more.
+    async fn esia<'a>(&'a self, backend: &'a Backend, context: &CallContext) -> Result<Esia<'a>, Failure> {
+        backend.needs_level(context, level::STATE).await?;
+        let signer = backend.signer().filter(|_| self.web.esia.is_on()).ok_or_else(|| {
+            Failure::refused(
+                FailedPrecondition,
+                "ESIA_OFF",
+                "Вход через Госуслуги здесь не настроен",
+                "this node's settings name no ESIA, or no signer",
+            )
+        })?;
+        let (address, now) = (context.connection.remote.ip().to_string(), Instant::now());
+        self.signatures.check(&address, now).map_err(|wait| super::locked(wait.as_secs() + 1))?;
+        self.signatures.failed(&address, now);
+        Ok(Esia { settings: &self.web.esia, signer })
+    }
+
+    /// Whose code it is.
+    async fn person(
+        &self,
+        backend: &Backend,
+        context: &CallContext,
+        session: &str,
+        code: String,
+    ) -> Result<u64, Failure> {
+        let esia = self.esia(backend, context).await?;
+        if code.is_empty() || code.len() > CODE_BYTES_MAX {
+            return Err(Failure::field("code", "от 1 до 4096 байт", "expected 1 to 4096 bytes"));
+        }
+        let exchange = {
+            let (mut people, key) = (self.people.lock(), (session.to_owned(), code.clone()));
+            if people.peek(&key).is_some_and(|(_, at)| at.elapsed() > REMEMBERED_FOR) {
+                people.pop(&key);
+            }
+            people.get_or_insert(key, || (self.exchange(&esia, code), Instant::now())).0.clone()
+        };
+        exchange.await.map_err(|fault| refused(backend, context, &fault))
+    }
+
+    fn exchange(&self, esia: &Esia<'_>, code: String) -> Exchange {
+        let (settings, signer) = (esia.settings.clone(), esia.signer.clone());
+        let place = self.exchanges.clone().try_acquire_owned();
+        let task = tokio::spawn(async move {
+            let _place = place.map_err(|_| Fault::Away(format!("{EXCHANGES_MAX} sign-ins wait for ESIA")))?;
+            Esia { settings: &settings, signer: &signer }.person(&code).await
+        });
+        task.map(|ended| ended.unwrap_or_else(|error| Err(Fault::Away(error.to_string())))).boxed().shared()
+    }
+}
+
+fn refused(backend: &Backend, context: &CallContext, fault: &Fault) -> Failure {
+    tracing::warn!(%fault, "a sign-in through ESIA has failed");
+    let failure = match fault {
+        // No repetition helps once the code may be spent.
+        Fault::Away(_) => Failure::refused(
+            FailedPrecondition,
+            "ESIA_AWAY",
+            "Вход через Госуслуги сейчас не работает: войдите по паролю или попробуйте позже",
+            "ESIA or the signer does not answer: use the password, or try later",
+        ),
+        Fault::Refused(_) => Failure::refused(
+            PermissionDenied,
+            "ESIA_REFUSES",
+            "Госуслуги не подтвердили вход: начните заново",
+            "ESIA does not take the code: begin again",
+        ),
+        Fault::Untrue(_) => Failure::refused(
+            PermissionDenied,
+            "ESIA_UNTRUE",
+            "Ответ Госуслуг не прошёл проверку: войдите по паролю и сообщите администратору",
+            "ESIA's token has failed a check: use the password, and tell an administrator",
+        ),
+    };
+    backend.record_denial(context, failure.reason());
+    failure
+}
+
+/// The people whose accounts are linked to an oid, as the leader knows them.
+async fn linked(backend: &Backend, context: &CallContext, oid: u64) -> Result<Vec<String>, Failure> {
+    backend.read_point(context, None).await?;
+    let accounts = backend.query.accounts_of_esia(oid).map_err(|error| backend.unreadable(error))?;
+    Ok(accounts.iter().filter_map(Account::holder).map(|(_, id)| id.to_owned()).collect())
+}
+
+fn taken() -> Failure {
+    Failure::refused(
+        FailedPrecondition,
+        "ESIA_TAKEN",
+        "Эта запись Госуслуг привязана к другому сотруднику: обратитесь к администратору",
+        "another account is linked to this person of ESIA: an administrator can take that link away",
+    )
+}
+
+/// Two links made at the same moment both pass here; then neither signs in.
+async fn expect_free(backend: &Backend, context: &CallContext, oid: u64, id: &str) -> Result<(), Failure> {
+    if linked(backend, context, oid).await?.iter().all(|other| other == id) { Ok(()) } else { Err(taken()) }
+}
+
+/// Registers the handlers of `okno.v1.EsiaService`. Wrong passwords count against the limit in `accounts`.
+pub(super) fn routes(routes: &mut Routes, accounts: Arc<Shared>, web: &WebSection) {
+    let door = Arc::new(Door {
+        accounts,
+        web: web.clone(),
+        signatures: Tries::new(SIGNATURES_OF_ADDRESS),
+        exchanges: Arc::new(Semaphore::new(EXCHANGES_MAX)),
+        people: Mutex::new(LruCache::new(REMEMBERED)),
+    });
+    routes.online().write(set_esia_link);
+    routes.online().with(door).unary(begin_esia).unary(sign_in_by_esia).unary(link_esia);
+}
+
+async fn begin_esia(
+    (backend, door): (Arc<NodeBackend>, Arc<Door>),
+    context: CallContext,
+    message: v1::BeginEsiaRequest,
+) -> Result<v1::BeginEsiaResponse, Failure> {
+    let state = message.state.parse();
+    let state = state.map_err(|_| Failure::field("state", "ожидается UUID", "expected a UUID"))?;
+    let url = door.esia(&backend, &context).await?.page(state).await;
+    Ok(v1::BeginEsiaResponse { url: url.map_err(|fault| refused(&backend, &context, &fault))? })
+}
+
+async fn sign_in_by_esia(
+    (backend, door): (Arc<NodeBackend>, Arc<Door>),
+    context: CallContext,
+    mut message: v1::SignInByEsiaRequest,
+) -> Result<v1::SignInByEsiaResponse, Failure> {
+    let session = session_id(&message.secret).ok_or_else(super::no_secret)?;
+    // Secrets stay out of the digest by which the request is remembered.
+    let code = std::mem::take(&mut message.code);
+    let secret = std::mem::replace(&mut message.secret, session.clone());
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+    let oid = door.person(&backend, &context, &session, code).await?;
+    let id = match &linked(&backend, &context, oid).await?[..] {
+        [id] => id.clone(),
+        [] => {
+            backend.record_denial(&context, &format!("ESIA_UNLINKED {oid}"));
+            return Err(Failure::Refused(
+                refuse(okno_domain::refusal::ESIA_UNLINKED).with("oid", oid.to_string()),
+            ));
+        }
+        _ => return Err(taken()),
+    };
+    let with_second_factor = door.web.esia.counts_as_second_factor;
+    let role = backend.query.world().directory.person(&id).map(|person| person.role);
+    if !with_second_factor && role.is_some_and(|role| door.web.second_factor_roles().contains(&role)) {
+        backend.record_denial(&context, ESIA_NOT_ENOUGH.code);
+        return Err(Failure::Refused(refuse(ESIA_NOT_ENOUGH)));
+    }
+    let (address, idle_ms) = (context.connection.remote.ip().to_string(), door.accounts.idle_ms);
+    let sign_in = EsiaSignIn { oid, session, address, idle_ms, with_second_factor };
+    let target = target(Holder::Operator, &id);
+    super::expect_own_account(&backend, &context, &target)?;
+    backend.record_operated(&context, &format!("sign-in {} esia:{oid}", target.id))?;
+    let command = Command::SignInByEsia(Box::new(sign_in));
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::SignInByEsiaResponse { meta, session: format!("{}.{id}.{secret}", Holder::Operator.name()) })
+}
+
+async fn link_esia(
+    (backend, door): (Arc<NodeBackend>, Arc<Door>),
+    context: CallContext,
+    mut message: v1::LinkEsiaRequest,
+) -> Result<v1::LinkEsiaResponse, Failure> {
+    let (code, password) = (std::mem::take(&mut message.code), std::mem::take(&mut message.password));
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+    let (holder, id) = own(&context)?;
+    let target = target(holder, &id);
+    // The password first: a slip of the finger must not spend the code.
+    let turn = door.accounts.turn().await?;
+    backend.read_point(&context, None).await?;
+    let held = door.accounts.held(&backend, holder, &id)?;
+    let (held, _) = door.accounts.prove(&backend, &context, &turn, held, &target, password).await?;
+    drop(turn);
+    let oid = door.person(&backend, &context, &target.id, code).await?;
+    expect_free(&backend, &context, oid, &id).await?;
+    let command = Command::LinkEsia { record: held.number, oid };
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::LinkEsiaResponse { meta })
+}
+
+async fn set_esia_link(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::SetEsiaLinkRequest,
+) -> Result<v1::SetEsiaLinkResponse, Failure> {
+    expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
+    let id = known(&backend, Holder::Operator, message.id);
+    if message.oid != 0 {
+        // Nobody else learns which oids are linked.
+        backend.keeps_directory(&context)?;
+        expect_free(&backend, &context, message.oid, &id).await?;
+    }
+    let (target, command) = (target(Holder::Operator, &id), Command::SetEsiaLink { oid: message.oid });
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::SetEsiaLinkResponse { meta })
+}

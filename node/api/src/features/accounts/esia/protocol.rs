@@ -1,0 +1,165 @@
+//! ESIA's protocol of signing in, in both generations (docs/operator/esia.md): the signed address of its page, and who stands behind a code.
+
+use super::{settings::EsiaSection, token::Token};
+use crate::sessions::now_ms;
+use base64::{
+    Engine,
+    engine::general_purpose::{URL_SAFE, URL_SAFE_NO_PAD},
+};
+use http::{HeaderValue, Request, header};
+use okno_connectors::https::{exchange::Exchange, settings::Service};
+use okno_signing::Signer;
+use serde::Deserialize;
+use uuid::Uuid;
+
+/// Three tokens with all scopes take some 6 KB.
+const ANSWER_BYTES_MAX: usize = 64 * 1024;
+const FORM: &str = "application/x-www-form-urlencoded";
+
+/// Why nobody has signed in. The texts are for the log; they hold no code and no token.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum Fault {
+    /// ESIA, the signer or a file of the settings is not there.
+    #[error("{0}")]
+    Away(String),
+    /// ESIA does not take the code, or our request.
+    #[error("{0}")]
+    Refused(String),
+    /// What came is not ESIA's word for us.
+    #[error("{0}")]
+    Untrue(String),
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Tokens {
+    id_token: String,
+    state: String,
+    error: String,
+    error_description: String,
+}
+
+/// Speaks for the region's system.
+pub struct Esia<'a> {
+    pub settings: &'a EsiaSection,
+    pub signer: &'a Signer,
+}
+
+impl Esia<'_> {
+    /// The address to which a browser is sent.
+    pub async fn page(&self, state: Uuid) -> Result<String, Fault> {
+        let more = [("response_type", "code"), ("access_type", "online")];
+        let query = self.signed(state, "", &more).await?;
+        Ok(format!("{}?{query}", self.address("/aas/oauth2/ac", "/aas/oauth2/v2/ac")))
+    }
+
+    /// The oid of whom ESIA gave this code. The code is spent by asking.
+    pub async fn person(&self, code: &str) -> Result<u64, Fault> {
+        let own = self.settings.clone();
+        let url = self.address("/aas/oauth2/te", "/aas/oauth2/v3/te");
+        let files = move || Ok::<_, String>((certificates(&own)?, exchange(&own, &url)?));
+        let (certificates, (exchange, url)) =
+            tokio::task::spawn_blocking(files).await.map_err(away)?.map_err(Fault::Away)?;
+        let state = Uuid::new_v4();
+        let more = [("code", code), ("grant_type", "authorization_code"), ("token_type", "Bearer")];
+        let request = Request::post(url.path())
+            .header(header::HOST, url.authority().map_or("", |authority| authority.as_str()))
+            .header(header::CONTENT_TYPE, FORM)
+            .body(self.signed(state, code, &more).await?.into())
+            .map_err(away)?;
+        let answer = exchange.send(request, "").await.map_err(away)?;
+        let tokens: Tokens = serde_json::from_slice(&answer.body).unwrap_or_default();
+        if !answer.status.is_success() {
+            let said: String =
+                tokens.error.chars().chain([' ']).chain(tokens.error_description.chars()).take(300).collect();
+            let said = format!("ESIA answers {} {said:?}", answer.status);
+            return Err(if answer.status.is_client_error() {
+                Fault::Refused(said)
+            } else {
+                Fault::Away(said)
+            });
+        }
+        let untrue = |why: &str| Fault::Untrue(why.to_owned());
+        if tokens.state != state.to_string() {
+            return Err(untrue("the answer is to another request"));
+        }
+        let token = Token::read(&tokens.id_token).map_err(untrue)?;
+        self.check(&token, &certificates).await?;
+        token.person(&self.settings.issuer, &self.settings.client_id, now_ms() / 1_000).map_err(untrue)
+    }
+
+    /// Is it signed with one of ESIA's certificates, and is that one good?
+    async fn check(&self, token: &Token<'_>, certificates: &[Vec<u8>]) -> Result<(), Fault> {
+        let mut reasons = Vec::new();
+        for certificate in certificates {
+            match self.signer.verify_raw(certificate, token.signed.as_bytes(), &token.signature).await {
+                Ok(_) => return Ok(()),
+                Err(error) if error.is_away() => return Err(away(error)),
+                Err(error) => reasons.push(error.to_string()),
+            }
+        }
+        Err(Fault::Untrue(format!("the token's signature: {}", reasons.join("; "))))
+    }
+
+    fn address(&self, older: &str, current: &str) -> String {
+        let path = if self.settings.generation == 1 { older } else { current };
+        format!("{}{path}", self.settings.url.trim_end_matches('/'))
+    }
+
+    /// The parameters of a request with their signature, as a form. `code` is empty for the page.
+    async fn signed(&self, state: Uuid, code: &str, more: &[(&str, &str)]) -> Result<String, Fault> {
+        let EsiaSection { client_id, scope, redirect_uri, key, .. } = self.settings;
+        let timestamp = jiff::Timestamp::now().strftime("%Y.%m.%d %H:%M:%S +0000").to_string();
+        let state = state.to_string();
+        let secret = if self.settings.generation == 1 {
+            let text = format!("{scope}{timestamp}{client_id}{state}");
+            URL_SAFE_NO_PAD.encode(self.signer.sign_cms(key, text.as_bytes()).await.map_err(away)?)
+        } else {
+            let text = format!("{client_id}{scope}{timestamp}{state}{redirect_uri}{code}");
+            URL_SAFE.encode(self.signer.sign_raw(key, text.as_bytes()).await.map_err(away)?)
+        };
+        let mut form = url::form_urlencoded::Serializer::new(String::new());
+        form.extend_pairs([
+            ("client_id", client_id),
+            ("client_secret", &secret),
+            ("scope", scope),
+            ("timestamp", &timestamp),
+            ("state", &state),
+            ("redirect_uri", redirect_uri),
+        ]);
+        if self.settings.generation != 1 {
+            form.append_pair("client_certificate_hash", &self.settings.client_certificate_hash);
+        }
+        Ok(form.extend_pairs(more).finish())
+    }
+}
+
+fn away(error: impl ToString) -> Fault {
+    Fault::Away(error.to_string())
+}
+
+/// ESIA's certificates, DER. `Err` names the setting and the file.
+pub fn certificates(settings: &EsiaSection) -> Result<Vec<Vec<u8>>, String> {
+    let mut all = Vec::new();
+    for path in &settings.certificates {
+        let named = |error: String| format!("web.esia.certificates: {}: {error}", path.display());
+        let bytes = okno_pki::files::read(path).map_err(|error| named(error.to_string()))?;
+        let found = okno_pki::files::certificates(&bytes).map_err(|error| named(error.to_string()))?;
+        all.extend(found.iter().map(|certificate| certificate.to_vec()));
+    }
+    Ok(all)
+}
+
+fn exchange(settings: &EsiaSection, url: &str) -> Result<(Exchange, http::Uri), String> {
+    let url: http::Uri = url.parse().map_err(|error| format!("web.esia.url: {error}"))?;
+    let service = Service {
+        url: url.clone(),
+        ca: settings.ca.clone(),
+        own: None,
+        connect: settings.timeout,
+        answer: settings.timeout,
+        answer_bytes_max: ANSWER_BYTES_MAX,
+        content_type: HeaderValue::from_static(FORM),
+    };
+    Ok((Exchange::new(service).map_err(|error| format!("web.esia.ca: {error:#}"))?, url))
+}

@@ -1,0 +1,587 @@
+//! `okno.v1.AccountService`: signing in, and the accounts of people and devices. The cluster decides what a wrong or right
+//! password means (`okno_domain::account`); here it is checked, on threads that serve nothing else.
+
+pub(crate) mod credentials;
+pub mod esia;
+
+use self::credentials::{Factor, Proof, RECOVERY, SECRET};
+use crate::web::settings::WebSection;
+use crate::{
+    attempts::Tries,
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::directory,
+    middleware::{CallContext, office_proxy},
+    node_backend::NodeBackend,
+    rpc::Routes,
+    sessions::{Sessions, session_id},
+    wire::timestamp,
+};
+use okno_domain::{
+    account::{Account, Command, Holder, SignIn, account_id},
+    directory::Directory,
+    entity::{EntityRef, Kind, RefusalClass},
+    exchange::Content,
+    level,
+    refusal::{ACCOUNT_UNKNOWN, PERSON_UNKNOWN, SIGN_IN_LOCKED, SIGN_IN_WRONG, refuse},
+    registry::AnyCommand,
+    validators::expect_code,
+};
+use okno_proto::v1::{self};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tonic::{Request, Response, Status};
+
+const PAGE: (u32, u32) = (100, 500);
+const PASSWORD_CHARACTERS: std::ops::RangeInclusive<usize> = 10..=200;
+const CODE_CHARACTERS: std::ops::RangeInclusive<usize> = 8..=64;
+/// Wrong passwords from one address in an hour: an office of a hundred people may share one.
+const TRIES_OF_ADDRESS: u32 = 100;
+/// Passwords checked at a time. Each takes a core and 19 MiB for tens of milliseconds.
+const CHECKS_MAX: usize = 2;
+/// A session is marked as used at most this often within the time that it lasts without use.
+const MARKS_OF_IDLE: i64 = 20;
+const OWN_COMMAND_WITHIN: Duration = Duration::from_secs(5);
+
+struct Shared {
+    sessions: Arc<Sessions>,
+    idle_ms: i64,
+    tries: Tries,
+    checks: Arc<Semaphore>,
+}
+
+/// The right to check passwords. Whoever has it reads the account, checks, and counts what was wrong before the next one begins, so that
+/// many tries at once are no more than one after the other. Work that nobody waits for any more keeps it to its end.
+type Turn = Arc<OwnedSemaphorePermit>;
+
+fn holder_of(kind: i32) -> Result<Holder, Failure> {
+    Ok(match v1::AccountKind::try_from(kind) {
+        Ok(v1::AccountKind::Unspecified | v1::AccountKind::Operator) => Holder::Operator,
+        Ok(v1::AccountKind::Workstation) => Holder::Workstation,
+        Ok(v1::AccountKind::Kiosk) => Holder::Kiosk,
+        Ok(v1::AccountKind::Board) => Holder::Board,
+        Err(_) => return Err(Failure::field("kind", "неизвестный вид", "unknown kind")),
+    })
+}
+
+fn kind_of(holder: Holder) -> v1::AccountKind {
+    match holder {
+        Holder::Operator => v1::AccountKind::Operator,
+        Holder::Workstation => v1::AccountKind::Workstation,
+        Holder::Kiosk => v1::AccountKind::Kiosk,
+        Holder::Board => v1::AccountKind::Board,
+    }
+}
+
+/// A person's id as the directory has it: people begin it with a capital, as phones do.
+fn known(backend: &Backend, holder: Holder, id: String) -> String {
+    if holder == Holder::Operator { backend.person_typed(&id) } else { id }
+}
+
+fn target(holder: Holder, id: &str) -> EntityRef {
+    EntityRef { kind: Kind::Account, id: account_id(holder, id) }
+}
+
+fn wrong() -> Failure {
+    Failure::Refused(refuse(SIGN_IN_WRONG))
+}
+
+fn no_secret() -> Failure {
+    Failure::field("secret", "ожидаются 64 шестнадцатеричные цифры", "expected 64 hexadecimal digits")
+}
+
+fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>) -> Result<(), Failure> {
+    if range.contains(&text.chars().count()) {
+        return Ok(());
+    }
+    let (from, to) = (range.start(), range.end());
+    Err(Failure::field(
+        path,
+        &format!("от {from} до {to} знаков"),
+        &format!("expected {from} to {to} characters"),
+    ))
+}
+
+/// The account's record, and which one it is.
+struct Held {
+    account: Account,
+    number: u64,
+    record: Vec<u8>,
+}
+
+impl Shared {
+    /// What passwords of an account are checked against; `None`: nobody can sign in there.
+    fn held(&self, backend: &Backend, holder: Holder, id: &str) -> Result<Option<Held>, Failure> {
+        let read = || {
+            let snapshot = backend.query.snapshot()?;
+            let Some(account) = snapshot.entity::<Account>(&account_id(holder, id))? else { return Ok(None) };
+            let Some(body) = account.value.head().record.clone() else { return Ok(None) };
+            let record = snapshot.body(&body)?;
+            Ok(record.map(|record| Held {
+                account: account.value,
+                number: body.number,
+                record: record.to_vec(),
+            }))
+        };
+        let held: Result<Option<Held>, okno_storage::error::StorageError> = read();
+        held.map_err(|error| backend.unreadable(error))
+    }
+
+    async fn turn(&self) -> Result<Turn, Failure> {
+        let permit = self.checks.clone().acquire_owned().await;
+        permit.map(Arc::new).map_err(|_| Failure::Internal { detail: "closed".into() })
+    }
+
+    /// Does work that takes a core for tens of milliseconds, on a thread of its own.
+    async fn work<T: Send + 'static>(
+        &self,
+        turn: &Turn,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Failure> {
+        let turn = turn.clone();
+        let work = move || {
+            let done = work();
+            drop(turn);
+            done
+        };
+        tokio::task::spawn_blocking(work)
+            .await
+            .map_err(|error| Failure::Internal { detail: format!("checking a password: {error}") })
+    }
+
+    /// Refuses whoever has guessed too often.
+    fn may_try(
+        &self,
+        backend: &Backend,
+        context: &CallContext,
+        held: Option<&Held>,
+        target: &EntityRef,
+    ) -> Result<(), Failure> {
+        let address = context.connection.remote.ip().to_string();
+        if let Err(wait) = self.tries.check(&address, Instant::now()) {
+            backend.record_denial(context, SIGN_IN_LOCKED.code);
+            return Err(locked(wait.as_secs() + 1));
+        }
+        let left_ms = held.map_or(0, |held| held.account.head().locked_until_ms - backend.platform.now_ms());
+        if left_ms > 0 {
+            backend.record_denial(context, &format!("SIGN_IN_LOCKED {}", target.id));
+            return Err(locked(u64::try_from(left_ms / 1_000 + 1).unwrap_or(1)));
+        }
+        Ok(())
+    }
+
+    /// Checks a password, and tells the account of a wrong one.
+    async fn prove(
+        &self,
+        backend: &Backend,
+        context: &CallContext,
+        turn: &Turn,
+        held: Option<Held>,
+        target: &EntityRef,
+        password: String,
+    ) -> Result<(Held, Option<Factor>), Failure> {
+        self.may_try(backend, context, held.as_ref(), target)?;
+        let Some(held) = held else {
+            self.work(turn, move || credentials::pretend(&password)).await?;
+            self.tries.failed(&context.connection.remote.ip().to_string(), Instant::now());
+            backend.record_denial(context, &format!("SIGN_IN_WRONG {}", target.id));
+            return Err(wrong());
+        };
+        let record = held.record.clone();
+        match self.work(turn, move || credentials::open(&record, &password)).await? {
+            Some(factor) => Ok((held, factor)),
+            None => Err(self.failed(backend, context, target, held.number).await),
+        }
+    }
+
+    /// Somebody gave a wrong password or code: the account counts it.
+    async fn failed(
+        &self,
+        backend: &Backend,
+        context: &CallContext,
+        target: &EntityRef,
+        record: u64,
+    ) -> Failure {
+        self.tries.failed(&context.connection.remote.ip().to_string(), Instant::now());
+        backend.record_denial(context, &format!("SIGN_IN_WRONG {}", target.id));
+        let command = AnyCommand::Account(Command::Fail { record });
+        // The answer is the same whether it was counted or not; the address has been.
+        backend.own_command(target.clone(), command, "", OWN_COMMAND_WITHIN).await;
+        wrong()
+    }
+}
+
+/// Through an office's machine only its own people and devices sign in. It is said to those who have proven who they are.
+fn expect_own_account(backend: &Backend, context: &CallContext, target: &EntityRef) -> Result<(), Failure> {
+    office_proxy::expect_own_account(&backend.query.world().directory, &target.id)
+        .inspect_err(|failure| backend.record_denial(context, &format!("{} {}", failure.reason(), target.id)))
+}
+
+fn locked(seconds: u64) -> Failure {
+    Failure::Refused(refuse(SIGN_IN_LOCKED).with("seconds", seconds.to_string()))
+}
+
+fn seconds_now(backend: &Backend) -> u64 {
+    u64::try_from(backend.platform.now_ms() / 1_000).unwrap_or_default()
+}
+
+/// The id of the calling session, if there is one.
+fn own_session(context: &CallContext) -> String {
+    context.session.as_ref().map(|session| session.0.session.clone()).unwrap_or_default()
+}
+
+/// The caller's own account.
+fn own(context: &CallContext) -> Result<(Holder, String), Failure> {
+    let caller = context.caller();
+    let holder =
+        Holder::parse(caller.kind.name()).ok_or_else(|| Failure::Refused(refuse(ACCOUNT_UNKNOWN)))?;
+    Ok((holder, caller.id.to_string()))
+}
+
+/// Registers the handlers of `okno.v1.AccountService`.
+pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
+    let shared = Arc::new(Shared {
+        sessions: sessions.clone(),
+        idle_ms: i64::try_from(web.session_idle.as_millis()).unwrap_or(i64::MAX),
+        tries: Tries::new(TRIES_OF_ADDRESS),
+        checks: Arc::new(Semaphore::new(CHECKS_MAX)),
+    });
+    esia::routes(routes, shared.clone(), web);
+    routes.offline().write(sign_out);
+    routes.offline().with(shared.clone()).unary(sign_in).unary(get_session);
+    routes.online().write(close_account).unary(list_accounts);
+    routes.online().with(shared.clone()).unary(set_password).unary(set_second_factor).unary(put_account);
+}
+
+async fn sign_in(
+    (backend, shared): (Arc<Backend>, Arc<Shared>),
+    context: CallContext,
+    mut message: v1::SignInRequest,
+) -> Result<v1::SignInResponse, Failure> {
+    backend.needs_level(&context, level::NUMBERS).await?;
+    let holder = holder_of(message.kind)?;
+    let id = message.id.trim().to_owned();
+    expect_code("id", &id, 64).map_err(|_| wrong())?;
+    let session = session_id(&message.secret).ok_or_else(no_secret)?;
+    // Secrets stay out of the digest by which the request is remembered.
+    let (password, code) = (std::mem::take(&mut message.password), std::mem::take(&mut message.code));
+    let secret = std::mem::replace(&mut message.secret, session.clone());
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+
+    let turn = shared.turn().await?;
+    backend.read_point(&context, None).await?;
+    let id = known(&backend, holder, id);
+    let target = target(holder, &id);
+    let session_of = || format!("{}.{id}.{secret}", holder.name());
+    // An answer was lost, and the call made again, perhaps at another node: who knows the secret has signed in.
+    let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
+    if account.is_some_and(|account| account.session(&session, backend.platform.now_ms()).is_some()) {
+        office_proxy::rests_on(backend.query.applied().0);
+        return Ok(v1::SignInResponse { meta: None, session: session_of() });
+    }
+    let held = shared.held(&backend, holder, &id)?;
+    let (held, factor) = shared.prove(&backend, &context, &turn, held, &target, password).await?;
+    expect_own_account(&backend, &context, &target)?;
+    let proof = match factor.filter(|_| held.account.head().second_factor) {
+        None => None,
+        Some(_) if code.trim().is_empty() => {
+            return Err(Failure::refused(
+                RefusalClass::FailedPrecondition,
+                "SECOND_FACTOR_NEEDED",
+                "Введите код из приложения",
+                "the code of the second factor is needed",
+            ));
+        }
+        Some(factor) => match factor.check(&code, seconds_now(&backend)) {
+            Some(proof) => Some(proof),
+            None => return Err(shared.failed(&backend, &context, &target, held.number).await),
+        },
+    };
+    let sign_in = SignIn {
+        record: held.number,
+        session,
+        address: context.connection.remote.ip().to_string(),
+        idle_ms: shared.idle_ms,
+        code_period: match proof {
+            Some(Proof::Period(period)) => Some(period),
+            _ => None,
+        },
+        recovery: match proof {
+            Some(Proof::Recovery(place)) => Some(place),
+            _ => None,
+        },
+    };
+    backend.record_operated(&context, &format!("sign-in {}", target.id))?;
+    let command = Command::SignIn(Box::new(sign_in));
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::SignInResponse { meta, session: session_of() })
+}
+
+async fn sign_out(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::SignOutRequest,
+) -> Result<v1::SignOutResponse, Failure> {
+    let (holder, id) = own(&context)?;
+    let command = Command::SignOut { session: own_session(&context) };
+    let (_, meta) = backend.command_to::<Account>(&context, request, target(holder, &id), command).await?;
+    Ok(v1::SignOutResponse { meta })
+}
+
+async fn get_session(
+    (backend, shared): (Arc<Backend>, Arc<Shared>),
+    context: CallContext,
+    _: v1::GetSessionRequest,
+) -> Result<v1::GetSessionResponse, Failure> {
+    let (holder, id) = own(&context)?;
+    let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
+    let world = backend.query.world();
+    let mut answer = about(&world.directory, holder, &id);
+    answer.meta = backend.read_meta();
+    let Some(account) = account else { return Ok(answer) };
+    let session = own_session(&context);
+    let due = shared.sessions.due_of(&account, &session, &world.directory).unwrap_or_default();
+    answer.esia_oid = account.head().esia;
+    answer.password_due = due.password;
+    answer.second_factor_due = due.second_factor;
+    answer.second_factor = account.head().second_factor;
+    let now = backend.platform.now_ms();
+    if let Some(open) = account.session(&session, now) {
+        answer.until = (open.until_ms != 0).then(|| timestamp(open.until_ms)).flatten();
+        if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / MARKS_OF_IDLE {
+            let command = AnyCommand::Account(Command::Use { session });
+            let (backend, target) = (backend.clone(), target(holder, &id));
+            // The next call of the session tries again.
+            tokio::spawn(async move {
+                backend.own_command(target, command, "", OWN_COMMAND_WITHIN).await;
+            });
+        }
+    }
+    Ok(answer)
+}
+
+async fn set_password(
+    (backend, shared): (Arc<NodeBackend>, Arc<Shared>),
+    context: CallContext,
+    mut message: v1::SetPasswordRequest,
+) -> Result<v1::SetPasswordResponse, Failure> {
+    let old = std::mem::take(&mut message.old_password);
+    let new = std::mem::take(&mut message.new_password);
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+    expect_length("new_password", &new, PASSWORD_CHARACTERS)?;
+    if old == new {
+        return Err(Failure::field("new_password", "не тот же, что был", "expected another one"));
+    }
+    let (holder, id) = own(&context)?;
+    let target = target(holder, &id);
+    let turn = shared.turn().await?;
+    backend.read_point(&context, None).await?;
+    let held = shared.held(&backend, holder, &id)?;
+    shared.may_try(&backend, &context, held.as_ref(), &target)?;
+    // An answer was lost, and the call made again: the new password is in force. A guess this way counts below.
+    if let Some(held) = held.as_ref().filter(|held| !held.account.head().first) {
+        let (record, new) = (held.record.clone(), new.clone());
+        if shared.work(&turn, move || credentials::open(&record, &new)).await?.is_some() {
+            office_proxy::rests_on(backend.query.applied().0);
+            return Ok(v1::SetPasswordResponse { meta: None });
+        }
+    }
+    let (held, factor) = shared.prove(&backend, &context, &turn, held, &target, old).await?;
+    let used = held.account.head().recovery_used;
+    let second_factor = held.account.head().second_factor;
+    let record = shared
+        .work(&turn, move || credentials::seal(&new, factor.map(|factor| factor.without(used)).as_ref()))
+        .await?;
+    let command = Command::Change {
+        old: held.number,
+        record: Content(record),
+        second_factor,
+        code_period: None,
+        session: own_session(&context),
+    };
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::SetPasswordResponse { meta })
+}
+
+async fn set_second_factor(
+    (backend, shared): (Arc<NodeBackend>, Arc<Shared>),
+    context: CallContext,
+    mut message: v1::SetSecondFactorRequest,
+) -> Result<v1::SetSecondFactorResponse, Failure> {
+    let password = std::mem::take(&mut message.password);
+    let secret = std::mem::take(&mut message.secret);
+    let code = std::mem::take(&mut message.code);
+    let codes = std::mem::take(&mut message.recovery_codes);
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+    let secret: [u8; SECRET] = secret
+        .as_ref()
+        .try_into()
+        .map_err(|_| Failure::field("secret", "ожидаются 20 байт", "expected 20 bytes"))?;
+    let codes: [String; RECOVERY] = codes
+        .try_into()
+        .map_err(|_| Failure::field("recovery_codes", "ожидаются десять кодов", "expected ten codes"))?;
+    let factor = Factor::new(secret, &codes);
+    let Some(Proof::Period(period)) = factor.check(&code, seconds_now(&backend)) else {
+        return Err(Failure::field(
+            "code",
+            "код не подходит: введите тот, что приложение показывает сейчас",
+            "expected the code that the authenticator shows now",
+        ));
+    };
+    let (holder, id) = own(&context)?;
+    let target = target(holder, &id);
+    let turn = shared.turn().await?;
+    backend.read_point(&context, None).await?;
+    let held = shared.held(&backend, holder, &id)?;
+    let (held, _) = shared.prove(&backend, &context, &turn, held, &target, password.clone()).await?;
+    if held.account.head().first {
+        return Err(Failure::refused(
+            RefusalClass::FailedPrecondition,
+            "ACCOUNT_UNFINISHED",
+            "Сначала смените пароль",
+            "change the password first",
+        ));
+    }
+    let record = shared.work(&turn, move || credentials::seal(&password, Some(&factor))).await?;
+    let command = Command::Change {
+        old: held.number,
+        record: Content(record),
+        second_factor: true,
+        code_period: Some(period),
+        session: own_session(&context),
+    };
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::SetSecondFactorResponse { meta })
+}
+
+async fn put_account(
+    (backend, shared): (Arc<NodeBackend>, Arc<Shared>),
+    context: CallContext,
+    mut message: v1::PutAccountRequest,
+) -> Result<v1::PutAccountResponse, Failure> {
+    let password = std::mem::take(&mut message.password);
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+    let holder = holder_of(message.kind)?;
+    expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
+    let length = if holder.is_device() { CODE_CHARACTERS } else { PASSWORD_CHARACTERS };
+    expect_length("password", &password, length)?;
+    let turn = shared.turn().await?;
+    let record = shared.work(&turn, move || credentials::seal(&password, None)).await?;
+    let target = target(holder, &known(&backend, holder, message.id));
+    let command = Command::Put { record: Content(record) };
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    Ok(v1::PutAccountResponse { meta })
+}
+
+async fn close_account(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CloseAccountRequest,
+) -> Result<v1::CloseAccountResponse, Failure> {
+    let holder = holder_of(message.kind)?;
+    expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
+    let target = target(holder, &known(&backend, holder, message.id));
+    let (_, meta) = backend.command_to::<Account>(&context, request, target, Command::Close).await?;
+    Ok(v1::CloseAccountResponse { meta })
+}
+
+async fn list_accounts(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListAccountsRequest,
+) -> Result<v1::ListAccountsResponse, Failure> {
+    let kind = v1::AccountKind::try_from(message.kind).unwrap_or_default();
+    let only = if kind == v1::AccountKind::Unspecified { None } else { Some(holder_of(message.kind)?) };
+    let filter = only.map_or("", Holder::name).as_bytes();
+    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.keeps_directory(&context)?;
+    let meta = backend.read_meta();
+    let after = page.after.as_deref().map(|after| String::from_utf8_lossy(after).into_owned());
+    let prefix = only.map(|holder| account_id(holder, ""));
+    let found =
+        backend.long_read(|| backend.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?;
+    let next_page_token =
+        found.next.map(|next| backend.next_page(&context, filter, next.as_bytes())).unwrap_or_default();
+    let now = backend.platform.now_ms();
+    let accounts = found.accounts.iter().filter_map(|account| shown(account, now)).collect();
+    Ok(v1::ListAccountsResponse { meta, accounts, next_page_token })
+}
+
+/// What the directory says of a person or a device.
+fn about(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessionResponse {
+    let mut answer =
+        v1::GetSessionResponse { kind: kind_of(holder).into(), id: id.to_owned(), ..Default::default() };
+    match holder {
+        Holder::Operator => {
+            if let Some(person) = directory.person(id) {
+                answer.name.clone_from(&person.name);
+                answer.role = person.role.name().to_owned();
+                answer.offices.clone_from(&person.offices);
+            }
+        }
+        Holder::Workstation => {
+            if let Some(window) = directory.window_of(id) {
+                answer.offices = vec![window.office.clone()];
+                answer.window.clone_from(&window.number);
+            }
+        }
+        Holder::Kiosk => {
+            let at = directory.offices().filter(|office| office.kiosks.iter().any(|kiosk| kiosk == id));
+            answer.offices = at.map(|office| office.code.clone()).collect();
+        }
+        // A board is told which office it shows.
+        Holder::Board => {}
+    }
+    let offices = answer.offices.iter().filter_map(|code| directory.office(code));
+    answer.works_in = offices.map(directory::convert::office).collect();
+    answer
+}
+
+fn shown(account: &Account, now: i64) -> Option<v1::Account> {
+    let (holder, id) = account.holder().filter(|_| account.is_open())?;
+    let head = account.head();
+    let open = || account.sessions().filter(|session| session.is_open(now));
+    Some(v1::Account {
+        kind: kind_of(holder).into(),
+        id: id.to_owned(),
+        second_factor: head.second_factor,
+        password_due: head.first,
+        esia_oid: head.esia,
+        sessions: u32::try_from(open().count()).unwrap_or(u32::MAX),
+        used_at: open().map(|session| session.used_ms).max().and_then(timestamp),
+        locked_until: (head.locked_until_ms > now).then(|| timestamp(head.locked_until_ms)).flatten(),
+    })
+}
+
+impl Backend {
+    /// Lets in those who keep the directory, and auditors.
+    fn keeps_directory(&self, context: &CallContext) -> Result<(), Failure> {
+        use okno_domain::directory::Role;
+        let caller = context.caller();
+        let world = self.query.world();
+        let role = world.directory.person(&caller.id).map(|person| person.role);
+        let allowed = match caller.kind {
+            okno_infra::identity::Kind::Operator => matches!(role, Some(Role::Administrator | Role::Auditor)),
+            _ => true,
+        };
+        if allowed {
+            return Ok(());
+        }
+        self.record_denial(context, "ACCESS_DENIED");
+        Err(Failure::Refused(refuse(if role.is_none() {
+            PERSON_UNKNOWN
+        } else {
+            okno_domain::refusal::ACCESS_DENIED
+        })))
+    }
+}

@@ -1,0 +1,237 @@
+//! `okno.v1.ApplicantService`: an applicant at home proves a case with its number and the code beside it on the receipt.
+
+use crate::{
+    attempts::Tries,
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::{
+        cases::{self, case_unknown},
+        queue,
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{date, timestamp},
+};
+use okno_domain::{
+    case::{Case, State},
+    entity::{Entity, Principal, RefusalClass},
+    ids::receipt_code,
+    number::CaseNumber,
+    queue::{BookingState, Command, Purpose, Queue, Share},
+    typed,
+};
+use okno_proto::v1::{self};
+use okno_runtime::CaseFilter;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tonic::{Request, Response, Status};
+
+/// Wrong codes for one number in an hour and node: with a million codes, a year of guessing finds one in twelve times.
+const TRIES_OF_NUMBER: u32 = 3;
+/// Wrong receipts from one address in an hour and node.
+const TRIES_OF_ADDRESS: u32 = 30;
+
+/// Wrong tries by case number and by address.
+pub type ReceiptTries = Arc<(Tries, Tries)>;
+
+pub fn receipt_tries() -> ReceiptTries {
+    Arc::new((Tries::new(TRIES_OF_NUMBER), Tries::new(TRIES_OF_ADDRESS)))
+}
+
+/// The refusal of who has guessed too often; it is recorded.
+pub(crate) fn exhausted(backend: &Backend, context: &CallContext, wait: Duration) -> Failure {
+    let minutes = wait.as_secs() / 60 + 1;
+    backend.record_denial(context, "TRIES_EXHAUSTED");
+    Failure::refused(
+        RefusalClass::PermissionDenied,
+        "TRIES_EXHAUSTED",
+        &format!("Слишком много неверных попыток. Попробуйте через {minutes} мин."),
+        &format!("too many wrong tries: wait {minutes} min"),
+    )
+}
+
+pub(crate) fn wrong() -> Failure {
+    Failure::refused(
+        RefusalClass::NotFound,
+        "RECEIPT_UNKNOWN",
+        "Такого дела нет, или код не подходит: проверьте оба числа по расписке",
+        "there is no such case, or the code is wrong: compare both with the receipt",
+    )
+}
+
+/// The case that a receipt proves.
+pub(crate) fn proved(
+    backend: &Backend,
+    context: &CallContext,
+    (numbers, addresses): &(Tries, Tries),
+    receipt: Option<&v1::Receipt>,
+) -> Result<(Case, CaseNumber), Failure> {
+    let receipt = receipt.cloned().unwrap_or_default();
+    let address = context.connection.remote.ip().to_string();
+    let now = Instant::now();
+    let number = receipt.number.parse::<CaseNumber>().ok();
+    let shown = number.map(|number| number.to_string()).unwrap_or_default();
+    if let Err(wait) = numbers.check(&shown, now).and(addresses.check(&address, now)) {
+        return Err(exhausted(backend, context, wait));
+    }
+    let found = number.map(|number| backend.numbered_case(number)).transpose()?.flatten();
+    let code = typed::digits(&receipt.code);
+    match (found, number) {
+        (Some(case), Some(number)) if receipt_code(case.id()) == code => {
+            context.audit.access_granted();
+            Ok((case, number))
+        }
+        (found, _) => {
+            if found.is_some() {
+                numbers.failed(&shown, now);
+            }
+            addresses.failed(&address, now);
+            backend.record_denial(context, "RECEIPT_UNKNOWN");
+            Err(wrong())
+        }
+    }
+}
+
+/// Applicants speak through the region's own portal: these pages are part of it.
+fn as_portal(request: WriteRequest) -> WriteRequest {
+    WriteRequest { principal: Principal { kind: "portal".to_owned(), id: "receipt".to_owned() }, ..request }
+}
+
+impl Backend {
+    /// The accepted case with this number.
+    pub(crate) fn numbered_case(&self, number: CaseNumber) -> Result<Option<Case>, Failure> {
+        let found = self.long_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+        Ok(found.cases.into_iter().next().map(|read| read.value))
+    }
+
+    fn visits(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
+        let queue = self.long_read(|| self.query.queue(office, Share::Slots))?;
+        let reference = number.to_string();
+        Ok(queue.map_or_else(Vec::new, |queue| {
+            let queue = queue.value;
+            let own = queue
+                .bookings()
+                .filter(|booking| booking.reference == reference && booking.state == BookingState::Booked);
+            self.seeing(office, &self.query.world().directory, |context| {
+                own.map(|booking| queue::convert::booking(office, booking, queue.hindrance(booking, context)))
+                    .collect()
+            })
+        }))
+    }
+}
+
+/// Registers the handlers of `okno.v1.ApplicantService`.
+pub fn routes(routes: &mut Routes, tries: ReceiptTries) {
+    routes
+        .online()
+        .with(tries)
+        .unary(get_progress)
+        .unary(list_visit_slots)
+        .unary(book_visit)
+        .unary(cancel_visit);
+}
+
+async fn get_progress(
+    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    context: CallContext,
+    message: v1::GetProgressRequest,
+) -> Result<v1::GetProgressResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    backend.record_read(&context, case.id())?;
+    let world = backend.query.world();
+    let shown = cases::convert::case(&case, &world.catalogue, context.language);
+    let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
+    Ok(v1::GetProgressResponse {
+        meta,
+        number: number.to_string(),
+        service_name: shown.service_name,
+        state: shown.state,
+        deadline: shown.deadline,
+        suspended_until: shown.suspension.map(|suspension| suspension.until).unwrap_or_default(),
+        outcome: shown.outcome,
+        keep_until: shown.keep_until,
+        accepted_at: case.head().due.as_ref().and_then(|due| timestamp(due.accepted_ms)),
+        changed_at: shown.changed_at,
+        visits: backend.visits(&case.head().office, number)?,
+        office: office.code,
+        office_name: office.name,
+        office_address: office.address,
+        utc_offset_minutes: office.utc_offset_minutes,
+    })
+}
+
+async fn list_visit_slots(
+    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    context: CallContext,
+    message: v1::ListVisitSlotsRequest,
+) -> Result<v1::ListVisitSlotsResponse, Failure> {
+    let day = date("day", &message.day)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let (case, _) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    let office = &case.head().office;
+    let queue = backend.long_read(|| backend.query.queue(office, Share::Slots))?;
+    let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
+    let slots = backend.free_slots(&queue, &case.head().service, day);
+    Ok(v1::ListVisitSlotsResponse { meta, slots: slots.into_iter().filter_map(timestamp).collect() })
+}
+
+async fn book_visit(
+    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    context: CallContext,
+    mut message: v1::BookVisitRequest,
+) -> Result<v1::BookVisitResponse, Failure> {
+    let meta = message.meta.take();
+    let request = as_portal(WriteRequest::of(&context, meta, &message)?);
+    backend.read_point(&context, None).await?;
+    let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    let office = &case.head().office;
+    // A repeated call meets its own booking.
+    if request.attempt == 1 && !backend.visits(office, number)?.is_empty() {
+        return Err(Failure::refused(
+            RefusalClass::FailedPrecondition,
+            "VISIT_BOOKED",
+            "По этому делу вы уже записаны: сначала отмените ту запись",
+            "a visit is booked for this case: cancel it first",
+        ));
+    }
+    let purpose = match case.state() {
+        State::ReadyForIssue => Purpose::CollectResult,
+        _ => Purpose::Other,
+    };
+    let command = Command::Book {
+        purpose,
+        slot_ms: queue::convert::moment_from("slot", message.slot)?,
+        service: case.head().service.clone(),
+        category: String::new(),
+        reference: number.to_string(),
+    };
+    let (booking, meta) = backend.booking_command(&context, request, office, command).await?;
+    Ok(v1::BookVisitResponse { meta, booking })
+}
+
+async fn cancel_visit(
+    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    context: CallContext,
+    mut message: v1::CancelVisitRequest,
+) -> Result<v1::CancelVisitResponse, Failure> {
+    let meta = message.meta.take();
+    let request = as_portal(WriteRequest::of(&context, meta, &message)?);
+    backend.read_point(&context, None).await?;
+    let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    let office = &case.head().office;
+    let booking = queue::convert::booking_from(message.booking)?;
+    let queue = backend.long_read(|| backend.query.queue(office, Share::Slots))?;
+    let own = queue.as_ref().and_then(|queue| queue.value.booking(&booking));
+    if own.is_none_or(|own| own.reference != number.to_string()) {
+        return Err(case_unknown());
+    }
+    let command = Command::CancelBooking { booking };
+    let (booking, meta) = backend.booking_command(&context, request, office, command).await?;
+    Ok(v1::CancelVisitResponse { meta, booking })
+}

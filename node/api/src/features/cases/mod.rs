@@ -1,0 +1,568 @@
+//! `okno.v1.CaseService`.
+
+pub(crate) mod convert;
+pub(crate) mod corrections;
+pub(crate) mod history;
+pub(crate) mod people;
+pub(crate) mod watch;
+
+use crate::paging::{cursor_bytes, cursor_from};
+use crate::{
+    access::scope::Scope,
+    backend::{Backend, WriteRequest, case_not_here, wrong_reply},
+    failure::{Failure, Language},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{self, actor, date_opt, required},
+};
+use futures::Stream;
+use okno_domain::{
+    case::{Advanced, Case, Command, Reply},
+    entity::{EntityRef, Kind},
+    ids::case_id,
+    level,
+    number::{CaseNumber, NotANumber},
+    people::{TypedName, applicant_key},
+    refusal::{DIRECTORY_ENTRY_UNKNOWN, refuse},
+    typed::{self, with_known},
+};
+use okno_proto::v1::{self};
+use okno_runtime::{CaseFilter, HistoryEntry, ListCursor, Read};
+use std::{pin::Pin, sync::Arc};
+use tonic::{Request, Response, Status};
+
+const CASES_PAGE: (u32, u32) = (50, 200);
+/// Commits, each with a few events.
+const HISTORY_PAGE: (u32, u32) = (100, 500);
+
+/// The id of a case as it stands in its key: checked here, so that a malformed one is a clear refusal.
+pub fn case_ref(id: &str) -> Result<EntityRef, Failure> {
+    required("case_id", id)?;
+    // Pasted from a letter, it may have other hyphens.
+    let uuid = uuid::Uuid::try_parse(id).or_else(|_| uuid::Uuid::try_parse(&typed::code(id)));
+    let uuid = uuid.ok().map(|uuid| uuid.to_string());
+    match uuid {
+        Some(id) => Ok(EntityRef { kind: Kind::Case, id }),
+        None => Err(Failure::field("case_id", "ожидается UUID дела", "expected the case's UUID")),
+    }
+}
+
+pub fn case_unknown() -> Failure {
+    Failure::not_found("Нет такого дела", "there is no such case", "CASE_UNKNOWN")
+}
+
+impl Backend {
+    /// Nothing was found. Could it be otherwise? What the directory has no more may still have cases, so this is asked last.
+    async fn expect_known(&self, context: &CallContext, filter: &CaseFilter) -> Result<(), Failure> {
+        if let Some(office) = office_of(filter) {
+            return self.expect_office(context, office).await;
+        }
+        let directory = self.query.world().directory.clone();
+        match filter {
+            CaseFilter::Officer(officer) if directory.person(officer).is_none() => {
+                let unknown = refuse(DIRECTORY_ENTRY_UNKNOWN);
+                let people = directory.people().map(|person| person.id.as_str());
+                Err(Failure::Refused(with_known(unknown, "person", officer, people)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// In an office, refuses a list of what its copy does not have: closed cases, and those of other offices.
+    fn expect_copied(&self, filter: &CaseFilter, scope: &Scope) -> Result<(), Failure> {
+        let Some(own) = self.platform.office() else { return Ok(()) };
+        let only_own =
+            matches!(scope, Scope::Offices(offices) if offices.iter().all(|office| office == own.code()));
+        let copied = match filter {
+            CaseFilter::State { state, .. } if okno_runtime::office::CLOSED.contains(state) => false,
+            CaseFilter::State { office: None, .. } | CaseFilter::Deadline { office: None, .. } => only_own,
+            other => office_of(other).is_none_or(|office| office == own.code()),
+        };
+        if copied { Ok(()) } else { Err(crate::platform::line_needed()) }
+    }
+
+    /// Refuses a caller who is no officer of the case, and records the denial. Handlers call it before they store a file.
+    pub fn expect_officer(&self, context: &CallContext, case: &Case) -> Result<(), Failure> {
+        case.expect_officer(&context.caller().id, &self.query.world().directory)
+            .map_err(Failure::Refused)
+            .inspect_err(|failure| self.record_denial(context, failure.reason()))
+    }
+
+    /// A case the caller may read, recorded as read.
+    pub fn readable_case(&self, context: &CallContext, id: &str) -> Result<Read<Case>, Failure> {
+        let scope = self.scope(context)?;
+        let case = self.query.case(id).map_err(|error| self.unreadable(error))?.ok_or_else(case_unknown)?;
+        self.check_scope(context, &scope, &case.value.head().office)?;
+        self.record_read(context, id)?;
+        Ok(case)
+    }
+}
+
+/// Registers the handlers of `okno.v1.CaseService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .offline()
+        .write(open_case)
+        .write(add_document)
+        .write(remove_document)
+        .write(advance_case)
+        .write(take_over_case)
+        .write(correct_applicants)
+        .unary(get_case)
+        .unary(list_cases);
+    routes.online().unary(get_case_history).stream(watch_cases);
+}
+
+async fn open_case(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::OpenCaseRequest,
+) -> Result<v1::OpenCaseResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    let command = convert::open_from(message)?;
+    // The id derives from the request, so that a retry opens the same case.
+    let id = case_id(&request.principal, request.request_id);
+    let target = EntityRef { kind: Kind::Case, id: id.clone() };
+    match backend.command_to::<Case>(&context, request, target, command).await? {
+        (Reply::Opened { state, warnings }, meta) => {
+            Ok(v1::OpenCaseResponse { meta, case_id: id, state: convert::state(state).into(), warnings })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn add_document(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AddDocumentRequest,
+) -> Result<v1::AddDocumentResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let command = convert::add_document_from(message)?;
+    match backend.command_to::<Case>(&context, request, target, command).await? {
+        (Reply::DocumentAdded { document }, meta) => {
+            Ok(v1::AddDocumentResponse { meta, document_number: document, warnings: Vec::new() })
+        }
+        (Reply::DocumentDoubted { document, warnings }, meta) => {
+            Ok(v1::AddDocumentResponse { meta, document_number: document, warnings })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn remove_document(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::RemoveDocumentRequest,
+) -> Result<v1::RemoveDocumentResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let command = Command::RemoveDocument { document: message.document_number };
+    match backend.command_to::<Case>(&context, request, target, command).await? {
+        (Reply::DocumentRemoved, meta) => Ok(v1::RemoveDocumentResponse { meta }),
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn advance_case(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AdvanceCaseRequest,
+) -> Result<v1::AdvanceCaseResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let command = Command::Advance { step: convert::step_from(message.step)? };
+    match backend.command_to::<Case>(&context, request, target, command).await? {
+        (Reply::Advanced(advanced), meta) => Ok(advanced_response(advanced, meta)),
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn take_over_case(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::TakeOverCaseRequest,
+) -> Result<v1::TakeOverCaseResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    match backend.command_to::<Case>(&context, request, target, Command::TakeOver).await? {
+        (Reply::TakenOver { officer, before }, meta) => {
+            Ok(v1::TakeOverCaseResponse { meta, officer, officer_before: before })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn correct_applicants(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CorrectApplicantsRequest,
+) -> Result<v1::CorrectApplicantsResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let applicants = people::applicants_from(message.applicants)?;
+    let command = Command::CorrectApplicants { applicants, reason: message.reason };
+    match backend.command_to::<Case>(&context, request, target, command).await? {
+        (Reply::Corrected { warnings }, meta) => Ok(v1::CorrectApplicantsResponse { meta, warnings }),
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn get_case(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetCaseRequest,
+) -> Result<v1::GetCaseResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let case = backend.readable_case(&context, &target.id)?;
+    let world = backend.query.world();
+    Ok(v1::GetCaseResponse {
+        meta: backend.read_meta_at(case.applied_index),
+        case: Some(convert::case(&case.value, &world.catalogue, context.language)),
+    })
+}
+
+async fn list_cases(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListCasesRequest,
+) -> Result<v1::ListCasesResponse, Failure> {
+    let (filter, canonical) = filter_from(message.filter.as_ref())?;
+    let filter = backend.filter_typed(filter);
+    let canonical = canonical.as_bytes();
+    let page = backend.page(&context, message.page_size, CASES_PAGE, canonical, &message.page_token)?;
+    let after = page.after.as_deref().map(cursor_from).transpose()?;
+    backend.needs_level(&context, level_of(&filter)).await?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let filter = backend.taken_in_as(filter, message.filter.as_ref())?;
+    let scope = backend.scope(&context)?;
+    if let Some(office) = office_of(&filter) {
+        backend.check_scope(&context, &scope, office)?;
+    }
+    // The scope filters the result below.
+    context.audit.access_granted();
+    backend.expect_copied(&filter, &scope)?;
+    backend.record_read(&context, &subject_of(&filter))?;
+    let found = backend.long_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
+    if found.lost {
+        return Err(Failure::page_token_stale());
+    }
+    if found.cases.is_empty() && after.is_none() {
+        backend.expect_known(&context, &filter).await?;
+        // Not by an applicant's number: a reception asks so of every visitor, and must go on.
+        let sought = matches!(
+            filter,
+            CaseFilter::Number(_)
+                | CaseFilter::Name { .. }
+                | CaseFilter::Phone { .. }
+                | CaseFilter::Office(_)
+        );
+        if sought && backend.platform.office().is_some() {
+            return Err(case_not_here());
+        }
+    }
+    let readable = found.cases.iter().filter(|case| scope.covers(&case.value.head().office));
+    Ok(v1::ListCasesResponse {
+        meta: backend.read_meta_at(found.applied_index),
+        cases: readable.map(|case| convert::summary(&case.value)).collect(),
+        next_page_token: found
+            .next
+            .map(|next| backend.next_page(&context, canonical, &cursor_bytes(&next)))
+            .unwrap_or_default(),
+    })
+}
+
+async fn get_case_history(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetCaseHistoryRequest,
+) -> Result<v1::GetCaseHistoryResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let filter = target.id.as_bytes();
+    let page = backend.page(&context, message.page_size, HISTORY_PAGE, filter, &message.page_token)?;
+    let after = match page.after {
+        None => 0,
+        Some(position) => u64::from_be_bytes(position.try_into().map_err(|_| Failure::page_token_stale())?),
+    };
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    backend.readable_case(&context, &target.id)?;
+    // Reads one more than the page holds, to know whether there is another page.
+    let mut found = backend.long_read(|| backend.query.history(&target, after, page.size + 1))?;
+    let more = found.len() > page.size;
+    found.truncate(page.size);
+    let next_page_token = match found.last() {
+        Some(last) if more => backend.next_page(&context, filter, &last.index.to_be_bytes()),
+        _ => String::new(),
+    };
+    let events = found.iter().flat_map(|entry| journal_events(entry, context.language)).collect();
+    Ok(v1::GetCaseHistoryResponse { meta, events, next_page_token })
+}
+
+async fn watch_cases(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::WatchCasesRequest,
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>, Failure> {
+    // A node that lags must not call a new case unknown, or a newly assigned office foreign. So it first
+    // catches up with the token, or with everything acknowledged before the call.
+    let consistency = match message.resume_token.is_empty() {
+        true => v1::Consistency::Linearizable,
+        false => v1::Consistency::Local,
+    };
+    let options =
+        v1::ReadOptions { consistency: consistency.into(), resume_token: message.resume_token.clone() };
+    if message.case_id.is_empty() {
+        backend.read_point(&context, Some(&options)).await?;
+        if !message.office.is_empty() {
+            message.office = backend.office_typed(&message.office);
+            // Of an office that has neither a place in the directory nor cases nothing would ever come.
+            let of_office = CaseFilter::Office(message.office.clone());
+            let found = backend.long_read(|| backend.query.list_cases(&of_office, None, 1))?;
+            if found.cases.is_empty() {
+                backend.expect_office(&context, &message.office).await?;
+            }
+        }
+        // The stream checks the caller's scope when it starts and for each change.
+        context.audit.access_granted();
+        backend.record_read(&context, &format!("watch office={}", message.office))?;
+    } else {
+        let target = case_ref(&message.case_id)?;
+        backend.read_point(&context, Some(&options)).await?;
+        backend.readable_case(&context, &target.id)?;
+        message.case_id = target.id;
+    }
+    watch::start(&backend, context, &message)
+}
+
+fn advanced_response(advanced: Advanced, meta: Option<v1::WriteMeta>) -> v1::AdvanceCaseResponse {
+    let deadline = advanced.deadline.map(|date| v1::Deadline {
+        date: date.to_string(),
+        provisional: advanced.provisional.unwrap_or_default(),
+        near: false,
+        passed: false,
+    });
+    v1::AdvanceCaseResponse {
+        meta,
+        state: convert::state(advanced.state).into(),
+        deadline,
+        interagency_number: advanced.request,
+        step_number: advanced.step,
+        warnings: advanced.warnings,
+    }
+}
+
+/// A commit's events in words.
+fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
+    (0_u32..).zip(&entry.events).map(move |(number, event)| {
+        let told = history::tell(event, language);
+        v1::JournalEvent {
+            index: entry.index,
+            number,
+            time: wire::timestamp(entry.time_ms),
+            actor: actor(&entry.origin.principal, &entry.origin.workstation, ""),
+            kind: told.kind.to_owned(),
+            text: told.text,
+            details: told.details,
+        }
+    })
+}
+
+impl Backend {
+    /// An applicant's number in the form in which there are cases under it.
+    fn taken_in_as(&self, filter: CaseFilter, told: Option<&v1::CaseFilter>) -> Result<CaseFilter, Failure> {
+        let Some(v1::case_filter::By::Applicant(text)) = told.and_then(|told| told.by.as_ref()) else {
+            return Ok(filter);
+        };
+        for key in typed::applicant_numbers(text).iter().filter_map(|form| applicant_key(form)) {
+            let form = CaseFilter::Applicant(key);
+            if !self.long_read(|| self.query.list_cases(&form, None, 1))?.cases.is_empty() {
+                return Ok(form);
+            }
+        }
+        Ok(filter)
+    }
+}
+
+/// The filter, and the canonical form that page tokens are bound to.
+fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), Failure> {
+    use v1::case_filter::By;
+    let by = filter.and_then(|filter| filter.by.as_ref()).ok_or_else(|| {
+        Failure::field(
+            "filter",
+            "ожидается applicant, name, phone, office, officer, deadline или number",
+            "expected one of applicant, name, phone, office, officer, deadline, number",
+        )
+    })?;
+    match by {
+        By::Applicant(text) => {
+            let text = typed::applicant_number(text);
+            // Every number has digits: without one it is a name, and nothing would be found by it.
+            let number = Some(&text).filter(|text| text.contains(|letter: char| letter.is_ascii_digit()));
+            let key = number.and_then(|number| applicant_key(number)).ok_or_else(|| {
+                Failure::field(
+                    "filter.applicant",
+                    "ожидается номер: СНИЛС, ИНН, ОГРН или серия и номер документа; по фамилии ищет filter.name",
+                    "expected a number: СНИЛС, ИНН, ОГРН, or series and number of a document; filter.name looks for names",
+                )
+            })?;
+            let canonical = format!("applicant {}", hex::encode(key));
+            Ok((CaseFilter::Applicant(key), canonical))
+        }
+        By::Office(by) => match convert::state_from("filter.office.state", by.state)? {
+            None => {
+                required("filter.office.office", &by.office)?;
+                let office = typed::code(&by.office);
+                let canonical = format!("office {office}");
+                Ok((CaseFilter::Office(office), canonical))
+            }
+            Some(state) => {
+                let office = Some(typed::code(&by.office)).filter(|office| !office.is_empty());
+                let canonical = format!("state {} {}", state.name(), by.office);
+                Ok((CaseFilter::State { state, office }, canonical))
+            }
+        },
+        By::Deadline(by) => {
+            let from = date_opt("filter.deadline.from", &by.from)?.unwrap_or(jiff::civil::Date::MIN);
+            let to = date_opt("filter.deadline.to", &by.to)?.unwrap_or(jiff::civil::Date::MAX);
+            if to < from {
+                return Err(Failure::field(
+                    "filter.deadline.to",
+                    "не раньше from",
+                    "expected no earlier than from",
+                ));
+            }
+            let office = Some(typed::code(&by.office)).filter(|office| !office.is_empty());
+            let canonical = format!("deadline {from} {to} {}", by.office);
+            Ok((CaseFilter::Deadline { from, to, office }, canonical))
+        }
+        By::Number(text) => match text.parse::<CaseNumber>() {
+            Ok(number) => Ok((CaseFilter::Number(number), format!("number {number}"))),
+            Err(NotANumber::CheckDigit) => Err(Failure::field(
+                "filter.number",
+                "контрольная цифра не сходится: в номере ошибка",
+                "the check digit is wrong: there is a mistake in the number",
+            )),
+            Err(NotANumber::Form) => Err(Failure::field(
+                "filter.number",
+                "ожидается не меньше 11 цифр",
+                "expected at least 11 digits",
+            )),
+        },
+        By::Name(by) => {
+            required("filter.name.office", &by.office)?;
+            let name = TypedName::parse(&by.text).ok_or_else(|| {
+                Failure::field("filter.name.text", "ожидается фамилия", "expected a last name")
+            })?;
+            let canonical = format!("name {} {}", by.office, name.text());
+            Ok((CaseFilter::Name { office: typed::code(&by.office), name }, canonical))
+        }
+        By::Phone(by) => {
+            required("filter.phone.office", &by.office)?;
+            let phone = typed::phone_key(&typed::phone(&by.text)).ok_or_else(|| {
+                Failure::field("filter.phone.text", "ожидается номер телефона", "expected a telephone number")
+            })?;
+            let canonical = format!("phone {} {phone}", by.office);
+            Ok((CaseFilter::Phone { office: typed::code(&by.office), phone }, canonical))
+        }
+        By::Officer(by) => {
+            required("filter.officer.officer", &by.officer)?;
+            Ok((CaseFilter::Officer(typed::code(&by.officer)), format!("officer {}", by.officer)))
+        }
+    }
+}
+
+/// The feature level with which a list came.
+fn level_of(filter: &CaseFilter) -> u32 {
+    match filter {
+        CaseFilter::Name { .. } | CaseFilter::Phone { .. } | CaseFilter::Officer(_) => level::NUMBERS,
+        CaseFilter::Applicant(_)
+        | CaseFilter::Office(_)
+        | CaseFilter::State { .. }
+        | CaseFilter::Deadline { .. }
+        | CaseFilter::Number(_) => level::BASE,
+    }
+}
+
+fn office_of(filter: &CaseFilter) -> Option<&str> {
+    match filter {
+        CaseFilter::Applicant(_) | CaseFilter::Number(_) | CaseFilter::Officer(_) => None,
+        CaseFilter::Office(office) | CaseFilter::Name { office, .. } | CaseFilter::Phone { office, .. } => {
+            Some(office)
+        }
+        CaseFilter::State { office, .. } | CaseFilter::Deadline { office, .. } => office.as_deref(),
+    }
+}
+
+/// What the security log says was listed. Numbers, names and telephones of applicants appear as digests only.
+fn subject_of(filter: &CaseFilter) -> String {
+    let digest = |text: &str| applicant_key(text).map(hex::encode).unwrap_or_default();
+    match filter {
+        CaseFilter::Applicant(key) => format!("list applicant={}", hex::encode(key)),
+        CaseFilter::Office(office) => format!("list office={office}"),
+        CaseFilter::State { state, office } => {
+            format!("list state={} office={}", state.name(), office.as_deref().unwrap_or("*"))
+        }
+        CaseFilter::Deadline { from, to, office } => {
+            format!("list deadline={from}..{to} office={}", office.as_deref().unwrap_or("*"))
+        }
+        CaseFilter::Number(number) => format!("list number={number}"),
+        CaseFilter::Name { office, name } => format!("list name={} office={office}", digest(&name.text())),
+        CaseFilter::Phone { office, phone } => format!("list phone={} office={office}", digest(phone)),
+        CaseFilter::Officer(officer) => format!("list officer={officer}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cursors_come_back() {
+        let cursor = ListCursor { key: vec![0, 255, 1], entity: "case/1".into() };
+        assert_eq!(cursor_from(&cursor_bytes(&cursor)), Ok(cursor));
+        assert!(cursor_from(&[0, 0]).is_err());
+        assert!(cursor_from(&[0, 0, 0, 9, 1]).is_err());
+    }
+
+    #[test]
+    fn filters_differ_in_their_canonical_form() {
+        use v1::case_filter::{By, DeadlineFilter, OfficeFilter};
+        let canonical = |by: By| filter_from(Some(&v1::CaseFilter { by: Some(by) })).map(|(_, text)| text);
+        let office = |office: &str, state: i32| By::Office(OfficeFilter { office: office.into(), state });
+        let texts = [
+            canonical(By::Applicant("112-233-445 95".into())),
+            canonical(By::Applicant("112-233-445 96".into())),
+            canonical(office("42-01", 0)),
+            canonical(office("42-02", 0)),
+            canonical(office("42-01", 1)),
+            canonical(By::Deadline(DeadlineFilter::default())),
+            canonical(By::Deadline(DeadlineFilter { to: "2026-01-01".into(), ..Default::default() })),
+        ];
+        for (n, one) in texts.iter().enumerate() {
+            assert!(one.is_ok());
+            assert!(texts[..n].iter().all(|other| other != one), "{one:?} stands twice");
+        }
+        assert_eq!(
+            canonical(By::Applicant("112-233-445 95".into())),
+            canonical(By::Applicant("11223344595".into())),
+            "separators do not count"
+        );
+        assert!(canonical(office("", 0)).is_err());
+        for text in ["--", "Проба", "Образцова Анна"] {
+            assert!(canonical(By::Applicant(text.into())).is_err(), "{text}: no number");
+        }
+        assert!(filter_from(None).is_err());
+    }
+
+    #[test]
+    fn case_ids_are_checked_and_canonical() {
+        assert!(case_ref("").is_err());
+        assert!(case_ref("case/1").is_err());
+        let id = "0190B5F0-0000-7000-8000-00000000000A";
+        assert_eq!(case_ref(id).map(|target| target.id), Ok(id.to_lowercase()));
+    }
+}

@@ -1,0 +1,128 @@
+//! `okno.v1.CatalogueService`.
+
+pub(crate) mod convert;
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::queue::bookings::Among,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::required,
+};
+use okno_domain::{
+    catalogue::{Catalogue, Command, ENTITY_ID, Reply, SourceFile, check, files},
+    entity::{EntityRef, Kind, Refusal, RefusalClass},
+    refusal::{SERVICE_UNKNOWN, refuse},
+    registry::{AnyCommand, AnyReply},
+    typed::{self, with_known},
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+const PAGE: (u32, u32) = (50, 200);
+
+impl Backend {
+    async fn catalogue_at(
+        &self,
+        context: &CallContext,
+        read: Option<&v1::ReadOptions>,
+    ) -> Result<(Option<v1::ReadMeta>, Arc<Catalogue>), Failure> {
+        self.read_point(context, read).await?;
+        let meta = self.read_meta();
+        Ok((meta, self.query.world().catalogue.clone()))
+    }
+}
+
+/// Registers the handlers of `okno.v1.CatalogueService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().unary(get_service).unary(list_services).unary(get_calendar);
+    routes.online().write(load_catalogue);
+}
+
+async fn load_catalogue(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::LoadCatalogueRequest,
+) -> Result<v1::LoadCatalogueResponse, Failure> {
+    let sources: Vec<SourceFile> =
+        message.files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();
+    // Files name records of the catalogue as it is (an authority loaded before); the load itself is
+    // checked again on the leader when it decides.
+    let present = backend.query.world().catalogue.clone();
+    let load =
+        files::read(&sources, &present).map_err(|problems| Failure::Refused(check::refusal(&problems)))?;
+    let target = EntityRef { kind: Kind::Catalogue, id: ENTITY_ID.to_owned() };
+    let command = AnyCommand::Catalogue(Command::Load(load));
+    match backend.command(&context, request, target, command).await? {
+        (AnyReply::Catalogue(Reply::Loaded { version, changed, unchanged }), meta) => {
+            let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::AllOffices).await;
+            Ok(v1::LoadCatalogueResponse { meta, version, changed, unchanged, hindered_bookings })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn get_service(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetServiceRequest,
+) -> Result<v1::GetServiceResponse, Failure> {
+    let code = typed::code(required("code", &message.code)?);
+    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
+    let service = catalogue.service(&code).ok_or_else(|| {
+        let unknown = Refusal { class: RefusalClass::NotFound, ..refuse(SERVICE_UNKNOWN) };
+        let services = catalogue.services().map(|service| service.code.as_str());
+        Failure::Refused(with_known(unknown, "service", &code, services))
+    })?;
+    Ok(v1::GetServiceResponse {
+        meta,
+        service: Some(convert::service(service, &catalogue)),
+        catalogue_version: catalogue.version(),
+    })
+}
+
+async fn list_services(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListServicesRequest,
+) -> Result<v1::ListServicesResponse, Failure> {
+    let page = backend.page(&context, message.page_size, PAGE, b"", &message.page_token)?;
+    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
+    let (found, next_page_token) =
+        backend.page_by_text(&context, &page, b"", catalogue.services(), |service| &service.code);
+    Ok(v1::ListServicesResponse {
+        meta,
+        services: found.into_iter().map(|service| convert::service(service, &catalogue)).collect(),
+        catalogue_version: catalogue.version(),
+        next_page_token,
+    })
+}
+
+async fn get_calendar(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetCalendarRequest,
+) -> Result<v1::GetCalendarResponse, Failure> {
+    let year =
+        i16::try_from(message.year).ok().filter(|year| (1900..=2200).contains(year)).ok_or_else(|| {
+            Failure::field("year", "ожидается год от 1900 до 2200", "expected a year from 1900 to 2200")
+        })?;
+    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
+    let calendar = catalogue.calendar(year, &message.region).ok_or_else(|| {
+        Failure::not_found(
+            "Производственный календарь этого года не загружен",
+            "no production calendar of this year is loaded",
+            "CALENDAR_YEAR_MISSING",
+        )
+    })?;
+    let (working_days, ..) = calendar.counts();
+    Ok(v1::GetCalendarResponse {
+        meta,
+        calendar: Some(convert::calendar(calendar, u32::from(working_days))),
+        catalogue_version: catalogue.version(),
+    })
+}

@@ -1,0 +1,563 @@
+//! `okno.v1.ChannelService`: channels for those who run them (R-I1, R-I4).
+
+pub(crate) mod convert;
+
+use crate::{
+    access::scope::Letters,
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::exchanges::body_forgotten,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{required, timestamp},
+};
+use bytes::Bytes;
+use okno_domain::{
+    catalogue::{self, SourceFile, check},
+    channel::{Channel, Command, LetterState, MessageState, Mode, Reply, files, settings},
+    entity::{EntityRef, Kind},
+    exchange::BodyRef,
+    feed, level,
+    refusal::{CHANNEL_UNKNOWN, LETTER_STATE, LETTER_UNKNOWN, MESSAGE_UNKNOWN, refuse},
+    registry::{AnyCommand, AnyReply},
+};
+use okno_proto::v1::{self};
+use okno_runtime::{
+    Read,
+    channels::{Ask, LeaderAnswer},
+};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+use uuid::Uuid;
+
+/// Dead or parked letters of one page.
+const PAGE: (u32, u32) = (100, 1_000);
+/// Channels in one answer; a region has dozens.
+const CHANNELS_MAX: usize = 1_000;
+
+fn unknown(code: &str) -> Failure {
+    Failure::Refused(refuse(CHANNEL_UNKNOWN).with("channel", code))
+}
+
+impl Backend {
+    async fn channel_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        channel: &str,
+        command: Command,
+    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
+        let target = convert::channel_ref(channel)?;
+        self.command_to::<Channel>(context, request, target, command).await
+    }
+
+    /// Pauses, resumes or drains a channel, and shows the result.
+    async fn steer(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        channel: &str,
+        (mode, reason): (Mode, String),
+    ) -> Result<(v1::ChannelFigures, Option<v1::WriteMeta>), Failure> {
+        let command = Command::Steer { mode, reason };
+        let (reply, meta) = self.channel_command(context, request, channel, command).await?;
+        let (Reply::Steered { .. }, Some(index)) = (reply, meta.as_ref().map(|meta| meta.applied_index))
+        else {
+            return Err(wrong_reply());
+        };
+        self.wait_for_own(index).await?;
+        let head = self.channel_head(channel)?.ok_or_else(|| unknown(channel))?;
+        Ok((convert::figures(&head, context.language), meta))
+    }
+
+    async fn move_dead(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        channel: &str,
+        command: Command,
+    ) -> Result<(u32, u32, Option<v1::WriteMeta>), Failure> {
+        match self.channel_command(context, request, channel, command).await? {
+            (Reply::Moved { count, left }, meta) => Ok((count, left, meta)),
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    /// A channel with its backlog. Rare and large, so it is read off the network threads.
+    async fn whole_channel(
+        &self,
+        context: &CallContext,
+        code: &str,
+        read: Option<&v1::ReadOptions>,
+    ) -> Result<Read<Channel>, Failure> {
+        convert::channel_ref(code)?;
+        self.read_point(context, read).await?;
+        let found = self.long_read(|| self.query.snapshot()?.entity::<Channel>(code))?;
+        found.ok_or_else(|| unknown(code))
+    }
+
+    /// May the caller look into these? A refusal is recorded as a denial.
+    fn expect_letters(&self, context: &CallContext, letters: Letters) -> Result<(), Failure> {
+        let caller = context.caller();
+        letters
+            .check(caller.kind, &caller.id, &self.query.world().directory)
+            .inspect_err(|failure| self.record_denial(context, failure.reason()))?;
+        context.audit.access_granted();
+        Ok(())
+    }
+
+    /// The body of a letter that belongs to no case yet.
+    fn letter_body(&self, channel: &str, number: u64) -> Result<BodyRef, Failure> {
+        let letter = self.query.snapshot().and_then(|view| view.channel_letter(channel, number));
+        let letter = letter.map_err(|error| self.unreadable(error))?;
+        let letter = letter
+            .ok_or_else(|| Failure::Refused(refuse(LETTER_UNKNOWN).with("letter", number.to_string())))?;
+        match &letter.state {
+            LetterState::Taken { case, .. } => Err(Failure::Refused(
+                refuse(LETTER_STATE)
+                    .with("state", letter.state.name())
+                    .with("expected", "parked, routing or dropped")
+                    .with("case", case.clone()),
+            )),
+            LetterState::Routing { .. } | LetterState::Parked { .. } | LetterState::Dropped { .. } => {
+                Ok(letter.body.clone())
+            }
+        }
+    }
+
+    /// Checks a dry run against this node's catalogue, as of the read point. The leader checks a real installation.
+    fn expect_processes(&self, module: &files::Module) -> Result<(), Failure> {
+        let present = self.query.world().catalogue.clone();
+        let problems = check::processes(&module.processes, &present);
+        if problems.is_empty() { Ok(()) } else { Err(Failure::Refused(check::refusal(&problems))) }
+    }
+
+    /// Loads or claims processes. Returns how many records changed and how many were there already.
+    async fn processes_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        command: catalogue::Command,
+    ) -> Result<(u32, u32, Option<v1::WriteMeta>), Failure> {
+        let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
+        match self.command(context, request, target, AnyCommand::Catalogue(command)).await? {
+            (AnyReply::Catalogue(catalogue::Reply::Loaded { changed, unchanged, .. }), meta) => {
+                Ok((changed, unchanged, meta))
+            }
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    /// The channel first, if the file has one, then the kinds of data, then the feeds. What would refuse those is looked for before anything is
+    /// changed; the leader looks again.
+    async fn install_file(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        file: files::Contents,
+        dry_run: bool,
+    ) -> Result<v1::InstallModuleResponse, Failure> {
+        let mut done = v1::InstallModuleResponse::default();
+        if dry_run || file.kinds.is_some() {
+            self.read_point(context, None).await?;
+        }
+        if let Some(kinds) = &file.kinds {
+            self.needs_level(context, level::STATE).await?;
+            let problems = kinds.problems(&self.query.world().catalogue);
+            if !problems.is_empty() {
+                return Err(Failure::Refused(check::refusal(&problems)));
+            }
+            if file.channel.as_ref().is_none_or(|own| own.code != kinds.channel) {
+                let head = self.channel_head(&kinds.channel)?.ok_or_else(|| unknown(&kinds.channel))?;
+                (done.channel, done.version) = (head.code, head.root.version);
+            }
+        }
+        let last = following(&request, 3);
+        let feeds: Vec<_> = (4..).map(|n| following(&request, n)).zip(file.feeds).collect();
+        match file.channel {
+            Some(module) if dry_run => {
+                self.expect_processes(&module)?;
+                done.version = self.channel_head(&module.code)?.map_or(0, |head| head.root.version);
+                done.channel = module.code;
+            }
+            Some(module) => done = self.install(context, request, module).await?,
+            None => {}
+        }
+        if let Some(kinds) = file.kinds {
+            (done.module, done.kinds) =
+                (kinds.code.clone(), u32::try_from(kinds.kinds.len()).unwrap_or_default());
+            if !dry_run {
+                done.meta =
+                    self.processes_command(context, last, catalogue::Command::LoadKinds(kinds)).await?.2;
+            }
+        }
+        for (request, (source, settings)) in feeds.into_iter().filter(|_| !dry_run) {
+            let configure = feed::Command::Configure { settings, from: self.query.applied().0 };
+            done.meta = self.command_to::<feed::Feed>(context, request, source.entity(), configure).await?.1;
+        }
+        Ok(done)
+    }
+
+    async fn install(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        module: files::Module,
+    ) -> Result<v1::InstallModuleResponse, Failure> {
+        // Three commits under one request. The ids of the later two follow from the first, so a retry repeats all
+        // three. The first commit claims the codes of the asks: the catalogue refuses here, before anything has
+        // changed, or not at all, whatever changes in between. If the channel refuses its settings, the claim stays; it
+        // belongs to the module and harms nothing.
+        let (claim, load) = (following(&request, 2), following(&request, 1));
+        if !module.processes.is_empty() {
+            let claimed = catalogue::Command::ClaimProcesses(module.processes.clone());
+            self.processes_command(context, claim, claimed).await?;
+        }
+        let channel = module.code;
+        let command = Command::Configure { settings: Box::new(module.settings) };
+        let (reply, mut meta) = self.channel_command(context, request, &channel, command).await?;
+        let Reply::Configured { version } = reply else { return Err(wrong_reply()) };
+        let (mut changed, mut unchanged) = (0, 0);
+        if !module.processes.is_empty() {
+            let loaded = catalogue::Command::LoadProcesses(module.processes);
+            (changed, unchanged, meta) = self.processes_command(context, load, loaded).await?;
+        }
+        Ok(v1::InstallModuleResponse {
+            channel,
+            version,
+            processes_changed: changed,
+            processes_unchanged: unchanged,
+            meta,
+            ..Default::default()
+        })
+    }
+}
+
+/// The request for a later commit of an installation.
+fn following(request: &WriteRequest, n: u32) -> WriteRequest {
+    WriteRequest {
+        request_id: following_id(request.request_id, n),
+        principal: request.principal.clone(),
+        attempt: request.attempt,
+        workstation: request.workstation.clone(),
+        seen_version: 0,
+        hash: request.hash,
+    }
+}
+
+/// The ids of the later commits. They carry the time of the first, by which request memory judges them.
+fn following_id(first: Uuid, n: u32) -> Uuid {
+    let derived = okno_domain::ids::derived(first, n);
+    let mut bytes = *derived.as_bytes();
+    bytes[..6].copy_from_slice(&first.as_bytes()[..6]);
+    uuid::Builder::from_bytes(bytes).with_version(uuid::Version::SortRand).into_uuid()
+}
+
+fn read_module(path: String, text: String) -> Result<files::Contents, Failure> {
+    let file = SourceFile::new(path, text);
+    files::read_all(&file).map_err(|problems| Failure::Refused(settings::refusal(&problems)))
+}
+
+/// Registers the handlers of `okno.v1.ChannelService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .online()
+        .write(install_module)
+        .unary(list_channels)
+        .unary(show_channel)
+        .write(pause_channel)
+        .write(resume_channel)
+        .write(drain_channel)
+        .unary(list_dead_letters)
+        .write(redrive_dead_letters)
+        .write(discard_dead_letters)
+        .unary(list_parked_letters)
+        .unary(get_channel_body)
+        .write(assign_letter)
+        .write(drop_letter);
+}
+
+async fn install_module(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::InstallModuleRequest,
+) -> Result<v1::InstallModuleResponse, Failure> {
+    let file = read_module(message.path, message.text)?;
+    backend.install_file(&context, request, file, message.dry_run).await
+}
+
+async fn list_channels(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListChannelsRequest,
+) -> Result<v1::ListChannelsResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let heads = backend.long_read(|| {
+        let view = backend.query.snapshot()?;
+        let mut heads = Vec::new();
+        for code in view.channels(None, CHANNELS_MAX)? {
+            heads.extend(view.channel_head(&code)?);
+        }
+        Ok(heads)
+    })?;
+    let channels = heads.iter().map(|head| convert::figures(head, context.language));
+    Ok(v1::ListChannelsResponse { channels: channels.collect(), meta })
+}
+
+async fn show_channel(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ShowChannelRequest,
+) -> Result<v1::ShowChannelResponse, Failure> {
+    convert::channel_ref(&message.channel)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let head = backend.channel_head(&message.channel)?.ok_or_else(|| unknown(&message.channel))?;
+    let local = message.read.is_some_and(|read| read.consistency() == v1::Consistency::Local);
+    // Only the leader knows who is attached; a local read leaves that out.
+    let attached = if local {
+        Vec::new()
+    } else {
+        match backend.ask_leader(Ask::Attached { channel: message.channel.clone() }).await? {
+            LeaderAnswer::Attached(attached) => attached,
+            _ => return Err(wrong_reply()),
+        }
+    };
+    Ok(v1::ShowChannelResponse {
+        figures: Some(convert::figures(&head, context.language)),
+        settings: files::write(&head.code, &head.settings),
+        connectors: attached.into_iter().map(|(node, session)| convert::attached(node, session)).collect(),
+        meta,
+    })
+}
+
+async fn pause_channel(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::PauseChannelRequest,
+) -> Result<v1::PauseChannelResponse, Failure> {
+    let how = (Mode::Paused, message.reason);
+    let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
+    Ok(v1::PauseChannelResponse { figures: Some(figures), meta })
+}
+
+async fn resume_channel(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::ResumeChannelRequest,
+) -> Result<v1::ResumeChannelResponse, Failure> {
+    let how = (Mode::Open, String::new());
+    let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
+    Ok(v1::ResumeChannelResponse { figures: Some(figures), meta })
+}
+
+async fn drain_channel(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::DrainChannelRequest,
+) -> Result<v1::DrainChannelResponse, Failure> {
+    let how = (Mode::Draining, message.reason);
+    let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
+    let left = figures.live.saturating_add(figures.dead);
+    Ok(v1::DrainChannelResponse { figures: Some(figures), left, meta })
+}
+
+async fn list_dead_letters(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListDeadLettersRequest,
+) -> Result<v1::ListDeadLettersResponse, Failure> {
+    let filter = message.channel.as_bytes();
+    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
+    let read = backend.whole_channel(&context, &message.channel, message.read.as_ref()).await?;
+    // Checked as of the read point, so that a role given a moment ago counts.
+    backend.expect_letters(&context, Letters::Dead)?;
+    backend.record_read(&context, &message.channel)?;
+    let dead = read.value.dead().filter_map(|letter| match letter.state {
+        MessageState::Dead { at_ms } => Some((place(at_ms, letter.sequence), at_ms, letter)),
+        _ => None,
+    });
+    let (found, next_page_token) = backend.page_by_text(&context, &page, filter, dead, |row| &row.0);
+    let letters = found.into_iter().map(|(_, at_ms, letter)| v1::DeadLetter {
+        message_id: letter.id.clone(),
+        case: letter.case.clone(),
+        kind: letter.kind.clone(),
+        subject: letter.subject.clone(),
+        reason: letter.failure.clone(),
+        attempts: letter.attempts,
+        accepted_at: timestamp(letter.accepted_ms),
+        buried_at: timestamp(at_ms),
+        expires_at: letter.expires_ms.and_then(timestamp),
+        received: letter.received.iter().map(convert::body).collect(),
+    });
+    Ok(v1::ListDeadLettersResponse {
+        letters: letters.collect(),
+        next_page_token,
+        meta: backend.read_meta_at(read.applied_index),
+    })
+}
+
+async fn redrive_dead_letters(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::RedriveDeadLettersRequest,
+) -> Result<v1::RedriveDeadLettersResponse, Failure> {
+    let which = convert::which_from(message.message_ids, message.oldest)?;
+    let command = Command::Redrive { which };
+    let (moved, left, meta) = backend.move_dead(&context, request, &message.channel, command).await?;
+    Ok(v1::RedriveDeadLettersResponse { moved, left, meta })
+}
+
+async fn discard_dead_letters(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::DiscardDeadLettersRequest,
+) -> Result<v1::DiscardDeadLettersResponse, Failure> {
+    required("reason", &message.reason)?;
+    let which = convert::which_from(message.message_ids, message.oldest)?;
+    let command = Command::Discard { which, reason: message.reason };
+    let (moved, left, meta) = backend.move_dead(&context, request, &message.channel, command).await?;
+    Ok(v1::DiscardDeadLettersResponse { moved, left, meta })
+}
+
+async fn list_parked_letters(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListParkedLettersRequest,
+) -> Result<v1::ListParkedLettersResponse, Failure> {
+    let filter = message.channel.as_bytes();
+    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
+    let read = backend.whole_channel(&context, &message.channel, message.read.as_ref()).await?;
+    backend.expect_letters(&context, Letters::Parked)?;
+    backend.record_read(&context, &message.channel)?;
+    let parked = read.value.letters().filter_map(|letter| match &letter.state {
+        LetterState::Parked { reason, .. } => Some((place(0, letter.number), reason, letter)),
+        _ => None,
+    });
+    let (found, next_page_token) = backend.page_by_text(&context, &page, filter, parked, |row| &row.0);
+    let letters = found.into_iter().map(|(_, reason, letter)| v1::ParkedLetter {
+        number: letter.number,
+        outside_id: letter.outside_id.clone(),
+        about: letter.about.clone(),
+        kind: letter.kind.clone(),
+        subject: letter.subject.clone(),
+        body: Some(convert::body(&letter.body)),
+        received_at: timestamp(letter.received_ms),
+        reason: reason.clone(),
+    });
+    Ok(v1::ListParkedLettersResponse {
+        letters: letters.collect(),
+        next_page_token,
+        meta: backend.read_meta_at(read.applied_index),
+    })
+}
+
+async fn get_channel_body(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetChannelBodyRequest,
+) -> Result<v1::GetChannelBodyResponse, Failure> {
+    use v1::get_channel_body_request::Whose;
+    let expected = || {
+        Failure::field(
+            "whose",
+            "ожидается номер письма либо неудачная попытка сообщения",
+            "expected the number of a letter, or a failed attempt of a message",
+        )
+    };
+    let channel = message.channel.as_str();
+    convert::channel_ref(channel)?;
+    let (letters, subject) = match &message.whose {
+        Some(Whose::Letter(number)) => (Letters::Parked, format!("{channel}/letter/{number}")),
+        Some(Whose::Attempt(of)) => (Letters::Dead, format!("{channel}/message/{}", cut(&of.message_id))),
+        None => return Err(expected()),
+    };
+    // A role given a moment ago may not have applied here yet.
+    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.expect_letters(&context, letters)?;
+    backend.channel_head(channel)?.ok_or_else(|| unknown(channel))?;
+    // Recorded first, because the answer tells something about a person even if there is no body.
+    backend.record_read(&context, &subject)?;
+    let meta = backend.read_meta();
+    let wanted = match message.whose {
+        Some(Whose::Attempt(of)) => {
+            let found = backend.long_read(|| backend.query.snapshot()?.entity::<Channel>(channel))?;
+            let found = found.ok_or_else(|| unknown(channel))?.value;
+            let of_message =
+                || Failure::Refused(refuse(MESSAGE_UNKNOWN).with("message", cut(&of.message_id)));
+            let received = &found.message(&of.message_id).ok_or_else(of_message)?.received;
+            let body = received.iter().find(|body| body.number == of.body);
+            body.cloned().ok_or_else(|| {
+                Failure::field(
+                    "attempt.body",
+                    "такого сообщения у попыток нет",
+                    "expected a body that ListDeadLetters names",
+                )
+            })?
+        }
+        Some(Whose::Letter(number)) => backend.letter_body(channel, number)?,
+        None => return Err(expected()),
+    };
+    // Bytes that do not match their hash are damage: reading them closes the node.
+    let body = backend.body_bytes(&wanted)?.ok_or_else(body_forgotten)?;
+    Ok(v1::GetChannelBodyResponse { body, sha256: Bytes::copy_from_slice(&wanted.sha256), meta })
+}
+
+async fn assign_letter(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AssignLetterRequest,
+) -> Result<v1::AssignLetterResponse, Failure> {
+    let case = crate::features::cases::case_ref(&message.case_id)?.id;
+    let command = Command::AssignLetter { letter: message.number, case };
+    let (_, meta) = backend.channel_command(&context, request, &message.channel, command).await?;
+    Ok(v1::AssignLetterResponse { meta })
+}
+
+async fn drop_letter(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::DropLetterRequest,
+) -> Result<v1::DropLetterResponse, Failure> {
+    required("reason", &message.reason)?;
+    let command = Command::DropLetter { letter: message.number, reason: message.reason };
+    let (_, meta) = backend.channel_command(&context, request, &message.channel, command).await?;
+    Ok(v1::DropLetterResponse { meta })
+}
+
+/// An id that is not ours, cut for the log; ours have at most 128 characters.
+fn cut(id: &str) -> String {
+    id.chars().take(128).collect()
+}
+
+/// A position in a list, as text that sorts like it.
+fn place(at_ms: i64, number: u64) -> String {
+    format!("{at_ms:020}.{number:020}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_that_follow_from_the_first_are_their_own_and_of_its_moment() {
+        let first = Uuid::now_v7();
+        let [second, third] = [1, 2].map(|n| following_id(first, n));
+        assert!(first != second && first != third && second != third);
+        assert_eq!(second, following_id(first, 1));
+        for id in [second, third] {
+            assert_eq!(id.get_version_num(), 7);
+            assert_eq!(first.as_bytes()[..6], id.as_bytes()[..6]);
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! `okno.v1.ComplaintService`.
+
+pub(crate) mod convert;
+
+use crate::paging::{cursor_bytes, cursor_from};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::{
+        cases::{case_ref, case_unknown},
+        registers,
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{date_opt, required},
+};
+use jiff::civil::Date;
+use okno_domain::{
+    complaint::{CaseNamed, Command, Complaint, Lodged, Outcome, Standing},
+    entity::{EntityRef, Kind},
+    ids,
+    number::{CaseNumber, NotANumber},
+    refusal::{COMPLAINT_UNKNOWN, OFFICE_FOREIGN, refuse},
+    typed,
+    validators::expect_code,
+};
+use okno_proto::v1::{self};
+use okno_runtime::{CaseFilter, books};
+use std::{collections::BTreeMap, sync::Arc};
+use tonic::{Request, Response, Status};
+
+const PAGE: (u32, u32) = (50, 200);
+/// Complaints that one call counts, about a second's work: far more than an office has in all its years.
+const COUNTED_MAX: u32 = 20_000;
+const COUNTED_AT_ONCE: usize = 200;
+
+fn complaint_ref(id: &str) -> Result<EntityRef, Failure> {
+    let wrong = |_| Failure::field("complaint_id", "ожидается UUID жалобы", "expected the complaint's UUID");
+    Ok(EntityRef { kind: Kind::Complaint, id: case_ref(id).map_err(wrong)?.id })
+}
+
+fn period(from: &str, to: &str) -> Result<(Date, Date), Failure> {
+    let (from, to) = (date_opt("from", from)?.unwrap_or(Date::MIN), date_opt("to", to)?.unwrap_or(Date::MAX));
+    if to < from {
+        return Err(Failure::field("to", "не раньше from", "expected no earlier than from"));
+    }
+    Ok((from, to))
+}
+
+impl Backend {
+    fn standing(&self, complaint: &Complaint) -> Standing {
+        let world = self.query.world();
+        complaint.standing(&world.catalogue, &world.directory, self.wall_ms())
+    }
+
+    /// The case of this id or number. People complain where they live, so it may be another office's; of that one the complaint
+    /// gets the number alone, since a case's id is for those who may read it.
+    async fn case_named(&self, context: &CallContext, text: &str) -> Result<Option<CaseNamed>, Failure> {
+        if text.trim().is_empty() {
+            return Ok(None);
+        }
+        self.read_point(context, None).await?;
+        let scope = self.scope(context)?;
+        let case = match (case_ref(text), text.parse::<CaseNumber>()) {
+            (Ok(case), _) => self.long_read(|| self.query.case(&case.id))?,
+            (_, Ok(number)) => {
+                self.long_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?.cases.pop()
+            }
+            (_, Err(NotANumber::CheckDigit)) => {
+                return Err(Failure::field(
+                    "case",
+                    "в номере дела ошибка",
+                    "the check digit of the number is wrong",
+                ));
+            }
+            (_, Err(NotANumber::Form)) => {
+                return Err(Failure::field(
+                    "case",
+                    "в номере дела 11 цифр",
+                    "expected a case's number or id",
+                ));
+            }
+        };
+        let case = case.ok_or_else(case_unknown)?.value;
+        let id = if scope.covers(&case.head().office) { case.id().to_owned() } else { String::new() };
+        Ok(Some(CaseNamed { id, number: case.head().shown_number() }))
+    }
+}
+
+fn count(count: &mut v1::ComplaintCount, complaint: &Complaint, overdue: bool) {
+    count.registered += 1;
+    count.overdue += u32::from(overdue);
+    *match complaint.head().ended.as_ref().map(|ended| &ended.outcome) {
+        None => &mut count.open,
+        Some(Outcome::Upheld) => &mut count.upheld,
+        Some(Outcome::PartlyUpheld) => &mut count.partly_upheld,
+        Some(Outcome::Rejected) => &mut count.rejected,
+        Some(Outcome::Unanswered) => &mut count.unanswered,
+        Some(Outcome::Forwarded { .. }) => &mut count.forwarded,
+    } += 1;
+}
+
+/// Registers the handlers of `okno.v1.ComplaintService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .online()
+        .write(record_complaint)
+        .write(end_complaint)
+        .unary(get_complaint)
+        .unary(list_complaints)
+        .unary(get_complaint_counts);
+}
+
+async fn record_complaint(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::RecordComplaintRequest,
+) -> Result<v1::RecordComplaintResponse, Failure> {
+    let lodged = Lodged {
+        office: backend.office_typed(required("office", &message.office)?),
+        complainant: typed::line(&message.complainant),
+        contact: message.contact.trim().to_owned(),
+        ground: convert::ground_from(message.ground)?,
+        against: typed::line(&message.against),
+        text: message.text.trim().to_owned(),
+        case: backend.case_named(&context, &message.case).await?,
+    };
+    let on = date_opt("registered_on", &message.registered_on)?;
+    // As a case's id does, it follows from the request: a retry records the same complaint.
+    let id = ids::case_id(&request.principal, ids::derived(request.request_id, 0));
+    let target = EntityRef { kind: Kind::Complaint, id: id.clone() };
+    let command = Command::Record { lodged: Box::new(lodged), on };
+    let ((), mut meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let numbered =
+        backend.numbered::<Complaint>(&context, &id, &mut meta, |one| one.head().number != 0).await;
+    let number = numbered.map(|complaint| complaint.number()).unwrap_or_default();
+    Ok(v1::RecordComplaintResponse { meta, complaint_id: id, number })
+}
+
+async fn end_complaint(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::EndComplaintRequest,
+) -> Result<v1::EndComplaintResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    let command = Command::End {
+        outcome: convert::outcome_from(&message)?,
+        answer: message.answer.trim().to_owned(),
+        reference: message.reference.trim().to_owned(),
+        on: date_opt("ended_on", &message.ended_on)?,
+    };
+    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    Ok(v1::EndComplaintResponse { meta })
+}
+
+async fn get_complaint(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetComplaintRequest,
+) -> Result<v1::GetComplaintResponse, Failure> {
+    let target = complaint_ref(&message.complaint_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let found = backend.long_read(|| backend.query.snapshot()?.entity::<Complaint>(&target.id))?;
+    let found = found.ok_or_else(|| Failure::Refused(refuse(COMPLAINT_UNKNOWN)))?;
+    let complaint = convert::complaint(&target.id, &found.value, backend.standing(&found.value));
+    backend.own_office(&context, &complaint.office)?;
+    backend.record_read(&context, &target.to_string())?;
+    Ok(v1::GetComplaintResponse {
+        meta: backend.read_meta_at(found.applied_index),
+        complaint: Some(complaint),
+    })
+}
+
+async fn list_complaints(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListComplaintsRequest,
+) -> Result<v1::ListComplaintsResponse, Failure> {
+    let (from, to) = period(&message.from, &message.to)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let office = backend.own_office(&context, &message.office)?;
+    let filter = format!("complaints office={office} days={from}..{to} open={}", message.open_only);
+    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    let after = page.after.as_deref().map(cursor_from).transpose()?;
+    backend.record_read(&context, &filter)?;
+    let meta = backend.read_meta();
+    let which = books::Complaints { office: &office, from, to, open_only: message.open_only };
+    let found =
+        backend.long_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
+    if found.items.is_empty() {
+        backend.expect_office(&context, &office).await?;
+    }
+    let told = |(id, one): &(String, Complaint)| convert::complaint(id, one, backend.standing(one));
+    let next = found.next.map(|next| backend.next_page(&context, filter.as_bytes(), &cursor_bytes(&next)));
+    Ok(v1::ListComplaintsResponse {
+        meta,
+        complaints: found.items.iter().map(told).collect(),
+        next_page_token: next.unwrap_or_default(),
+    })
+}
+
+async fn get_complaint_counts(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetComplaintCountsRequest,
+) -> Result<v1::GetComplaintCountsResponse, Failure> {
+    let (from, to) = period(&message.from, &message.to)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let office = backend.own_office(&context, &message.office)?;
+    let meta = backend.read_meta();
+    let (mut all, mut grounds) = (v1::ComplaintCount::default(), BTreeMap::new());
+    backend.long_read(|| {
+        let (snapshot, mut after) = (backend.query.snapshot()?, None);
+        let which = books::Complaints { office: &office, from, to, open_only: false };
+        loop {
+            let found = snapshot.complaints(which, after.as_ref(), COUNTED_AT_ONCE)?;
+            for (_, complaint) in &found.items {
+                let Some(recorded) = &complaint.head().recorded else { continue };
+                let ground = convert::ground(recorded.lodged.ground);
+                let own =
+                    grounds.entry(ground).or_insert(v1::ComplaintCount { ground, ..Default::default() });
+                let overdue = backend.standing(complaint).overdue;
+                count(own, complaint, overdue);
+                count(&mut all, complaint, overdue);
+            }
+            after = found.next;
+            if after.is_none() || all.registered > COUNTED_MAX {
+                return Ok(());
+            }
+        }
+    })?;
+    if all.registered > COUNTED_MAX {
+        return Err(Failure::field(
+            "to",
+            "слишком много жалоб: возьмите период короче",
+            "expected a shorter period",
+        ));
+    }
+    if all.registered == 0 {
+        backend.expect_office(&context, &office).await?;
+    }
+    Ok(v1::GetComplaintCountsResponse { meta, all: Some(all), grounds: grounds.into_values().collect() })
+}

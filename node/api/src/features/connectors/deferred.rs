@@ -1,0 +1,149 @@
+//! `Connectors.NoteMessages`: what connectors say of outside systems that answer later.
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::{
+        channels::{
+            self,
+            convert::{content, cut, token},
+        },
+        files::store::id_of,
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+};
+use okno_domain::{
+    channel::{
+        Command, NewLetter, Reply,
+        notes::{Came, Effect, Note},
+    },
+    exchange::FILES_MAX,
+    file::FileId,
+    refusal::{POLLER_OTHER, refuse},
+    registry::{AnyCommand, AnyReply},
+};
+use okno_proto::v1::{self, message_note::Said};
+
+/// Channels that are looked through for another poller; a region has a dozen.
+const CHANNELS_MAX: usize = 1_000;
+
+impl NodeBackend {
+    pub(crate) async fn note_messages(
+        &self,
+        context: &CallContext,
+        mut message: v1::NoteMessagesRequest,
+    ) -> Result<v1::NoteMessagesResponse, Failure> {
+        let meta = message.meta.take();
+        let request = WriteRequest::of(context, meta, &message)?;
+        let target = channels::convert::channel_ref(&message.channel)?;
+        channels::convert::within_call(message.notes.len())?;
+        let notes = message.notes.into_iter().map(note_from).collect::<Result<Vec<_>, _>>()?;
+        for note in &notes {
+            // A case's office will read them: a connector must not open others' files to it.
+            for id in note.files() {
+                self.file_readable(context, *id).await?;
+            }
+            if let Note::Poll { queue, for_ms: 1.., .. } = note {
+                self.read_point(context, None).await?;
+                self.expect_sole_poller(&message.channel, queue)?;
+            }
+        }
+        match self.command(context, request, target, AnyCommand::Channel(Command::Note { notes })).await? {
+            (AnyReply::Channel(Reply::Noted(results)), meta) => {
+                let results = results.into_iter().map(|noted| v1::NoteResult {
+                    reason: noted.reason,
+                    duplicate: noted.duplicate,
+                    message_id: noted.id,
+                    kind: noted.kind,
+                    ended: noted.ended,
+                });
+                Ok(v1::NoteMessagesResponse { results: results.collect(), meta })
+            }
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    /// A channel knows only its own poller. Of two that were granted at the same moment, the first to renew is refused.
+    fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<(), Failure> {
+        let look = || {
+            let view = self.query.snapshot()?;
+            for code in view.channels(None, CHANNELS_MAX)?.into_iter().filter(|code| code != own) {
+                let poller = view.channel_head(&code)?.and_then(|head| head.root.poller);
+                if poller.is_some_and(|poller| poller.queue == queue && poller.until_ms > view.time_ms) {
+                    return Ok(Some(code));
+                }
+            }
+            Ok(None)
+        };
+        match look().map_err(|error| self.unreadable(error))? {
+            Some(other) => Err(Failure::Refused(refuse(POLLER_OTHER).with("channel", other))),
+            None => Ok(()),
+        }
+    }
+}
+
+fn files(ids: &[String]) -> Result<Vec<FileId>, Failure> {
+    if ids.len() > FILES_MAX {
+        return Err(Failure::field(
+            "files",
+            &format!("не более {FILES_MAX}"),
+            &format!("at most {FILES_MAX}"),
+        ));
+    }
+    ids.iter().map(|id| id_of(id).map(FileId)).collect()
+}
+
+fn note_from(note: v1::MessageNote) -> Result<Note, Failure> {
+    Ok(match note.said {
+        Some(Said::Leaves(leaves)) => Note::Leaves {
+            id: cut(leaves.message_id),
+            token: token(&leaves.token),
+            outside_id: leaves.outside_id,
+            body: content(leaves.body)?,
+            file: (!leaves.file.is_empty()).then(|| id_of(&leaves.file).map(FileId)).transpose()?,
+        },
+        Some(Said::Find(find)) => Note::Find { outside_id: find.outside_id, answer_id: find.answer_id },
+        Some(Said::Answer(came)) => Note::Answer(Came {
+            effect: match came.effect() {
+                v1::AnswerEffect::Complete => Effect::Complete,
+                v1::AnswerEffect::Reject => Effect::Reject,
+                v1::AnswerEffect::Progress => Effect::Progress,
+                v1::AnswerEffect::Again => Effect::Again,
+                v1::AnswerEffect::Bury => Effect::Bury,
+                v1::AnswerEffect::Unspecified => {
+                    return Err(Failure::field(
+                        "effect",
+                        "не указано, что делает ответ",
+                        "expected an effect",
+                    ));
+                }
+            },
+            files: files(&came.files)?,
+            outside_id: came.outside_id,
+            answer_id: came.answer_id,
+            text: came.text,
+            body: came.body.map(content).transpose()?,
+        }),
+        Some(Said::Letter(came)) => Note::Letter {
+            files: files(&came.files)?,
+            parked: came.parked,
+            settled: came.settled,
+            letter: NewLetter {
+                outside_id: came.outside_id,
+                about: came.about,
+                kind: came.kind,
+                subject: came.subject,
+                body: content(came.body)?,
+            },
+        },
+        Some(Said::Poll(poll)) => Note::Poll { queue: poll.queue, holder: poll.holder, for_ms: poll.for_ms },
+        None => {
+            return Err(Failure::field(
+                "notes",
+                "ожидается leaves, find, answer, letter или poll",
+                "expected leaves, find, answer, letter or poll",
+            ));
+        }
+    })
+}

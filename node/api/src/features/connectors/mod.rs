@@ -1,0 +1,308 @@
+//! `okno.v1.Connectors`: connectors take messages of a channel, answer them, and bring letters. Streams are in
+//! [`super::connector_streams`], the turn to take in [`super::hand_out`].
+
+pub(crate) mod deferred;
+pub mod dispatch;
+pub(crate) mod streams;
+
+use self::dispatch::HandedOut;
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::channels,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+};
+use okno_domain::{
+    channel::{Command, Exchanged, MessageState, Outgoing, Reply, Said, Take, Token, Verdict},
+    exchange::BodyRef,
+    level,
+    number::CaseNumber,
+    refusal::{DELIVERY_LOST, refuse},
+    registry::{AnyCommand, AnyReply},
+};
+use okno_proto::v1::{self};
+use okno_runtime::{
+    CaseFilter,
+    channels::{Ask, Delivered, LeaderAnswer},
+};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tonic::{Request, Response, Status, Streaming};
+
+/// The longest a pull may wait.
+const PULL_WAIT_MAX: Duration = Duration::from_secs(30);
+/// What a pull that stops waiting leaves of the caller's deadline, for the hand-out itself.
+const PULL_LEAD: Duration = Duration::from_millis(500);
+
+impl NodeBackend {
+    /// Who calls, and a place among the calls of its certificate: every call of a connector needs one.
+    fn connector_call(
+        &self,
+        context: &CallContext,
+    ) -> Result<(String, tokio::sync::OwnedSemaphorePermit), Failure> {
+        let connector = context.caller().id.to_string();
+        let permit = self.traffic.call_of(&connector)?;
+        Ok((connector, permit))
+    }
+
+    /// Verdicts, and perhaps more messages, under the caller's own request id.
+    pub async fn exchange(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        channel: &str,
+        (verdicts, take): (Vec<Verdict>, Take),
+    ) -> Result<(HandedOut, Option<v1::WriteMeta>), Failure> {
+        let target = channels::convert::channel_ref(channel)?;
+        if verdicts.iter().any(|verdict| matches!(verdict.said, Said::Await | Said::Postpone(_))) {
+            self.needs_level(context, level::STATE).await?;
+        }
+        let command = AnyCommand::Channel(Command::Exchange { verdicts, take });
+        match self.command(context, request, target, command).await? {
+            (AnyReply::Channel(Reply::Exchanged(exchanged)), meta) => {
+                let index = meta.as_ref().map_or(0, |meta| meta.applied_index);
+                Ok((HandedOut { exchanged: *exchanged, index }, meta))
+            }
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    /// What was handed out, with its bodies. A message whose body cannot be read is given back, not sent without it.
+    pub async fn deliveries(
+        &self,
+        connector: &str,
+        channel: &str,
+        handed: &HandedOut,
+    ) -> Result<Vec<(Arc<Outgoing>, Token, v1::Delivery)>, Failure> {
+        let Exchanged { handed: messages, ack_ms, work_ms, .. } = &handed.exchanged;
+        if messages.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.wait_for_own(handed.index).await?;
+        let mut deliveries = Vec::with_capacity(messages.len());
+        let mut unreadable = Vec::new();
+        for message in messages {
+            let MessageState::Out { token, .. } = message.state else { continue };
+            match self.body_bytes(&message.body) {
+                Ok(Some(bytes)) => {
+                    let delivery =
+                        channels::convert::delivery(channel, message, token, bytes, (*ack_ms, *work_ms));
+                    deliveries.push((message.clone(), token, delivery));
+                }
+                Ok(None) | Err(_) => {
+                    tracing::error!(channel, message = message.id, "a body to be sent is not there");
+                    unreadable.push(Delivered { id: message.id.clone(), token });
+                }
+            }
+        }
+        self.give_back(connector, channel, unreadable, false).await;
+        Ok(deliveries)
+    }
+
+    /// The answer to verdicts and takes, as unary calls give it.
+    async fn settled(
+        &self,
+        connector: &str,
+        channel: &str,
+        handed: HandedOut,
+        meta: Option<v1::WriteMeta>,
+    ) -> Result<v1::SettleMessagesResponse, Failure> {
+        let deliveries = self.deliveries(connector, channel, &handed).await?;
+        let head = self.channel_head(channel)?;
+        Ok(v1::SettleMessagesResponse {
+            results: handed.exchanged.results.into_iter().map(channels::convert::result).collect(),
+            deliveries: deliveries.into_iter().map(|(_, _, delivery)| delivery).collect(),
+            state: head.map(|head| channels::convert::state(&head, handed.exchanged.again_ms)),
+            meta,
+        })
+    }
+}
+
+/// Registers the handlers of `okno.v1.Connectors`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .online()
+        .duplex(streams::attach)
+        .unary(pull_messages)
+        .unary(acknowledge_messages)
+        .unary(settle_messages)
+        .unary(bring_letters)
+        .unary(note_messages)
+        .unary(find_case_by_number)
+        .unary(fetch_body);
+}
+
+async fn pull_messages(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::PullMessagesRequest,
+) -> Result<v1::PullMessagesResponse, Failure> {
+    let (connector, _permit) = backend.connector_call(&context)?;
+    let meta = message.meta.take();
+    let mut request = WriteRequest::of(&context, meta, &message)?;
+    channels::convert::channel_ref(&message.channel)?;
+    let instance = channels::convert::instance_from(&message.instance)?;
+    request.workstation.clone_from(&instance);
+    let take = channels::convert::take_from(message.messages.max(1), message.bytes)?;
+    let channel = message.channel;
+    if backend.own_channel(&channel, &connector).is_err() {
+        // A channel installed a moment ago may not have applied here yet. After this read a refusal is right.
+        backend.read_point(&context, None).await?;
+    }
+    let wait = Duration::from_millis(message.wait_ms.into()).min(PULL_WAIT_MAX);
+    let latest = context.deadline.checked_sub(PULL_LEAD).unwrap_or(context.deadline);
+    let until = (Instant::now() + wait).min(latest);
+    let named = (Some(request), Some(until));
+    let Some(handed) = backend.take((&connector, &instance), &channel, || take, named).await? else {
+        let head = backend.own_channel(&channel, &connector)?;
+        let state = Some(channels::convert::state(&head, None));
+        return Ok(v1::PullMessagesResponse { deliveries: Vec::new(), state, meta: None });
+    };
+    let meta = backend.write_meta(handed.index);
+    let answer = backend.settled(&connector, &channel, handed, meta).await?;
+    Ok(v1::PullMessagesResponse { deliveries: answer.deliveries, state: answer.state, meta: answer.meta })
+}
+
+async fn acknowledge_messages(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::AcknowledgeMessagesRequest,
+) -> Result<v1::AcknowledgeMessagesResponse, Failure> {
+    let (connector, _permit) = backend.connector_call(&context)?;
+    channels::convert::channel_ref(&message.channel)?;
+    let deliveries = channels::convert::delivered_from(message.deliveries)?;
+    let reasons = backend.acknowledge(&connector, &message.channel, deliveries.clone()).await?;
+    let refused = deliveries.into_iter().zip(reasons).filter(|(_, reason)| !reason.is_empty());
+    let refused = refused.map(|(delivered, reason)| v1::VerdictResult {
+        message_id: delivered.id,
+        reason,
+        withdrawn: false,
+    });
+    Ok(v1::AcknowledgeMessagesResponse { refused: refused.collect() })
+}
+
+async fn settle_messages(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::SettleMessagesRequest,
+) -> Result<v1::SettleMessagesResponse, Failure> {
+    let (connector, _permit) = backend.connector_call(&context)?;
+    let meta = message.meta.take();
+    let mut request = WriteRequest::of(&context, meta, &message)?;
+    request.workstation = channels::convert::instance_from(&message.instance)?;
+    let take = channels::convert::take_from(message.take_messages, message.take_bytes)?;
+    let verdicts = channels::convert::verdicts_from(message.verdicts)?;
+    let (handed, meta) = backend.exchange(&context, request, &message.channel, (verdicts, take)).await?;
+    backend.settled(&connector, &message.channel, handed, meta).await
+}
+
+async fn bring_letters(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::BringLettersRequest,
+) -> Result<v1::BringLettersResponse, Failure> {
+    let (_, _permit) = backend.connector_call(&context)?;
+    let meta = message.meta.take();
+    let request = WriteRequest::of(&context, meta, &message)?;
+    let target = channels::convert::channel_ref(&message.channel)?;
+    let letters = channels::convert::letters_from(message.letters)?;
+    let command = AnyCommand::Channel(Command::Receive { letters });
+    match backend.command(&context, request, target, command).await? {
+        (AnyReply::Channel(Reply::Received { results }), meta) => {
+            let results = results.into_iter().map(|result| v1::LetterResult {
+                outside_id: result.outside_id,
+                number: result.number,
+                duplicate: result.duplicate,
+                reason: result.reason,
+            });
+            Ok(v1::BringLettersResponse { results: results.collect(), meta })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn note_messages(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::NoteMessagesRequest,
+) -> Result<v1::NoteMessagesResponse, Failure> {
+    let (_, _permit) = backend.connector_call(&context)?;
+    backend.note_messages(&context, message).await
+}
+
+async fn find_case_by_number(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::FindCaseByNumberRequest,
+) -> Result<v1::FindCaseByNumberResponse, Failure> {
+    let (connector, _permit) = backend.connector_call(&context)?;
+    channels::convert::channel_ref(&message.channel)?;
+    backend.read_point(&context, None).await?;
+    backend.own_channel(&message.channel, &connector)?;
+    context.audit.access_granted();
+    let mut case_id = String::new();
+    if let Ok(number) = message.number.parse::<CaseNumber>() {
+        backend.record_read(&context, &format!("number {number}"))?;
+        let found = backend.long_read(|| backend.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+        case_id.extend(found.cases.first().map(|case| case.value.id().to_string()));
+    } else {
+        context.audit.nothing_disclosed()?;
+    }
+    Ok(v1::FindCaseByNumberResponse { case_id, meta: backend.read_meta() })
+}
+
+async fn fetch_body(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::FetchBodyRequest,
+) -> Result<v1::FetchBodyResponse, Failure> {
+    let (connector, _permit) = backend.connector_call(&context)?;
+    channels::convert::channel_ref(&message.channel)?;
+    let wanted = channels::convert::body_from("body", message.body)?;
+    let name = v1::DeliveryName { message_id: message.message_id.clone(), token: message.token };
+    let delivery = channels::convert::delivered_from(vec![name])?.swap_remove(0);
+    let refused = |reason: &str| {
+        let mut refusal = refuse(DELIVERY_LOST).with("message", message.message_id.clone());
+        reason.clone_into(&mut refusal.reason);
+        Failure::Refused(refusal)
+    };
+    let ask = Ask::Holds { channel: message.channel.clone(), connector, delivery };
+    let sequence = match backend.ask_leader(ask).await? {
+        LeaderAnswer::Holds(Ok(sequence)) => sequence,
+        LeaderAnswer::Holds(Err(reason)) => return Err(refused(&reason)),
+        _ => return Err(wrong_reply()),
+    };
+    // This node may not have applied yet what the leader has.
+    backend.read_point(&context, None).await?;
+    let held = backend
+        .query
+        .snapshot()
+        .and_then(|view| view.channel_message(&message.channel, sequence))
+        .map_err(|error| backend.unreadable(error))?
+        .ok_or_else(|| refused(DELIVERY_LOST.code))?;
+    if !names(&held, &wanted) {
+        return Err(Failure::field(
+            "body",
+            "такого тела у сообщения нет",
+            "expected a body that the delivery names",
+        ));
+    }
+    context.audit.access_granted();
+    backend.record_read(&context, &held.case)?;
+    let body = backend.body_bytes(&wanted)?;
+    let body = body.ok_or_else(crate::features::exchanges::body_forgotten)?;
+    Ok(v1::FetchBodyResponse { body })
+}
+
+/// Does this body belong to the message, or to an answer to one of its own requests?
+fn names(message: &Outgoing, body: &BodyRef) -> bool {
+    let answers = message.subs.iter().filter_map(|sub| sub.answer.as_ref());
+    let others = answers.flat_map(|answer| answer.body.iter().chain(&answer.others));
+    message.body == *body
+        || message.outside.left.as_ref() == Some(body)
+        || others.into_iter().any(|other| other == body)
+}

@@ -1,0 +1,372 @@
+//! `okno.v1.DirectoryService`.
+
+pub(crate) mod convert;
+pub(crate) mod lookup;
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::queue::{self, bookings::Among},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::required,
+};
+use jiff::Timestamp;
+use okno_domain::{
+    account::{self, Holder, account_id},
+    directory::{Command, Directory, ENTITY_ID, Reply, Seen},
+    entity::{Entity, EntityRef, Kind, PartName, Refusal, RefusalClass},
+    level,
+    refusal::{DIRECTORY_ENTRY_UNKNOWN, ENTRY_CHANGED, refuse},
+    registry::{AnyCommand, AnyReply},
+    time::local_date,
+    validators::expect_code,
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+const PAGE: (u32, u32) = (100, 500);
+
+impl Backend {
+    async fn directory_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        command: Command,
+    ) -> Result<(Option<v1::WriteMeta>, u64), Failure> {
+        let target = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
+        let command = self.as_directory_has(context, command).await?;
+        let (parts, version) = (command.parts(), request.seen_version);
+        let command =
+            if version == 0 { command } else { self.resting(context, command, &parts, version).await? };
+        match self.command(context, request, target, AnyCommand::Directory(command)).await {
+            Ok((AnyReply::Directory(Reply::Version(version)), meta)) => Ok((meta, version)),
+            Ok(_) => Err(wrong_reply()),
+            Err(Failure::Refused(refusal)) if refusal.reason == ENTRY_CHANGED.code => {
+                Err(Failure::Refused(self.with_who(&parts, version, refusal)))
+            }
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// The command with places and zones as the directory has them.
+    async fn as_directory_has(&self, context: &CallContext, command: Command) -> Result<Command, Failure> {
+        let settle = |command| self.query.world().directory.settled(command, self.query.applied().1);
+        match settle(command.clone()) {
+            Ok(command) => Ok(command),
+            // A refusal is a read: this node may lag.
+            Err(_) => {
+                self.read_point(context, None).await?;
+                settle(command).map_err(Failure::Refused)
+            }
+        }
+    }
+
+    /// A change that counts only if its entry is as it was at a version that somebody read.
+    async fn resting(
+        &self,
+        context: &CallContext,
+        change: Command,
+        parts: &[PartName],
+        version: u64,
+    ) -> Result<Command, Failure> {
+        self.read_point(context, None).await?;
+        let entry = self.long_read(|| self.query.snapshot()?.directory_entry(parts, version))?;
+        if level::allows(self.platform.level(), level::CALENDARS) {
+            return Ok(Command::Resting { seen: entry.seen, change: Box::new(change) });
+        }
+        // A save that is repeated finds its own change.
+        let directory = self.query.world().directory.clone();
+        let again = self.seeing("", &directory, |context| directory.decide(&change, context));
+        if again.is_ok_and(|decision| decision.events.is_empty()) {
+            return Ok(change);
+        }
+        // Older programs know no such command. What somebody changes within this moment is lost there.
+        self.expect_seen(&entry.seen, parts, version).map(|()| change)
+    }
+
+    fn expect_seen(&self, seen: &Seen, parts: &[PartName], version: u64) -> Result<(), Failure> {
+        if *seen != Seen::Outdated {
+            return Ok(());
+        }
+        let now = self.query.world().directory.version();
+        let refusal = refuse(ENTRY_CHANGED).with("version", now.to_string());
+        Err(Failure::Refused(self.with_who(parts, version, refusal)))
+    }
+
+    /// The refusal with who changed the entry, and when, if the journal tells.
+    fn with_who(&self, parts: &[PartName], version: u64, refusal: Refusal) -> Refusal {
+        let entry = self.long_read(|| self.query.snapshot()?.directory_entry(parts, version));
+        let Some((principal, time_ms)) = entry.ok().and_then(|entry| entry.changed) else { return refusal };
+        let at = Timestamp::from_millisecond(time_ms).map(|at| at.to_string()).unwrap_or_default();
+        refusal.with("by", format!("{}/{}", principal.kind, principal.id)).with("at", at)
+    }
+
+    /// Ends the account of somebody who leaves, before the directory forgets them: whoever gets the same id later must not get the old
+    /// password with it. Closing twice does no harm.
+    async fn close_account(&self, context: &CallContext, of: &WriteRequest, id: &str) -> Result<(), Failure> {
+        if !level::allows(self.platform.level(), level::NUMBERS) || expect_code("person_id", id, 64).is_err()
+        {
+            return Ok(());
+        }
+        let request = WriteRequest {
+            principal: of.principal.clone(),
+            request_id: self.query.request_id(),
+            attempt: 1,
+            workstation: of.workstation.clone(),
+            seen_version: 0,
+            hash: of.hash,
+        };
+        let target = EntityRef { kind: Kind::Account, id: account_id(Holder::Operator, id) };
+        self.command(context, request, target, AnyCommand::Account(account::Command::Close)).await.map(drop)
+    }
+
+    async fn directory_at(
+        &self,
+        context: &CallContext,
+        read: Option<&v1::ReadOptions>,
+    ) -> Result<(Option<v1::ReadMeta>, Arc<Directory>), Failure> {
+        self.read_point(context, read).await?;
+        let meta = self.read_meta();
+        Ok((meta, self.query.world().directory.clone()))
+    }
+}
+
+/// The entry is not there, and at which version it was not: whoever adds it can say so.
+fn unknown(directory: &Directory, what: &str) -> Failure {
+    Failure::Refused(Refusal {
+        class: RefusalClass::NotFound,
+        reason: DIRECTORY_ENTRY_UNKNOWN.code.into(),
+        text_ru: format!("Нет в справочнике: {what}"),
+        text_en: format!("not in the directory: {what}"),
+        details: [("version".to_owned(), directory.version().to_string())].into(),
+    })
+}
+
+/// Registers the handlers of `okno.v1.DirectoryService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .offline()
+        .unary(get_queue_settings)
+        .unary(get_office)
+        .unary(list_offices)
+        .unary(list_windows)
+        .unary(get_person)
+        .unary(list_people);
+    routes
+        .online()
+        .write(put_office)
+        .write(remove_office)
+        .write(put_window)
+        .write(remove_window)
+        .write(put_person)
+        .write(remove_person)
+        .write(put_queue_settings);
+}
+
+async fn put_office(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutOfficeRequest,
+) -> Result<v1::PutOfficeResponse, Failure> {
+    // Another region has other holidays, another zone other hours.
+    let office = message.office.clone().unwrap_or_default().code;
+    let command = Command::PutOffice(convert::office_from(message.office)?);
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    Ok(v1::PutOfficeResponse { meta, version, hindered_bookings })
+}
+
+async fn remove_office(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RemoveOfficeRequest,
+) -> Result<v1::RemoveOfficeResponse, Failure> {
+    let office = backend.office_typed(&message.code);
+    let command = Command::RemoveOffice { code: message.code };
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    Ok(v1::RemoveOfficeResponse { meta, version, hindered_bookings })
+}
+
+async fn put_window(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutWindowRequest,
+) -> Result<v1::PutWindowResponse, Failure> {
+    let office = backend.office_typed(message.window.as_ref().map_or("", |window| &window.office));
+    let command = Command::PutWindow(convert::window_from(message.window)?);
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    Ok(v1::PutWindowResponse { meta, version, hindered_bookings })
+}
+
+async fn remove_window(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RemoveWindowRequest,
+) -> Result<v1::RemoveWindowResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::RemoveWindow { office: message.office, number: message.number };
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    Ok(v1::RemoveWindowResponse { meta, version, hindered_bookings })
+}
+
+async fn put_person(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutPersonRequest,
+) -> Result<v1::PutPersonResponse, Failure> {
+    let command = Command::PutPerson(convert::person_from(message.person)?);
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    Ok(v1::PutPersonResponse { meta, version })
+}
+
+async fn remove_person(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::RemovePersonRequest,
+) -> Result<v1::RemovePersonResponse, Failure> {
+    message.person_id = backend.person_typed(&message.person_id);
+    let command = Command::RemovePerson { id: message.person_id.clone() };
+    // Before the account ends. Somebody who is gone was perhaps removed by this very request.
+    if request.seen_version != 0 {
+        let (parts, version) = (command.parts(), request.seen_version);
+        backend.read_point(&context, None).await?;
+        if backend.query.world().directory.person(&message.person_id).is_some() {
+            let read = || backend.query.snapshot()?.directory_entry(&parts, version);
+            backend.expect_seen(&backend.long_read(read)?.seen, &parts, version)?;
+        }
+    }
+    backend.close_account(&context, &request, &message.person_id).await?;
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    Ok(v1::RemovePersonResponse { meta, version })
+}
+
+async fn put_queue_settings(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutQueueSettingsRequest,
+) -> Result<v1::PutQueueSettingsResponse, Failure> {
+    let office = backend.office_typed(message.settings.as_ref().map_or("", |settings| &settings.office));
+    let command = queue::settings::command(message.settings)?;
+    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    Ok(v1::PutQueueSettingsResponse { meta, version, hindered_bookings })
+}
+
+async fn get_queue_settings(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetQueueSettingsRequest,
+) -> Result<v1::GetQueueSettingsResponse, Failure> {
+    required("office", &message.office)?;
+    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let office =
+        directory.office_typed(&message.office).ok_or_else(|| unknown(&directory, &message.office))?;
+    let (own, special) = (directory.queue_settings(&office.code), directory.special_days(&office.code));
+    let catalogue = backend.query.world().catalogue.clone();
+    let days = queue::settings::days_from(&message.days)?;
+    let tried = backend.tried(&office.code, message.settings, "")?;
+    let timetable = tried.timetable(&office.code, &catalogue, backend.platform.level());
+    let today = local_date(backend.query.applied().1, office.utc_offset_minutes);
+    Ok(v1::GetQueueSettingsResponse {
+        meta,
+        settings: Some(queue::settings::shown(&office.code, own, special)),
+        version: directory.version(),
+        open_days: queue::settings::open_days(&timetable, today),
+        days: queue::settings::opening_of(&timetable, days),
+    })
+}
+
+async fn get_office(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetOfficeRequest,
+) -> Result<v1::GetOfficeResponse, Failure> {
+    required("code", &message.code)?;
+    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let office = directory.office_typed(&message.code).ok_or_else(|| unknown(&directory, &message.code))?;
+    Ok(v1::GetOfficeResponse {
+        meta,
+        office: Some(convert::office(office)),
+        windows: directory.windows(&office.code).map(convert::window).collect(),
+        version: directory.version(),
+    })
+}
+
+async fn list_offices(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListOfficesRequest,
+) -> Result<v1::ListOfficesResponse, Failure> {
+    let page = backend.page(&context, message.page_size, PAGE, b"", &message.page_token)?;
+    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let (found, next_page_token) =
+        backend.page_by_text(&context, &page, b"", directory.offices(), |office| &office.code);
+    Ok(v1::ListOfficesResponse {
+        meta,
+        offices: found.into_iter().map(convert::office).collect(),
+        next_page_token,
+        version: directory.version(),
+    })
+}
+
+async fn list_windows(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListWindowsRequest,
+) -> Result<v1::ListWindowsResponse, Failure> {
+    required("office", &message.office)?;
+    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let office =
+        directory.office_typed(&message.office).ok_or_else(|| unknown(&directory, &message.office))?;
+    let windows = directory.windows(&office.code).map(convert::window).collect();
+    Ok(v1::ListWindowsResponse { meta, windows, version: directory.version() })
+}
+
+async fn get_person(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetPersonRequest,
+) -> Result<v1::GetPersonResponse, Failure> {
+    required("person_id", &message.person_id)?;
+    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let person =
+        directory.person_typed(&message.person_id).ok_or_else(|| unknown(&directory, &message.person_id))?;
+    let version = directory.version();
+    Ok(v1::GetPersonResponse { meta, person: Some(convert::person(person)), version })
+}
+
+async fn list_people(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListPeopleRequest,
+) -> Result<v1::ListPeopleResponse, Failure> {
+    let filter = message.office.as_bytes();
+    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
+    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let office = match message.office.as_str() {
+        "" => None,
+        typed => Some(directory.office_typed(typed).ok_or_else(|| unknown(&directory, typed))?),
+    };
+    let people =
+        directory.people().filter(|person| office.is_none_or(|office| person.offices.contains(&office.code)));
+    let (found, next_page_token) = backend.page_by_text(&context, &page, filter, people, |person| &person.id);
+    Ok(v1::ListPeopleResponse {
+        meta,
+        people: found.into_iter().map(convert::person).collect(),
+        next_page_token,
+        version: directory.version(),
+    })
+}

@@ -1,0 +1,91 @@
+//! `okno.v1.DraftService`.
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    middleware::CallContext,
+    rpc::Routes,
+    wire::{required, timestamp},
+};
+use okno_domain::{
+    draft::{Command, Draft, Reply, draft_id},
+    entity::{EntityRef, Kind},
+    exchange::Content,
+    validators::expect_code,
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+/// Characters of a name.
+const NAME_MAX: usize = 64;
+
+fn target(office: &str, name: &str) -> Result<EntityRef, Failure> {
+    expect_code("office", office, 32).map_err(Failure::Refused)?;
+    required("name", name)?;
+    if name.chars().count() > NAME_MAX {
+        return Err(Failure::field("name", "не длиннее 64 знаков", "expected at most 64 characters"));
+    }
+    Ok(EntityRef { kind: Kind::Draft, id: draft_id(office, name) })
+}
+
+/// Registers the handlers of `okno.v1.DraftService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().write(put_draft).unary(get_draft).write(remove_draft);
+}
+
+async fn put_draft(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::PutDraftRequest,
+) -> Result<v1::PutDraftResponse, Failure> {
+    let target = target(&backend.office_typed(&message.office), &message.name)?;
+    let command = Command::Put { text: Content(message.text.to_vec()), revision: message.revision };
+    match backend.command_to::<Draft>(&context, request, target, command).await? {
+        (Reply::Revision(revision), meta) => Ok(v1::PutDraftResponse { meta, revision }),
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn get_draft(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::GetDraftRequest,
+) -> Result<v1::GetDraftResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    let target = target(&message.office, &message.name)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.check_scope(&context, &backend.scope(&context)?, &message.office)?;
+    backend.platform.holds(&message.office)?;
+    let mut answer = v1::GetDraftResponse { meta: backend.read_meta(), ..Default::default() };
+    let snapshot = backend.query.snapshot().map_err(|error| backend.unreadable(error))?;
+    let found = snapshot.entity::<Draft>(&target.id).map_err(|error| backend.unreadable(error))?;
+    let Some(draft) = found else {
+        context.audit.nothing_disclosed()?;
+        return Ok(answer);
+    };
+    let head = draft.value.head();
+    answer.revision = head.revision;
+    if let Some(text) = &head.text {
+        backend.record_read(&context, &target.to_string())?;
+        let text = snapshot.body(text).map_err(|error| backend.unreadable(error))?;
+        answer.text = text.unwrap_or_default();
+        answer.changed_at = timestamp(head.changed_ms);
+        answer.changed_by.clone_from(&head.changed_by);
+    } else {
+        context.audit.nothing_disclosed()?;
+    }
+    Ok(answer)
+}
+
+async fn remove_draft(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::RemoveDraftRequest,
+) -> Result<v1::RemoveDraftResponse, Failure> {
+    let target = target(&backend.office_typed(&message.office), &message.name)?;
+    let (_, meta) = backend.command_to::<Draft>(&context, request, target, Command::Remove).await?;
+    Ok(v1::RemoveDraftResponse { meta })
+}

@@ -1,0 +1,259 @@
+//! `okno.v1.TroubleService` (R-P4). Queues are judged when somebody asks. All other signs are found for all offices in one pass over
+//! the facts, and kept for a while, because every open page of a head asks every ten seconds.
+
+use crate::{
+    access::scope::Scope,
+    backend::Backend,
+    failure::{Failure, Language},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::timestamp,
+};
+use okno_domain::{
+    case::{Case, State},
+    directory::{Office, Opening, Role},
+    entity::RefusalClass,
+    queue::Share,
+    time::local_date,
+};
+use okno_infra::identity;
+use okno_proto::v1::{self, TroubleKind};
+use okno_reports::{
+    View,
+    signs::{Days, Hall, Kind, Sign, Watch, Words},
+};
+use okno_runtime::query::CaseFilter;
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::Mutex;
+use tonic::{Request, Response, Status};
+
+/// What was found is kept so many times as long as finding it took, within these bounds: a hundredth of a core at most.
+const KEPT_TIMES: u32 = 100;
+const KEPT: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
+const SIGNS_MAX: usize = 100;
+/// Open cases that are read, drafts and those that are due soon, each: three times what a million a year come to.
+const CASES_MAX: usize = 100_000;
+const PAGE: usize = 500;
+
+struct Found {
+    at_ms: i64,
+    until: Instant,
+    /// Each with its office; those that rest on the whole region have none.
+    signs: Vec<Sign>,
+}
+
+/// The journal's time stands still while nothing happens, and visitors wait on.
+fn now_ms(backend: &Backend) -> i64 {
+    backend.query.applied().1.max(jiff::Timestamp::now().as_millisecond())
+}
+
+/// Signs name officers: so they are for those who answer for an office or for the region.
+fn scope(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
+    if context.caller().kind != identity::Kind::Operator {
+        return Ok(Scope::All);
+    }
+    match backend.query.world().directory.person(&context.caller().id) {
+        Some(person) if person.role == Role::Head => Ok(Scope::Offices(person.offices.clone())),
+        Some(person) if matches!(person.role, Role::Administrator | Role::Auditor) => Ok(Scope::All),
+        _ => {
+            backend.record_denial(context, "ACCESS_DENIED");
+            let (ru, en) = ("Признаки проблем видят руководители", "signs of trouble are for heads");
+            Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", ru, en))
+        }
+    }
+}
+
+fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failure> {
+    let world = backend.query.world();
+    let watch = |office: &Office| {
+        // Beyond the calendars that are loaded, weekends are still known.
+        let works = |day: jiff::civil::Date| {
+            world
+                .catalogue
+                .is_working_day(day, &office.region)
+                .unwrap_or(day.weekday().to_monday_one_offset() < 6)
+        };
+        Watch::new(Days::new(now_ms, office.utc_offset_minutes, works), &world.catalogue, &world.directory)
+    };
+    let mut offices: BTreeMap<&str, Watch<'_>> =
+        world.directory.offices().map(|office| (office.code.as_str(), watch(office))).collect();
+    // The region goes by the days of its easternmost office.
+    let Some(mut region) =
+        world.directory.offices().max_by_key(|office| office.utc_offset_minutes).map(watch)
+    else {
+        return Ok(Vec::new());
+    };
+    view.each_fact(region.period(), &Watch::KINDS, |fact| {
+        region.fact(&fact);
+        if let Some(office) = offices.get_mut(fact.office.as_str()) {
+            office.fact(&fact);
+        }
+    })?;
+    let (from, to) = offices
+        .values()
+        .map(Watch::due)
+        .fold((region.due().from, region.due().to), |(from, to), due| (from.min(due.from), to.max(due.to)));
+    for filter in [
+        CaseFilter::State { state: State::Draft, office: None },
+        CaseFilter::Deadline { from, to, office: None },
+    ] {
+        let mut after = None;
+        for _ in 0..CASES_MAX / PAGE {
+            let page = backend
+                .query
+                .list_cases(&filter, after.as_ref(), PAGE)
+                .map_err(|error| backend.unreadable(error))?;
+            for case in &page.cases {
+                if let Some(office) = offices.get_mut(case.value.head().office.as_str()) {
+                    office.case(&case.value);
+                }
+            }
+            let Some(next) = page.next else { break };
+            after = Some(next);
+        }
+    }
+    let own = offices.iter().flat_map(|(code, watch)| watch.signs().into_iter().map(|sign| sign.at(code)));
+    Ok(region.signs().into_iter().filter(|sign| sign.office.is_empty()).chain(own).collect())
+}
+
+async fn found(
+    backend: &Arc<Backend>,
+    kept: Arc<Mutex<Option<Arc<Found>>>>,
+    fresh: bool,
+) -> Result<Arc<Found>, Failure> {
+    let mut kept = kept.lock_owned().await;
+    if let Some(found) = kept.as_ref().filter(|found| !fresh && found.until > Instant::now()) {
+        return Ok(found.clone());
+    }
+    let view = backend.reports.view(backend.query.applied().0).await?;
+    let own = backend.clone();
+    // It is kept also when whoever asked has stopped waiting.
+    let work = move || {
+        let (begun, at_ms) = (Instant::now(), now_ms(&own));
+        let signs = find(&own, &view, at_ms)?;
+        let until = Instant::now() + (begun.elapsed() * KEPT_TIMES).clamp(KEPT.0, KEPT.1);
+        Ok(kept.insert(Arc::new(Found { at_ms, until, signs })).clone())
+    };
+    backend.reports.run(work).await
+}
+
+fn of_queues(backend: &Backend, scope: &Scope) -> Result<Vec<Sign>, Failure> {
+    let (world, now_ms) = (backend.query.world(), now_ms(backend));
+    backend.long_read(|| {
+        let mut signs = Vec::new();
+        for office in world.directory.offices().filter(|office| scope.covers(&office.code)) {
+            let Some(queue) = backend.query.queue(&office.code, Share::Hall)? else { continue };
+            let timetable =
+                world.directory.timetable(&office.code, &world.catalogue, backend.platform.level());
+            let closes_ms = match timetable.receives(local_date(now_ms, office.utc_offset_minutes)) {
+                Opening::Hours { closes_ms, .. } => closes_ms,
+                Opening::Closed => now_ms,
+            };
+            signs.extend(
+                Hall::of(&queue.value, &world.directory, now_ms, closes_ms)
+                    .sign()
+                    .map(|sign| sign.at(&office.code)),
+            );
+        }
+        Ok(signs)
+    })
+}
+
+fn told(backend: &Backend, signs: &[&Sign], english: bool) -> Result<Vec<v1::TroubleSign>, Failure> {
+    let world = backend.query.world();
+    let words = |words: &Words| if english { &words.en } else { &words.ru }.clone();
+    backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        let mut told = Vec::new();
+        for sign in signs {
+            let mut cases = Vec::new();
+            for cited in &sign.cases {
+                let Some(case) = snapshot.entity::<Case>(&cited.case)? else { continue };
+                let root = case.value.head();
+                let service = world
+                    .catalogue
+                    .service(&root.service)
+                    .map_or(root.service.as_str(), |known| known.name.of(english));
+                cases.push(v1::TroubleCase {
+                    case_id: cited.case.clone(),
+                    case_number: root.shown_number().map(|number| number.to_string()).unwrap_or_default(),
+                    service: service.to_owned(),
+                    day: cited.day.to_string(),
+                });
+            }
+            let kind = match sign.kind {
+                Kind::Queue => TroubleKind::Queue,
+                Kind::Deadlines => TroubleKind::Deadlines,
+                Kind::Authority => TroubleKind::Authority,
+                Kind::Refusals => TroubleKind::Refusals,
+                Kind::Drafts => TroubleKind::Drafts,
+            };
+            told.push(v1::TroubleSign {
+                kind: kind.into(),
+                office: sign.office.clone(),
+                office_name: world
+                    .directory
+                    .office(&sign.office)
+                    .map(|office| office.name.clone())
+                    .unwrap_or_default(),
+                subject: sign.subject.clone(),
+                title: words(&sign.title),
+                grounds: words(&sign.grounds),
+                cases,
+                cases_total: u32::try_from(sign.cases_total).unwrap_or(u32::MAX),
+            });
+        }
+        Ok(told)
+    })
+}
+
+/// The latest result. The lock is held during a recomputation, so concurrent callers share one.
+type Cache = Arc<Mutex<Option<Arc<Found>>>>;
+
+/// Registers the handlers of `okno.v1.TroubleService`.
+pub fn routes(routes: &mut Routes) {
+    routes.online().with(Cache::default()).unary(list_signs);
+}
+
+async fn list_signs(
+    (backend, kept): (Arc<NodeBackend>, Cache),
+    context: CallContext,
+    message: v1::ListSignsRequest,
+) -> Result<v1::ListSignsResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let mut scope = scope(&backend, &context)?;
+    if !message.office.is_empty() {
+        let office = backend.office_typed(&message.office);
+        backend.expect_office(&context, &office).await?;
+        backend.check_office(&context, &office)?;
+        scope = Scope::Offices(vec![office]);
+    }
+    let found = found(&backend, kept, message.fresh).await?;
+    let queues = of_queues(&backend, &scope)?;
+    // What is said of the whole region is not said again of each office.
+    let said = |sign: &Sign| {
+        found
+            .signs
+            .iter()
+            .any(|all| all.office.is_empty() && (all.kind, &all.subject) == (sign.kind, &sign.subject))
+    };
+    let shown = |sign: &&Sign| {
+        if scope.is_all() { sign.office.is_empty() || !said(sign) } else { scope.covers(&sign.office) }
+    };
+    let mut signs: Vec<&Sign> = queues.iter().chain(found.signs.iter().filter(shown)).collect();
+    signs.sort_by_key(|sign| (sign.kind, std::cmp::Reverse(sign.cases_total)));
+    let total = u32::try_from(signs.len()).unwrap_or(u32::MAX);
+    signs.truncate(SIGNS_MAX);
+    let mut signs = told(&backend, &signs, context.language == Language::English)?;
+    // An administrator is told how many cases there are, and not which.
+    if Scope::of(context.caller().kind, &context.caller().id, &backend.query.world().directory).is_err() {
+        signs.iter_mut().for_each(|sign| sign.cases.clear());
+    }
+    Ok(v1::ListSignsResponse { meta, signs, total, found_at: timestamp(found.at_ms) })
+}

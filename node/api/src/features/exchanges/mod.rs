@@ -1,0 +1,191 @@
+//! `okno.v1.ExchangeService`: what a case asks of channels and what it got (R-I2, R-C11).
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::{cases::case_ref, channels, notices},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{self, required, timestamp},
+};
+use bytes::Bytes;
+use okno_domain::{
+    case::{AskBody, Case, Command, Exchange, ExchangeState, Reply},
+    entity::{EntityRef, RefusalClass},
+    exchange::{BODY_BYTES_MAX, BodyRef, Content},
+    refusal::{BODY_TOO_LARGE, CALL_TOO_LARGE, refuse},
+    registry::{AnyCommand, AnyReply},
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+/// Bodies of one ask: as many as a process may have requests.
+const BODIES_MAX: usize = 16;
+
+/// The body was forgotten, or never was here.
+pub fn body_forgotten() -> Failure {
+    Failure::refused(
+        RefusalClass::NotFound,
+        "BODY_FORGOTTEN",
+        "Срок хранения сообщения истёк",
+        "the message is kept no longer: its year is over",
+    )
+}
+
+impl Backend {
+    async fn ask_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        target: EntityRef,
+        command: Command,
+    ) -> Result<(u32, String, Option<v1::WriteMeta>), Failure> {
+        match self.command(context, request, target, AnyCommand::Case(command)).await? {
+            (AnyReply::Case(Reply::Asked { asking, state }), meta) => {
+                Ok((asking, state.name().to_owned(), meta))
+            }
+            _ => Err(wrong_reply()),
+        }
+    }
+}
+
+fn bodies_from(bodies: Vec<v1::AskBody>) -> Result<Vec<AskBody>, Failure> {
+    if bodies.len() > BODIES_MAX {
+        return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {BODIES_MAX}"))));
+    }
+    if bodies.iter().any(|body| body.body.len() > BODY_BYTES_MAX) {
+        let bytes = format!("at most {BODY_BYTES_MAX}");
+        return Err(Failure::Refused(refuse(BODY_TOO_LARGE).with("bytes", bytes)));
+    }
+    Ok(bodies
+        .into_iter()
+        .map(|body| AskBody { subject: body.subject, key: body.key, body: Content(body.body.into()) })
+        .collect())
+}
+
+fn exchange(exchange: &Exchange) -> v1::CaseExchange {
+    let (since, reason) = match &exchange.state {
+        ExchangeState::Planned => (None, ""),
+        ExchangeState::Sent { at_ms } => (timestamp(*at_ms), ""),
+        ExchangeState::Closed { at_ms, outcome } => (timestamp(*at_ms), outcome.reason()),
+    };
+    v1::CaseExchange {
+        number: exchange.number,
+        message_id: exchange.id.clone(),
+        asking: exchange.asking,
+        channel: exchange.channel.clone(),
+        kind: exchange.kind.clone(),
+        state: exchange.state.name().to_owned(),
+        state_since: since,
+        reason: reason.to_owned(),
+        progress: exchange.progress.clone(),
+        sent: Some(channels::convert::body(&exchange.body)),
+        received: exchange.answer.as_ref().map(channels::convert::body),
+        forgotten: exchange.forgotten,
+        others: exchange.others.iter().map(channels::convert::body).collect(),
+    }
+}
+
+/// All bodies that were exchanged about a case, by reference.
+fn bodies_of(case: &Case) -> impl Iterator<Item = &BodyRef> {
+    let exchanges = case
+        .exchanges()
+        .flat_map(|exchange| std::iter::once(&exchange.body).chain(&exchange.answer).chain(&exchange.others));
+    let notices = case.notices().flat_map(notices::convert::bodies);
+    exchanges.chain(case.letters().map(|letter| &letter.letter.body)).chain(notices)
+}
+
+/// Registers the handlers of `okno.v1.ExchangeService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().write(ask_channels).write(give_up_ask).unary(list_exchanges);
+    routes.online().unary(get_message_body);
+}
+
+async fn ask_channels(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AskChannelsRequest,
+) -> Result<v1::AskChannelsResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    required("code", &message.code)?;
+    let command = Command::Ask { code: message.code, bodies: bodies_from(message.bodies)? };
+    let (asking, state, meta) = backend.ask_command(&context, request, target, command).await?;
+    Ok(v1::AskChannelsResponse { asking, state, meta })
+}
+
+async fn give_up_ask(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::GiveUpAskRequest,
+) -> Result<v1::GiveUpAskResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    let command = Command::GiveUpAsk { asking: message.asking };
+    let (_, state, meta) = backend.ask_command(&context, request, target, command).await?;
+    Ok(v1::GiveUpAskResponse { state, meta })
+}
+
+async fn list_exchanges(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListExchangesRequest,
+) -> Result<v1::ListExchangesResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let case = &read.value;
+    let askings = case.askings().map(|asking| v1::CaseAsking {
+        number: asking.number,
+        code: asking.code.clone(),
+        wait: asking.wait.name().to_owned(),
+        order: asking.order.name().to_owned(),
+        blocking: asking.blocking,
+        requests: asking.requests.clone(),
+        state: asking.state.name().to_owned(),
+        asked_at: timestamp(asking.asked_ms),
+    });
+    let letters = case.letters().map(|letter| v1::CaseLetter {
+        number: letter.number,
+        channel: letter.channel.clone(),
+        outside_id: letter.letter.outside_id.clone(),
+        kind: letter.letter.kind.clone(),
+        subject: letter.letter.subject.clone(),
+        body: Some(channels::convert::body(&letter.letter.body)),
+        received_at: wire::timestamp(letter.letter.received_ms),
+        forgotten: letter.forgotten,
+    });
+    Ok(v1::ListExchangesResponse {
+        askings: askings.collect(),
+        exchanges: case.exchanges().map(exchange).collect(),
+        letters: letters.collect(),
+        meta: backend.read_meta_at(read.applied_index),
+    })
+}
+
+async fn get_message_body(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetMessageBodyRequest,
+) -> Result<v1::GetMessageBodyResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    let wanted = channels::convert::body_from("body", message.body)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    if !bodies_of(&read.value).any(|own| *own == wanted) {
+        return Err(Failure::field(
+            "body",
+            "такого сообщения у дела нет",
+            "expected a body that ListExchanges names",
+        ));
+    }
+    // Bytes that do not match their hash are damage: reading them closes the node.
+    let body = backend.body_bytes(&wanted)?.ok_or_else(body_forgotten)?;
+    Ok(v1::GetMessageBodyResponse {
+        body,
+        sha256: Bytes::copy_from_slice(&wanted.sha256),
+        meta: backend.read_meta_at(read.applied_index),
+    })
+}

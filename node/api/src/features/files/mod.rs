@@ -1,0 +1,140 @@
+//! `okno.v1.FileService`; the work is in [`crate::files`].
+
+pub mod store;
+
+use self::store::{Content, Known, id_of};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::{Failure, Language},
+    features::scans::convert::file_ref,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::timestamp,
+};
+use okno_domain::file::FileId;
+use okno_proto::v1::{self};
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::mpsc, time::timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Request, Response, Status};
+
+/// A caller hears something this often while its file is fetched from another node.
+const SIGN_OF_LIFE: Duration = Duration::from_secs(5);
+/// A caller that takes nothing for this long loses its stream, and opens another behind what it has.
+const TAKEN_WITHIN: Duration = Duration::from_secs(120);
+
+type Sent = Result<v1::GetFileContentResponse, Status>;
+
+async fn known(
+    backend: &Arc<Backend>,
+    context: &CallContext,
+    (id, read, carried): (&str, Option<&v1::ReadOptions>, Option<v1::CarriedMessage>),
+) -> Result<Known, Failure> {
+    let id = FileId(id_of(id)?);
+    backend.read_point(context, read).await?;
+    match carried {
+        Some(carried) => backend.file_carried(context, id, carried).await,
+        None => backend.file_readable(context, id).await,
+    }
+}
+
+/// `None`: the caller is gone or too slow.
+async fn send(mut content: Content, to: &mpsc::Sender<Sent>, language: Language) -> Option<()> {
+    loop {
+        let offset = content.offset;
+        let mut next = std::pin::pin!(content.next());
+        let piece = loop {
+            match timeout(SIGN_OF_LIFE, &mut next).await {
+                Ok(piece) => break piece,
+                Err(_) if to.is_closed() => return None,
+                Err(_) => drop(to.try_send(Ok(v1::GetFileContentResponse { offset, ..Default::default() }))),
+            }
+        };
+        match piece {
+            Ok(Some(data)) => {
+                let piece = v1::GetFileContentResponse { file: None, offset, data };
+                timeout(TAKEN_WITHIN, to.send(Ok(piece))).await.ok()?.ok()?;
+            }
+            Ok(None) => return Some(()),
+            Err(failure) => {
+                return timeout(TAKEN_WITHIN, to.send(Err(failure.status(language)))).await.ok()?.ok();
+            }
+        }
+    }
+}
+
+/// Registers the handlers of `okno.v1.FileService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().unary(upload_piece).unary(finish_upload).unary(get_file).stream(get_file_content);
+    routes.online().unary(get_files_status);
+}
+
+async fn upload_piece(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::UploadPieceRequest,
+) -> Result<v1::UploadPieceResponse, Failure> {
+    let received = backend.upload_piece(&context, message).await?;
+    Ok(v1::UploadPieceResponse { received, served_by: backend.node_id })
+}
+
+async fn finish_upload(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::FinishUploadRequest,
+) -> Result<v1::FinishUploadResponse, Failure> {
+    // Keeping a file twice is keeping it once, so the request's id is not remembered.
+    let meta = message.meta.take();
+    WriteRequest::of(&context, meta, &message)?;
+    let (file, index) = backend.finish_upload(&context, message).await?;
+    Ok(v1::FinishUploadResponse { meta: backend.write_meta(index), file: Some(file_ref(&file)) })
+}
+
+async fn get_file(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetFileRequest,
+) -> Result<v1::GetFileResponse, Failure> {
+    let known = known(&backend, &context, (&message.id, message.read.as_ref(), message.carried)).await?;
+    Ok(v1::GetFileResponse {
+        meta: backend.read_meta(),
+        file: Some(file_ref(&known.file)),
+        goes_at: known.until_ms.and_then(timestamp),
+        holders: known.holders,
+    })
+}
+
+async fn get_file_content(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetFileContentRequest,
+) -> Result<ReceiverStream<Sent>, Failure> {
+    let known = known(&backend, &context, (&message.id, message.read.as_ref(), message.carried)).await?;
+    let (file, entity) = (Some(file_ref(&known.file)), known.file.id.entity());
+    let content = Content::new(backend.clone(), known, message.offset, message.length)?;
+    backend.record_read(&context, &entity.to_string())?;
+    // One place more than pieces take, so that the end of a stream that was cut can say why.
+    let (to, stream) = mpsc::channel(3);
+    let last = to.clone().try_reserve_owned().map_err(|_| crate::backend::wrong_reply())?;
+    drop(to.try_send(Ok(v1::GetFileContentResponse { file, offset: message.offset, ..Default::default() })));
+    tokio::spawn(async move {
+        let cut = match backend.stop.run_until_cancelled(send(content, &to, context.language)).await {
+            Some(Some(())) => return,
+            Some(None) => {
+                Failure::exhausted("WATCH_TOO_SLOW", "nothing was taken: go on behind what has come")
+            }
+            None => Failure::not_applied("NODE_STOPPING", Duration::ZERO, "go on at another node"),
+        };
+        last.send(Err(cut.status(context.language)));
+    });
+    Ok(ReceiverStream::new(stream))
+}
+
+async fn get_files_status(
+    backend: Arc<NodeBackend>,
+    _: CallContext,
+    _: v1::GetFilesStatusRequest,
+) -> Result<v1::GetFilesStatusResponse, Failure> {
+    Ok(backend.files.status(backend.node_id))
+}

@@ -1,0 +1,248 @@
+//! What the state says about files, and who may read one. Knowing an id gives no right to the file, nor says that it is there.
+
+use crate::node_backend::NodeBackend;
+use crate::{
+    backend::Backend, failure::Failure, features::channels, middleware::CallContext,
+    platform::line_needed_for,
+};
+use okno_domain::{
+    case::Case,
+    entity::RefusalClass,
+    file::{File, FileId, FileRef, Reader},
+    time::{local_date, local_hour_ms},
+};
+use okno_infra::identity::Kind;
+use okno_proto::v1;
+use okno_runtime::{
+    channels::{Ask, LeaderAnswer},
+    files::Standing,
+};
+use okno_storage::{error::StorageError, files::Id};
+use std::sync::Arc;
+
+/// A file that the cluster keeps.
+pub struct Known {
+    /// Without a name.
+    pub file: FileRef,
+    pub holders: Vec<u64>,
+    pub until_ms: Option<i64>,
+    readers: Vec<Reader>,
+}
+
+pub fn id_of(text: &str) -> Result<Id, Failure> {
+    FileId::parse(text).map(|id| id.0).ok_or_else(|| {
+        Failure::field(
+            "id",
+            "ожидается SHA-256 файла: 64 шестнадцатеричные цифры",
+            "expected 64 hexadecimal digits",
+        )
+    })
+}
+
+fn unknown() -> Failure {
+    Failure::not_found(
+        "Такого файла нет, или он принадлежит другому офису. Загрузите его заново",
+        "there is no such file, or it is somebody else's",
+        "FILE_UNKNOWN",
+    )
+}
+
+/// The reason for a file that an office has stored alone, and has not brought yet.
+pub const ON_ITS_WAY: &str = "FILE_ON_ITS_WAY";
+
+pub fn on_its_way() -> Failure {
+    Failure::refused(
+        RefusalClass::FailedPrecondition,
+        ON_ITS_WAY,
+        "Файл ещё в пути из офиса: он был загружен без связи с центром. Повторите позже",
+        "the file is still on its way from the office, which stored it while it worked alone: repeat this later",
+    )
+}
+
+/// In an office, of a file whose bytes it does not have.
+pub(super) fn not_here() -> Failure {
+    line_needed_for(
+        "Этого файла нет на сервере офиса. Загрузите его заново или повторите, когда восстановится связь",
+        "the office's machine does not have this file: upload it again, or repeat this when the line is back",
+    )
+}
+
+impl Backend {
+    /// Whether something holds the file for a reader that `fits`, and it was never stored: only an office makes it so.
+    fn file_awaited(&self, id: FileId, fits: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
+        let found = self.query.snapshot().and_then(|view| view.entity::<File>(&id.to_string()));
+        Ok(found.map_err(|error| self.unreadable(error))?.is_some_and(|file| {
+            let head = file.value.head();
+            head.kept.is_none() && head.references > 0 && file.value.readers().any(fits)
+        }))
+    }
+
+    pub(super) fn file_known(&self, id: &Id) -> Result<Option<Known>, StorageError> {
+        let found = self.query.snapshot()?.entity::<File>(&FileId(*id).to_string())?;
+        Ok(found.and_then(|found| {
+            let (file, head) = (&found.value, found.value.head());
+            Some(Known {
+                file: file.named(FileId(*id), "")?,
+                holders: head.kept.as_ref()?.holders.clone(),
+                until_ms: head.until_ms,
+                readers: file.readers().cloned().collect(),
+            })
+        }))
+    }
+
+    pub(super) fn file_standing(&self, id: &Id) -> Result<Standing, StorageError> {
+        self.query.snapshot()?.file_standing(FileId(*id))
+    }
+
+    /// For whom a caller uploads: an officer for an office of their own, a portal or connector for itself.
+    pub(super) fn uploader(&self, context: &CallContext, office: &str) -> Result<Reader, Failure> {
+        let caller = context.caller();
+        if caller.kind == Kind::Office {
+            return Ok(Reader::Office(caller.id.to_string()));
+        }
+        if caller.kind != Kind::Operator {
+            return Ok(Reader::System(caller.kind.name().to_owned(), caller.id.to_string()));
+        }
+        let office = self.office_typed(office);
+        crate::wire::required("upload.office", &office)?;
+        let scope = self.scope(context)?;
+        // Auditors read everything and bring nothing.
+        if scope.is_all() || !scope.covers(&office) {
+            self.record_denial(context, "OFFICE_FOREIGN");
+            return Err(Failure::refused(
+                RefusalClass::PermissionDenied,
+                "OFFICE_FOREIGN",
+                "Файлы загружают сотрудники офиса, и только для своего офиса",
+                "files are uploaded by an office's officers, for that office",
+            ));
+        }
+        self.platform.holds(&office)?;
+        Ok(Reader::Office(office))
+    }
+
+    /// Bytes that somebody has uploaded since their last midnight; for portals and connectors that of UTC. Blocks.
+    pub(super) fn brought_today(&self, reader: &Reader) -> Result<u64, StorageError> {
+        let (world, snapshot) = (self.query.world(), self.query.snapshot()?);
+        let offset = match reader {
+            Reader::Office(code) => {
+                world.directory.office(code).map_or(0, |office| office.utc_offset_minutes)
+            }
+            Reader::System(..) => 0,
+        };
+        snapshot.files_brought(reader, local_hour_ms(local_date(snapshot.time_ms, offset), 0, offset))
+    }
+
+    fn may_read(&self, context: &CallContext, known: &Known) -> Result<bool, Failure> {
+        let caller = context.caller();
+        if matches!(caller.kind, Kind::Portal | Kind::Connector) {
+            return Ok(known.readers.contains(&self.uploader(context, "")?));
+        }
+        let scope = self.scope(context)?;
+        let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));
+        Ok(scope.is_all() || known.readers.iter().any(covered))
+    }
+
+    /// The file, if the caller may read it. Allows by what this node has applied, and refuses only after a ReadIndex.
+    pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<Known, Failure> {
+        // Who may read no file at all hears so whether there is one or not.
+        let scope = self.scope(context)?;
+        let look = || match self.file_known(&id.0).map_err(|error| self.unreadable(error))? {
+            Some(known) => Ok::<_, Failure>(self.may_read(context, &known)?.then_some(known)),
+            None => Ok(None),
+        };
+        if let Some(known) = look()? {
+            context.audit.access_granted();
+            return Ok(known);
+        }
+        self.read_point(context, None).await?;
+        if let Some(known) = look()? {
+            context.audit.access_granted();
+            return Ok(known);
+        }
+        if self.platform.office().is_some() {
+            return Err(not_here());
+        }
+        let outside = matches!(context.caller().kind, Kind::Portal | Kind::Connector);
+        let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));
+        if !outside && self.file_awaited(id, covered)? {
+            return Err(on_its_way());
+        }
+        self.record_denial(context, "FILE_UNKNOWN");
+        Err(unknown())
+    }
+
+    /// An attachment of a message that the calling connector carries now (R-I1): the message's body names the file by its id,
+    /// and the office of the message's case may read it.
+    pub async fn file_carried(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+        carried: v1::CarriedMessage,
+    ) -> Result<Known, Failure> {
+        let denied = || {
+            self.record_denial(context, "FILE_UNKNOWN");
+            unknown()
+        };
+        if context.caller().kind != Kind::Connector {
+            return Err(Failure::field("carried", "только для программ обмена", "only for connectors"));
+        }
+        let v1::CarriedMessage { channel, message_id, token } = carried;
+        channels::convert::channel_ref(&channel)?;
+        let delivery =
+            channels::convert::delivered_from(vec![v1::DeliveryName { message_id, token }])?.swap_remove(0);
+        let ask =
+            Ask::Holds { channel: channel.clone(), connector: context.caller().id.to_string(), delivery };
+        let node = NodeBackend::of(self).ok_or_else(not_here)?;
+        let LeaderAnswer::Holds(Ok(sequence)) = node.ask_leader(ask).await? else { return Err(denied()) };
+        self.read_point(context, None).await?;
+        let found = || {
+            let view = self.query.snapshot()?;
+            let Some(message) = view.channel_message(&channel, sequence)? else { return Ok(None) };
+            let (body, name) = (view.body(&message.body)?.unwrap_or_default(), id.to_string());
+            let named = body.windows(name.len()).any(|seen| seen.eq_ignore_ascii_case(name.as_bytes()));
+            let Some(case) = view.entity::<Case>(&message.case)?.filter(|_| named) else { return Ok(None) };
+            Ok(Some((Reader::Office(case.value.head().office.clone()), self.file_known(&id.0)?)))
+        };
+        match found().map_err(|error| self.unreadable(error))? {
+            Some((office, Some(known))) if known.readers.contains(&office) => {
+                context.audit.access_granted();
+                Ok(known)
+            }
+            // No refusal: the message is tried again.
+            Some((office, None)) if self.file_awaited(id, |reader| *reader == office)? => {
+                Err(Failure::not_applied(
+                    "FILE_OUT_OF_REACH",
+                    std::time::Duration::from_secs(5),
+                    "the file is still on its way from the office",
+                ))
+            }
+            _ => Err(denied()),
+        }
+    }
+
+    /// A file that the caller names in a command, under the name that it gives.
+    pub async fn file_named(&self, context: &CallContext, id: &str, name: &str) -> Result<FileRef, Failure> {
+        let id = FileId(id_of(id)?);
+        // A file that a commit has removed must not be named by a node that lags.
+        self.read_point(context, None).await?;
+        let name = okno_domain::file::plain_name(name);
+        // It went to the cluster through this office, before the line broke.
+        if let Some((papers, office)) = self.files.papers.as_ref().zip(self.platform.office())
+            && self.scope(context)?.covers(office.code())
+            && let Some(file) = papers.known(id, office.time_ms())
+        {
+            return Ok(FileRef { name, ..file });
+        }
+        let known = self.file_readable(context, id).await?;
+        // Nor in the moment between its last day and the holder's message.
+        // In an office no file goes, and none hears of its holders.
+        let goes = known.until_ms.filter(|_| self.platform.office().is_none());
+        if goes.is_some_and(|until_ms| until_ms < self.query.applied().1 + NAMED_BEFORE_MS) {
+            return Err(unknown());
+        }
+        Ok(FileRef { name, ..known.file })
+    }
+}
+
+/// A file that goes within this time is named no more; uploading it again gives it its days anew.
+const NAMED_BEFORE_MS: i64 = 3_600_000;

@@ -1,0 +1,102 @@
+//! A change of members leaves no file behind: raft knows only how far each member's log is.
+//!
+//! A file that no member within reach has holds nothing up, or a cluster that lost one could never be mended.
+
+use super::peers;
+use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use okno_domain::entity::RefusalClass;
+use okno_storage::members::MemberChange;
+use std::{
+    collections::BTreeSet,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// How long members have to fetch what was committed just before.
+const CATCH_UP: Duration = Duration::from_secs(1);
+const ASK_EVERY: Duration = Duration::from_millis(100);
+
+/// Between two looks at the learners.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+
+fn any_files(backend: &NodeBackend) -> Result<bool, Failure> {
+    let first = backend.query.snapshot().and_then(|view| view.files_by_id(None, 1));
+    Ok(first.map_err(|error| backend.unreadable(error))?.1.is_some())
+}
+
+/// Tells the cluster which learners it may promote by itself: those that have the files of the look before. Every node
+/// does so, because any may come to lead.
+pub async fn look_at_learners(backend: &Arc<NodeBackend>) {
+    let mut any = false;
+    loop {
+        let index = backend.query.applied().0;
+        if !any && any_files(backend) == Ok(true) {
+            any = true;
+            backend.cluster.set_complete(Some(BTreeSet::new()));
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+        if any {
+            let learners: Vec<u64> = backend.cluster.members().learners().collect();
+            let mut complete = BTreeSet::new();
+            for node in learners {
+                if peers::count(backend, node).await.is_ok_and(|count| count.compared_index >= index) {
+                    complete.insert(node);
+                }
+            }
+            backend.cluster.set_complete(Some(complete));
+        }
+    }
+}
+
+/// Refuses to promote a learner that lacks files, and to remove a voter unless a quorum of those who stay has all.
+pub async fn check(
+    backend: &Arc<NodeBackend>,
+    context: &CallContext,
+    change: &MemberChange,
+) -> Result<(), Failure> {
+    let table = backend.cluster.members();
+    let (asked, needed, reason, russian): (Vec<u64>, usize, _, _) = match change {
+        MemberChange::Promote { node_id } if table.learners().any(|id| id == *node_id) => {
+            (vec![*node_id], 1, "LEARNER_BEHIND", "Узел ещё не получил все файлы")
+        }
+        MemberChange::Remove { node_id } if table.voters().any(|id| id == *node_id) => {
+            let stay: Vec<u64> = table.voters().filter(|id| id != node_id).collect();
+            let quorum = (stay.len() / 2 + 1).min(stay.len());
+            (stay, quorum, "FILES_BEHIND", "Остающиеся узлы ещё не получили все файлы")
+        }
+        _ => return Ok(()),
+    };
+    let index = backend.query.applied().0;
+    if !any_files(backend)? {
+        return Ok(());
+    }
+    let until = context.deadline.min(Instant::now() + CATCH_UP);
+    loop {
+        let mut counts = Vec::new();
+        for node in &asked {
+            counts.push(peers::count(backend, *node));
+        }
+        let counts = futures::future::join_all(counts).await;
+        let behind: Vec<String> = (asked.iter().zip(counts))
+            .filter_map(|(node, count)| match count {
+                Ok(count) if count.compared_index >= index => None,
+                Ok(count) if count.lacking > 0 => Some(format!("node {node} lacks {} files", count.lacking)),
+                Ok(_) => Some(format!("node {node} is still fetching or comparing its files")),
+                Err(_) => Some(format!("node {node} does not say which files it has")),
+            })
+            .collect();
+        if asked.len() - behind.len() >= needed {
+            return Ok(());
+        }
+        if Instant::now() + ASK_EVERY >= until {
+            let text = format!("{}; see `oknoctl file status`", behind.join("; "));
+            return Err(Failure::refused(
+                RefusalClass::FailedPrecondition,
+                reason,
+                &format!("{russian}: {text}"),
+                &text,
+            ));
+        }
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+}

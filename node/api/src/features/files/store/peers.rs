@@ -1,0 +1,325 @@
+//! Files between nodes (`okno.peer.v1.PeerFileService`): whoever needs one fetches it, over a connection that carries
+//! nothing else. A copy that broke off goes on where it ended, from any member.
+
+use super::{READS_MAX, disk_failure, locks::Turn, read::next_piece, unavailable};
+use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
+use futures::{
+    StreamExt,
+    stream::{self, BoxStream, FuturesUnordered},
+};
+use okno_cluster::PeerIdentity;
+use okno_infra::tls::PeerDialer;
+use okno_proto::peer::v1::{
+    self as wire,
+    peer_file_service_client::PeerFileServiceClient,
+    peer_file_service_server::{PeerFileService, PeerFileServiceServer},
+};
+use okno_storage::files::{FileError, Id};
+use parking_lot::Mutex;
+use std::{
+    collections::BTreeMap,
+    io::{Seek, SeekFrom},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+use tokio::{sync::Semaphore, time::timeout};
+use tonic::{Code, Request, Response, Status, transport::Channel};
+
+/// Bytes of one file, and of all from one member, that are on their way or wait to be written: the bound on memory.
+const STREAM_WINDOW: u32 = 512 * 1024;
+const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
+/// A member that sends nothing for this long is left for another.
+const SILENCE_MAX: Duration = Duration::from_secs(20);
+/// A member has this long to fetch a file, and a second for each MiB.
+const KEEP_WITHIN: Duration = Duration::from_secs(40);
+
+/// This node's connections for files.
+pub struct Links {
+    /// `None`: in an office.
+    dialer: Option<PeerDialer>,
+    open: Mutex<BTreeMap<u64, (String, Channel)>>,
+}
+
+impl Links {
+    pub fn new(dialer: Option<PeerDialer>) -> Self {
+        Self { dialer, open: Mutex::default() }
+    }
+}
+
+/// Why a file was not fetched.
+#[derive(Debug)]
+pub enum Unfetched {
+    /// Every member within reach says that it has no sound copy.
+    Lost,
+    Failed(Failure),
+}
+
+impl From<Failure> for Unfetched {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+impl From<Unfetched> for Failure {
+    fn from(why: Unfetched) -> Self {
+        match why {
+            Unfetched::Lost => Self::not_applied(
+                "FILE_OUT_OF_REACH",
+                Duration::from_secs(5),
+                "no node within reach has a sound copy of the file",
+            ),
+            Unfetched::Failed(failure) => failure,
+        }
+    }
+}
+
+/// Call it on the files' threads: the connection is then served by them.
+async fn client(backend: &NodeBackend, node: u64) -> Result<PeerFileServiceClient<Channel>, Status> {
+    let (links, members) = (&backend.files.links, backend.cluster.members());
+    let address = &members.get(node).ok_or_else(|| Status::unavailable("it is no member"))?.peer_address;
+    let known = {
+        let mut open = links.open.lock();
+        open.retain(|id, (at, _)| members.get(*id).is_some_and(|member| member.peer_address == *at));
+        open.get(&node).map(|(_, channel)| channel.clone())
+    };
+    if let Some(channel) = known {
+        return Ok(PeerFileServiceClient::new(channel));
+    }
+    let dialer = links.dialer.as_ref().ok_or_else(|| Status::unavailable("there are no peers"))?;
+    let made = dialer.channel_with(node, address, STREAM_WINDOW, CONNECTION_WINDOW).await;
+    let channel = made.map_err(|error| Status::unavailable(okno_infra::chain(&error)))?;
+    links.open.lock().insert(node, (address.clone(), channel.clone()));
+    Ok(PeerFileServiceClient::new(channel))
+}
+
+fn cluster_id(backend: &NodeBackend) -> bytes::Bytes {
+    backend.cluster.status().cluster.as_bytes().to_vec().into()
+}
+
+fn of_node(node: u64, status: &Status) -> Failure {
+    unavailable(format!("node {node}: {}", status.message()))
+}
+
+/// Has the other voters fetch a file that this node has. Returns the holders as soon as they are a quorum of voters; the
+/// others go on by themselves.
+pub async fn place(backend: &Arc<NodeBackend>, id: Id, size: u64) -> Result<Vec<u64>, Failure> {
+    let voters: Vec<u64> = backend.cluster.members().voters().collect();
+    let within = KEEP_WITHIN + Duration::from_secs(size >> 20);
+    let (mut holders, others): (Vec<u64>, Vec<u64>) = voters.iter().partition(|id| **id == backend.node_id);
+    let ask = |node: u64| async move {
+        let message = wire::KeepFileRequest { cluster_id: cluster_id(backend), id: id.to_vec().into(), size };
+        let mut request = Request::new(message);
+        request.set_timeout(within);
+        let kept = async { client(backend, node).await?.keep_file(request).await };
+        kept.await.map(|_| node).map_err(|status| format!("node {node}: {}", status.message()))
+    };
+    let (mut asked, mut reasons) = (FuturesUnordered::new(), Vec::new());
+    for node in others {
+        asked.push(ask(node));
+    }
+    while !okno_runtime::files::is_placed(&voters, &holders) {
+        match asked.next().await {
+            Some(Ok(node)) => holders.push(node),
+            Some(Err(reason)) => reasons.push(reason),
+            None => {
+                return Err(Failure::not_applied(
+                    "FILE_NO_QUORUM",
+                    Duration::from_secs(1),
+                    reasons.join("; "),
+                ));
+            }
+        }
+    }
+    holders.sort_unstable();
+    Ok(holders)
+}
+
+/// Fetches a file in place of what may lie here, from `first` or else from any member within reach. In the file's turn, on
+/// the files' threads.
+pub async fn fetch(
+    backend: &NodeBackend,
+    _turn: &Turn,
+    id: Id,
+    size: u64,
+    first: &[u64],
+) -> Result<(), Unfetched> {
+    backend.files.room(false)?;
+    let members = backend.cluster.status().members;
+    let mut sources: Vec<u64> = members
+        .iter()
+        .filter(|member| member.id != backend.node_id && member.connected && !member.quarantined)
+        .map(|member| member.id)
+        .collect();
+    sources.sort_by_key(|node| !first.contains(node));
+    let alone = sources.is_empty() && members.len() > 1;
+    let mut why = if alone { unavailable("no other node is within reach").into() } else { Unfetched::Lost };
+    for node in sources {
+        match fetch_from(backend, node, id, size).await {
+            Ok(()) => {
+                backend.files.figures.fetched.fetch_add(1, Relaxed);
+                return Ok(());
+            }
+            Err(Unfetched::Lost) => {}
+            Err(failed) => why = failed,
+        }
+    }
+    Err(why)
+}
+
+async fn fetch_from(backend: &NodeBackend, node: u64, id: Id, size: u64) -> Result<(), Unfetched> {
+    let shelf = &backend.files;
+    let failed = |status: Status| match status.code() {
+        Code::NotFound => Unfetched::Lost,
+        _ => of_node(node, &status).into(),
+    };
+    let silent = |_| Unfetched::from(unavailable(format!("node {node} has fallen silent")));
+    // Nothing is begun for a file that nobody has.
+    let begun = shelf.with_store(move |files| files.has_partial(&id).then(|| files.partial(&id)).transpose());
+    let begun = begun.await?;
+    let offset = begun.as_ref().map_or(0, okno_storage::files::Partial::size);
+    let request = wire::ReadFileRequest { cluster_id: cluster_id(backend), id: id.to_vec().into(), offset };
+    let opened = async { client(backend, node).await?.read_file(request).await };
+    let mut pieces = timeout(SILENCE_MAX, opened).await.map_err(silent)?.map_err(failed)?.into_inner();
+    let mut partial = match begun {
+        Some(partial) => partial,
+        None => shelf.with_store(move |files| files.partial(&id)).await?,
+    };
+    while partial.size() < size {
+        let piece = timeout(SILENCE_MAX, pieces.message()).await.map_err(silent)?.map_err(failed)?;
+        let piece = piece.ok_or_else(|| unavailable(format!("node {node} sent too little")))?;
+        partial = shelf.with_store(move |_| partial.append(&piece.data).map(|()| partial)).await?;
+    }
+    let kept = shelf.with_store(move |files| {
+        let whole = partial.finish()?;
+        if *whole.id() != id {
+            files.forget_partial(&id)?;
+            return Err(FileError::Mismatch { found: *whole.id() });
+        }
+        files.keep(whole)
+    });
+    Ok(kept.await?)
+}
+
+/// Up to which index a member has all files that can be had, and how many it lacks.
+pub async fn count(backend: &Arc<NodeBackend>, node: u64) -> Result<wire::CountFilesResponse, Failure> {
+    if node == backend.node_id {
+        return own_count(backend);
+    }
+    let asking = backend.clone();
+    let ask = async move {
+        let mut request = Request::new(wire::CountFilesRequest { cluster_id: cluster_id(&asking) });
+        request.set_timeout(Duration::from_secs(2));
+        let counted = async { client(&asking, node).await?.count_files(request).await };
+        counted.await.map(Response::into_inner).map_err(|status| of_node(node, &status))
+    };
+    backend.files.detached(ask).await
+}
+
+fn own_count(backend: &NodeBackend) -> Result<wire::CountFilesResponse, Failure> {
+    backend.files.store()?;
+    let counted = backend.files.lacking.counted();
+    Ok(wire::CountFilesResponse {
+        compared_index: counted.whole_up_to,
+        lacking: counted.lacking - counted.lost,
+    })
+}
+
+/// For the peers' listener.
+pub fn service(backend: Arc<NodeBackend>) -> PeerFileServiceServer<Served> {
+    PeerFileServiceServer::new(Served { backend, reads: Arc::new(Semaphore::new(READS_MAX)) })
+}
+
+pub struct Served {
+    backend: Arc<NodeBackend>,
+    reads: Arc<Semaphore>,
+}
+
+impl Served {
+    /// A certificate outlives its member, and a cluster that was restored from this one has the same authority.
+    fn member<M>(&self, request: &Request<M>, cluster: &[u8]) -> Result<u64, Status> {
+        let node = request.extensions().get::<PeerIdentity>().map(|peer| peer.node_id);
+        node.filter(|node| self.backend.cluster.members().get(*node).is_some())
+            .filter(|_| cluster_id(&self.backend) == cluster)
+            .ok_or_else(|| Status::permission_denied("the caller is no member of this cluster"))
+    }
+}
+
+fn id_of(bytes: &[u8]) -> Result<Id, Status> {
+    bytes.try_into().map_err(|_| Status::invalid_argument("an id has 32 bytes"))
+}
+
+fn told(failure: Failure) -> Status {
+    Status::unavailable(match failure {
+        Failure::NotApplied { reason, detail, .. } => format!("{reason}: {detail}"),
+        other => other.reason().to_owned(),
+    })
+}
+
+/// What a member hears of a copy that cannot be read. A damaged one is fetched again.
+fn unread(backend: &NodeBackend, id: Id, error: FileError) -> Status {
+    match error {
+        FileError::Missing => Status::not_found("it is not here"),
+        FileError::Damaged(_) => {
+            backend.files.found_damaged(id, &error);
+            Status::not_found("it is damaged here")
+        }
+        other => told(disk_failure(other)),
+    }
+}
+
+#[tonic::async_trait]
+impl PeerFileService for Served {
+    type ReadFileStream = BoxStream<'static, Result<wire::ReadFileResponse, Status>>;
+
+    async fn keep_file(
+        &self,
+        request: Request<wire::KeepFileRequest>,
+    ) -> Result<Response<wire::KeepFileResponse>, Status> {
+        let from = self.member(&request, &request.get_ref().cluster_id)?;
+        let (id, size, backend) =
+            (id_of(&request.get_ref().id)?, request.get_ref().size, self.backend.clone());
+        let turn = backend.files.turns.take(&id).await;
+        let work = async move {
+            backend.files.promise(&id);
+            if !backend.files.is_sound(id).await? {
+                fetch(&backend, &turn, id, size, &[from]).await?;
+            }
+            Ok(())
+        };
+        self.backend.files.detached(work).await.map_err(told)?;
+        Ok(Response::new(wire::KeepFileResponse {}))
+    }
+
+    async fn read_file(
+        &self,
+        request: Request<wire::ReadFileRequest>,
+    ) -> Result<Response<Self::ReadFileStream>, Status> {
+        self.member(&request, &request.get_ref().cluster_id)?;
+        let (id, offset, backend) =
+            (id_of(&request.get_ref().id)?, request.get_ref().offset, self.backend.clone());
+        let permit = self.reads.clone().try_acquire_owned();
+        let permit = permit.map_err(|_| Status::resource_exhausted("too many files are being read"))?;
+        let opened = backend.files.with_store(move |files| {
+            Ok(files
+                .read(&id)
+                .and_then(|mut reader| Ok(reader.seek(SeekFrom::Start(offset)).map(|_| reader)?)))
+        });
+        let reader = opened.await.map_err(told)?.map_err(|error| unread(&backend, id, error))?;
+        let pieces =
+            stream::try_unfold((backend, reader, permit), move |(backend, reader, permit)| async move {
+                let read =
+                    backend.files.blocking(move || next_piece(reader, u64::MAX)).await.map_err(told)?;
+                let (reader, data) = read.map_err(|error| unread(&backend, id, error))?;
+                Ok((!data.is_empty()).then_some((wire::ReadFileResponse { data }, (backend, reader, permit))))
+            });
+        Ok(Response::new(pieces.boxed()))
+    }
+
+    async fn count_files(
+        &self,
+        request: Request<wire::CountFilesRequest>,
+    ) -> Result<Response<wire::CountFilesResponse>, Status> {
+        self.member(&request, &request.get_ref().cluster_id)?;
+        own_count(&self.backend).map(Response::new).map_err(told)
+    }
+}

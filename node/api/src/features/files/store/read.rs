@@ -1,0 +1,160 @@
+//! Giving files out. A node that lacks a copy, or finds its own damaged, fetches one first: the caller only waits longer.
+
+use super::{Shelf, disk_failure, known::Known, peers};
+use crate::node_backend::NodeBackend;
+use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use bytes::Bytes;
+use okno_domain::file::{FileId, FileRef};
+use okno_storage::files::{FileError, PIECE_BYTES, Reader};
+use std::{
+    io::{Read, Seek, SeekFrom},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::sync::OwnedSemaphorePermit;
+
+/// What [`Backend::read_file_bytes`] holds in memory.
+const WHOLE_MAX: u64 = 16 * 1024 * 1024;
+
+/// The next bytes, at most `most` and one piece; none at the end.
+pub(super) fn next_piece(mut reader: Reader, most: u64) -> Result<(Reader, Bytes), FileError> {
+    let mut piece = vec![0; most.min(PIECE_BYTES as u64) as usize];
+    let read = reader.read(&mut piece)?;
+    piece.truncate(read);
+    Ok((reader, piece.into()))
+}
+
+/// A range of a file on its way to a caller.
+pub struct Content {
+    backend: Arc<Backend>,
+    known: Known,
+    reader: Option<Reader>,
+    /// Of the next byte.
+    pub offset: u64,
+    end: u64,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Content {
+    /// `length` 0: to the end.
+    pub fn new(backend: Arc<Backend>, known: Known, offset: u64, length: u64) -> Result<Self, Failure> {
+        let size = known.file.size;
+        if offset > size {
+            return Err(Failure::field("offset", "дальше конца файла", &format!("expected at most {size}")));
+        }
+        backend.files.store()?;
+        let permit = backend.files.reads.clone().try_acquire_owned();
+        let _permit =
+            permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being read"))?;
+        let end = if length == 0 { size } else { size.min(offset.saturating_add(length)) };
+        Ok(Self { backend, known, reader: None, offset, end, _permit })
+    }
+
+    /// `None`: that was all.
+    pub async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
+        if self.offset >= self.end {
+            return Ok(None);
+        }
+        let piece = match self.read().await? {
+            Ok(piece) => piece,
+            Err(_) => {
+                self.backend.have_sound(&self.known).await?;
+                self.read().await?.map_err(disk_failure)?
+            }
+        };
+        self.offset += piece.len() as u64;
+        Ok(Some(piece))
+    }
+
+    async fn read(&mut self) -> Result<Result<Bytes, FileError>, Failure> {
+        let (open, id, offset, end) = (self.reader.take(), self.known.file.id.0, self.offset, self.end);
+        let read = self.backend.files.with_store(move |files| {
+            Ok(open.map_or_else(|| files.read(&id), Ok).and_then(|mut reader| {
+                reader.seek(SeekFrom::Start(offset))?;
+                next_piece(reader, end - offset)
+            }))
+        });
+        Ok(read.await?.map(|(reader, piece)| {
+            self.reader = Some(reader);
+            piece
+        }))
+    }
+}
+
+impl Backend {
+    /// Reads this node's copy through, and fetches another unless it is sound.
+    async fn have_sound(self: &Arc<Self>, known: &Known) -> Result<(), Failure> {
+        let backend = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
+        let (id, size, holders) = (known.file.id.0, known.file.size, known.holders.clone());
+        let turn = self.files.turns.take(&id).await;
+        let work = async move {
+            if !backend.files.is_sound(id).await? {
+                peers::fetch(&backend, &turn, id, size, &holders).await?;
+            }
+            Ok(())
+        };
+        self.files.detached(work).await
+    }
+
+    /// The plain bytes of a file that the caller may read; the service records the read. The reader blocks: use it in
+    /// [`Shelf::blocking`]. Damage in the middle of the copy fails this reading, and the next one gets a sound copy.
+    pub async fn read_file(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+    ) -> Result<(FileRef, Plain), Failure> {
+        let known = self.file_readable(context, id).await?;
+        let opened = self.files.with_store(move |files| Ok(files.read(&id.0))).await?;
+        let reader = match opened {
+            Ok(reader) if !self.files.lacking.is_rotten(&id.0) => reader,
+            _ => {
+                let sound = tokio::time::timeout_at(context.deadline.into(), self.have_sound(&known)).await;
+                let pause = Duration::from_millis(200);
+                sound.map_err(|_| {
+                    Failure::not_applied("FILE_IN_WORK", pause, "the file is being fetched")
+                })??;
+                self.files.with_store(move |files| files.read(&id.0)).await?
+            }
+        };
+        Ok((known.file, Plain { reader, id, shelf: self.files.clone() }))
+    }
+
+    /// The same in memory, for files of at most 16 MiB.
+    pub async fn read_file_bytes(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+    ) -> Result<(FileRef, Vec<u8>), Failure> {
+        let known = self.file_readable(context, id).await?;
+        let file = known.file.clone();
+        if file.size > WHOLE_MAX {
+            return Err(Failure::field(
+                "id",
+                "файл слишком велик для этого",
+                "expected a file of at most 16 MiB",
+            ));
+        }
+        let (mut content, mut bytes) = (Content::new(self.clone(), known, 0, 0)?, Vec::new());
+        while let Some(piece) = content.next().await? {
+            bytes.extend_from_slice(&piece);
+        }
+        Ok((file, bytes))
+    }
+}
+
+/// A copy that is being read; damage that it meets is repaired.
+pub struct Plain {
+    reader: Reader,
+    id: FileId,
+    shelf: Arc<Shelf>,
+}
+
+impl Read for Plain {
+    fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
+        self.reader.read(into).map_err(|error| {
+            let error = FileError::from(error);
+            self.shelf.found_damaged(self.id.0, &error);
+            error.into()
+        })
+    }
+}

@@ -1,0 +1,313 @@
+//! Every member comes to have every file: it follows the commits of files, and compares its disk with the whole state at
+//! its start, after a copy of the database or a gap in what it followed, and once a day.
+
+use super::{
+    DAY, Shelf,
+    known::Known,
+    peers::{self, Unfetched},
+};
+use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
+use futures::{StreamExt, stream};
+use okno_domain::entity::Kind;
+use okno_infra::alarms::kinds;
+use okno_storage::files::{FileError, Id};
+use parking_lot::Mutex;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::{Duration, Instant},
+};
+use tokio::sync::{Notify, broadcast::error::RecvError};
+
+/// Files that are remembered as lacking; more are found again by the next comparison.
+const WANTED_MAX: usize = 10_000;
+/// Files fetched at a time by each of following and comparing.
+const AT_ONCE: usize = 2;
+const PAGE: usize = 256;
+/// Between tries for one file, and between comparisons that could not remember all.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// Files that are lacking for this long raise the alarm.
+const LACKING_MAX: Duration = Duration::from_secs(600);
+const LOST_NAMED: usize = 20;
+
+/// A file to be looked at.
+struct Want {
+    /// Of the commit that named it; 0: long ago.
+    index: u64,
+    since: Instant,
+    due: Instant,
+    pause: Duration,
+    /// What lies here must be replaced.
+    damaged: bool,
+    lost: bool,
+}
+
+#[derive(Default)]
+struct Book {
+    wanted: BTreeMap<Id, Want>,
+    /// Every commit up to here was seen, or is behind a gap.
+    followed: u64,
+    /// Counts what makes a comparison necessary; `compared` is the count that the last one began with.
+    gaps: u64,
+    compared: Option<u64>,
+    /// What the last comparison could neither fetch nor remember, and of that what is lost.
+    beyond: (u64, u64),
+    /// Files and bytes at the last comparison.
+    known: (u64, u64),
+}
+
+/// What this node lacks.
+#[derive(Default)]
+pub struct Lacking {
+    book: Mutex<Book>,
+    wake: Notify,
+    compare: Notify,
+}
+
+pub struct Counted {
+    pub files: u64,
+    pub bytes: u64,
+    pub lacking: u64,
+    pub lost: u64,
+    pub lost_ids: Vec<Id>,
+    pub compared: bool,
+    /// Up to this index of the log every file is here, or lost.
+    pub whole_up_to: u64,
+    longest: Duration,
+}
+
+impl Lacking {
+    /// Returns whether there was room to remember it.
+    fn want(&self, id: Id, index: u64, damaged: bool, lost: bool) -> bool {
+        let (mut book, now) = (self.book.lock(), Instant::now());
+        if book.wanted.len() >= WANTED_MAX && !book.wanted.contains_key(&id) {
+            return false;
+        }
+        let new = Want { index, since: now, due: now, pause: PAUSE_MIN, damaged, lost };
+        let want = book.wanted.entry(id).or_insert(new);
+        want.damaged |= damaged;
+        self.wake.notify_one();
+        true
+    }
+
+    /// Something may have been missed.
+    fn gap(&self) {
+        self.book.lock().gaps += 1;
+        self.compare.notify_one();
+    }
+
+    pub fn is_rotten(&self, id: &Id) -> bool {
+        self.book.lock().wanted.get(id).is_some_and(|want| want.damaged)
+    }
+
+    pub fn compare_soon(&self) {
+        self.compare.notify_one();
+    }
+
+    pub fn counted(&self) -> Counted {
+        let book = self.book.lock();
+        let lost = || book.wanted.iter().filter(|(_, want)| want.lost).map(|(id, _)| *id);
+        let compared = book.compared == Some(book.gaps);
+        let open = book.wanted.values().filter(|want| !want.lost).map(|want| want.index.saturating_sub(1));
+        Counted {
+            files: book.known.0,
+            bytes: book.known.1,
+            lacking: book.wanted.len() as u64 + book.beyond.0,
+            lost: lost().count() as u64 + book.beyond.1,
+            lost_ids: lost().take(LOST_NAMED).collect(),
+            compared,
+            whole_up_to: match compared && book.beyond.0 == book.beyond.1 {
+                true => open.fold(book.followed, u64::min),
+                false => 0,
+            },
+            longest: book.wanted.values().map(|want| want.since.elapsed()).max().unwrap_or_default(),
+        }
+    }
+}
+
+impl Shelf {
+    /// The copy stays until a sound one takes its place: most of its pieces may be all that is left of the file.
+    pub(super) fn found_damaged(&self, id: Id, error: &FileError) {
+        if !self.lacking.is_rotten(&id) {
+            tracing::error!(file = hex::encode(id), %error, "a copy is damaged and will be fetched again");
+            self.figures.damaged.fetch_add(1, Relaxed);
+        }
+        // Without room, the next reading finds it again.
+        self.lacking.want(id, 0, true, false);
+    }
+
+    /// Was the copy that lies here found damaged, and not replaced since?
+    pub fn is_damaged(&self, id: &Id) -> bool {
+        self.lacking.book.lock().wanted.get(id).is_some_and(|want| want.damaged)
+    }
+
+    /// A sound copy has come from a backup.
+    pub fn returned(&self, id: &Id) {
+        self.lacking.book.lock().wanted.remove(id);
+    }
+
+    /// Reads the copy through. A sound one is on the disk for good when this returns.
+    pub(super) async fn is_sound(&self, id: Id) -> Result<bool, Failure> {
+        match self.with_store(move |files| Ok(files.verify(&id).and_then(|_| files.settle(&id)))).await? {
+            Ok(()) => Ok(true),
+            Err(FileError::Missing) => Ok(false),
+            Err(error) => {
+                self.found_damaged(id, &error);
+                Ok(false)
+            }
+        }
+    }
+}
+
+pub async fn keep(backend: &Arc<NodeBackend>) {
+    tokio::join!(follow(backend), compare(backend), fetch_wanted(backend));
+}
+
+async fn follow(backend: &NodeBackend) {
+    let lacking = &backend.files.lacking;
+    let mut slices = backend.query.subscribe();
+    lacking.book.lock().followed = backend.query.applied().0;
+    lacking.gap();
+    loop {
+        let slice = match slices.recv().await {
+            Ok(slice) => slice,
+            Err(RecvError::Lagged(_)) => {
+                lacking.gap();
+                continue;
+            }
+            Err(RecvError::Closed) => return,
+        };
+        // A copy of the database is told as a slice without entries.
+        let mut missed = slice.entries.is_empty();
+        for entry in slice.entries.iter().filter(|entry| entry.moved) {
+            let entity = entry.entity.as_ref().filter(|entity| entity.kind() == Kind::File.name());
+            if let Some(id) = entity.and_then(|entity| super::known::id_of(entity.id()).ok()) {
+                missed |= !lacking.want(id, entry.index, false, false);
+            }
+        }
+        if missed {
+            lacking.gap();
+        }
+        let mut book = lacking.book.lock();
+        book.followed = book.followed.max(slice.last);
+    }
+}
+
+/// Makes sure that this node has a file, if the state knows it.
+async fn have(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Result<(), Unfetched> {
+    let (shelf, reading) = (&backend.files, backend.clone());
+    let turn = shelf.turns.take(&id).await;
+    let here = match damaged {
+        true => shelf.is_sound(id).await?,
+        false => shelf.with_store(move |files| Ok(files.has(&id))).await?,
+    };
+    if here {
+        return Ok(());
+    }
+    let known = shelf.blocking(move || reading.file_known(&id).map_err(|error| reading.unreadable(error)));
+    let Some(Known { file, holders, .. }) = known.await?? else { return Ok(()) };
+    // The last of the disk is for the log.
+    shelf.room(true)?;
+    peers::fetch(backend, &turn, id, file.size, &holders).await
+}
+
+async fn fetch_wanted(backend: &Arc<NodeBackend>) {
+    let lacking = &backend.files.lacking;
+    loop {
+        let mut due: Vec<(Instant, Id, bool)> = {
+            let (book, now) = (lacking.book.lock(), Instant::now());
+            let due = book.wanted.iter().filter(|(_, want)| want.due <= now);
+            due.map(|(id, want)| (want.due, *id, want.damaged)).collect()
+        };
+        due.sort_unstable();
+        due.truncate(PAGE);
+        let idle = due.is_empty();
+        let tried = stream::iter(due).for_each_concurrent(AT_ONCE, |(_, id, damaged)| async move {
+            let outcome = have(backend, id, damaged).await;
+            let mut book = lacking.book.lock();
+            let Some(want) = book.wanted.get_mut(&id) else { return };
+            match outcome {
+                // It was found damaged meanwhile.
+                Ok(()) if want.damaged != damaged => {}
+                Ok(()) => drop(book.wanted.remove(&id)),
+                Err(why) => {
+                    tracing::debug!(file = hex::encode(id), ?why, "a file was not fetched");
+                    want.lost = matches!(why, Unfetched::Lost);
+                    want.due = Instant::now() + want.pause;
+                    want.pause = (want.pause * 2).min(PAUSE_MAX);
+                }
+            }
+        });
+        tried.await;
+        let Counted { lacking: count, lost, lost_ids, longest, .. } = lacking.counted();
+        let first = lost_ids.first().map(hex::encode);
+        let alarms = &backend.files.alarms;
+        alarms.set(
+            kinds::FILES_LOST,
+            first.map(|first| {
+                format!("no member within reach has a sound copy of {lost} files, such as {first}")
+            }),
+        );
+        let long = count > lost && longest >= LACKING_MAX;
+        alarms.set(kinds::FILES_LACKING, long.then(|| format!("{} files are not fetched yet", count - lost)));
+        if idle {
+            _ = tokio::time::timeout(PAUSE_MIN, lacking.wake.notified()).await;
+        }
+    }
+}
+
+async fn compare(backend: &Arc<NodeBackend>) {
+    let lacking = &backend.files.lacking;
+    let mut pause = DAY;
+    loop {
+        _ = tokio::time::timeout(pause, lacking.compare.notified()).await;
+        let (gaps, began) = (lacking.book.lock().gaps, Instant::now());
+        pause = match compare_all(backend).await {
+            Ok((known, beyond)) => {
+                let mut book = lacking.book.lock();
+                (book.compared, book.known, book.beyond) = (Some(gaps), known, beyond);
+                if beyond.0 > 0 { PAUSE_MAX.max(began.elapsed()) } else { DAY }
+            }
+            Err(failure) => {
+                tracing::error!(?failure, "the files cannot be compared with the state");
+                PAUSE_MAX
+            }
+        };
+    }
+}
+
+/// Fetches what is lacking as it goes. Returns [`Book::known`] and [`Book::beyond`].
+async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u64)), Failure> {
+    let (mut known, mut beyond, mut after) = ((0, 0), (0, 0), None);
+    loop {
+        let (reading, files) = (backend.clone(), backend.files.store()?.clone());
+        let page = backend.files.blocking(move || {
+            let (page, last) = reading
+                .query
+                .snapshot()
+                .and_then(|view| view.files_by_id(after.as_ref(), PAGE))
+                .map_err(|error| reading.unreadable(error))?;
+            let absent: Vec<Id> = page.iter().map(|(id, _)| id.0).filter(|id| !files.has(id)).collect();
+            Ok::<_, Failure>((page, absent, last))
+        });
+        let (page, absent, last) = page.await??;
+        known = page.iter().fold(known, |(files, bytes), (_, size)| (files + 1, bytes + size));
+        let tries = stream::iter(absent).map(|id| async move { (id, have(backend, id, false).await) });
+        let mut tries = tries.buffer_unordered(AT_ONCE);
+        while let Some((id, outcome)) = tries.next().await {
+            let Err(why) = outcome else { continue };
+            let lost = matches!(why, Unfetched::Lost);
+            // Half of the room stays for what is committed meanwhile.
+            let room = backend.files.lacking.book.lock().wanted.len() < WANTED_MAX / 2;
+            let noted = backend.files.lacking.book.lock().wanted.contains_key(&id);
+            if !(noted || room && backend.files.lacking.want(id, 0, false, lost)) {
+                beyond = (beyond.0 + 1, beyond.1 + u64::from(lost));
+            }
+        }
+        if last.is_none() {
+            return Ok((known, beyond));
+        }
+        after = last;
+    }
+}

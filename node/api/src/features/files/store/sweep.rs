@@ -1,0 +1,170 @@
+//! Goes through what lies on the disk: reads every copy again to find rot, and removes those that the state does not know,
+//! and uploads that nobody went on with.
+
+use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
+use okno_runtime::files::Standing;
+use okno_storage::files::{FOLDER, FileError, Id};
+use std::{
+    io::Read,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::{Duration, Instant, SystemTime},
+};
+
+const PAGE: usize = 4_096;
+/// Between two looks for what may go, at most.
+const SWEEP_EVERY: Duration = Duration::from_secs(6 * 3_600);
+/// Read at once by the scrubber.
+const STEP_BYTES: u64 = 1024 * 1024;
+/// In `blobs/`: when the present reading began, and behind which file it goes on. It takes weeks, and nodes restart.
+const PLACE: &str = "scrubbed";
+const PLACE_EVERY: Duration = Duration::from_secs(60);
+const AGAIN: Duration = Duration::from_secs(60);
+
+pub async fn keep(backend: &Arc<NodeBackend>) {
+    let settings = &backend.files.settings;
+    let sweeps = async {
+        loop {
+            let shortest = settings.orphans_kept.min(settings.unfinished_kept);
+            tokio::time::sleep(SWEEP_EVERY.min(shortest / 4)).await;
+            if let Err(failure) = sweep(backend).await {
+                tracing::warn!(?failure, "files that may go were not looked for");
+            }
+        }
+    };
+    let scrubs = async {
+        loop {
+            let pause = scrub(backend).await.unwrap_or_else(|failure| {
+                tracing::warn!(?failure, "the files were not read through");
+                AGAIN
+            });
+            tokio::time::sleep(pause).await;
+        }
+    };
+    tokio::join!(sweeps, scrubs);
+}
+
+async fn sweep(backend: &Arc<NodeBackend>) -> Result<(), Failure> {
+    let shelf = &backend.files;
+    shelf.promised.lock().retain(|_, at| at.elapsed() < shelf.promised_for());
+    shelf.uploads.lock().forget_older(shelf.settings.unfinished_kept);
+    let before = ago(shelf.settings.unfinished_kept);
+    let (_, bytes) = shelf.with_store(move |files| files.sweep_partials(before)).await?;
+    shelf.figures.unfinished_bytes.store(bytes, Relaxed);
+    let mut after = None;
+    loop {
+        let page = shelf.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
+        let Some(last) = page.last().copied() else { return Ok(()) };
+        after = Some(last);
+        let reading = backend.clone();
+        let found =
+            shelf.blocking(move || page.into_iter().filter(|id| may_go(&reading, id)).collect::<Vec<Id>>());
+        for id in found.await? {
+            remove(backend, id).await?;
+        }
+    }
+}
+
+fn ago(time: Duration) -> SystemTime {
+    SystemTime::now().checked_sub(time).unwrap_or(SystemTime::UNIX_EPOCH)
+}
+
+/// As far as this node has applied. What cannot be told stays.
+fn may_go(backend: &NodeBackend, id: &Id) -> bool {
+    let shelf = &backend.files;
+    let old = |at| at < ago(shelf.settings.orphans_kept);
+    backend.file_standing(id).is_ok_and(|standing| {
+        let old = standing == Standing::Unknown
+            && shelf.store().is_ok_and(|files| files.written_at(id).is_ok_and(old));
+        okno_runtime::files::may_go(standing, shelf.is_promised(id), old)
+    })
+}
+
+/// An upload of the same bytes either promised this copy before the turn, or finds it gone after; one that did so long ago
+/// has its commit before the ReadIndex, or never.
+async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
+    let _turn = backend.files.turns.take(&id).await;
+    if backend.files.is_promised(&id) {
+        return Ok(());
+    }
+    let caught_up = backend.cluster.read_index(Instant::now() + Duration::from_secs(5)).await;
+    caught_up.map_err(|error| super::unavailable(error.to_string()))?;
+    let reading = backend.clone();
+    if backend.files.with_store(move |files| Ok(may_go(&reading, &id) && files.remove(&id)?)).await? {
+        tracing::info!(file = hex::encode(id), "a file that nothing names was removed");
+        backend.files.figures.removed.fetch_add(1, Relaxed);
+    }
+    Ok(())
+}
+
+/// Goes on with the reading of all files, or begins one that is due. Returns the time until the next.
+async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
+    let shelf = &backend.files;
+    let (path, interval) = (shelf.data_dir.join(FOLDER).join(PLACE), shelf.settings.scrub_interval);
+    let now = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    let from = path.clone();
+    let place = shelf.blocking(move || std::fs::read_to_string(from).unwrap_or_default()).await?;
+    let (began, behind) = place.split_once(' ').unwrap_or_default();
+    let (mut began, mut after) = (began.parse().unwrap_or(0), super::known::id_of(behind).ok());
+    let left =
+        |began: u64| now().checked_sub(began).map(|gone| interval.saturating_sub(Duration::from_secs(gone)));
+    if after.is_none() {
+        if let Some(left) = left(began).filter(|left| !left.is_zero()) {
+            return Ok(left);
+        }
+        began = now();
+    }
+    // Losing the note costs only work.
+    let note = |behind: String| {
+        let path = path.clone();
+        shelf.blocking(move || drop(std::fs::write(path, format!("{began} {behind}"))))
+    };
+    let mut noted = Instant::now();
+    loop {
+        let page = shelf.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
+        if page.is_empty() {
+            break;
+        }
+        for id in page {
+            match read_through(backend, id).await? {
+                Ok(()) | Err(FileError::Missing) => {}
+                Err(error) => shelf.found_damaged(id, &error),
+            }
+            after = Some(id);
+            if noted.elapsed() >= PLACE_EVERY {
+                note(hex::encode(id)).await?;
+                noted = Instant::now();
+            }
+        }
+    }
+    note(String::new()).await?;
+    shelf.figures.scrub_passes.fetch_add(1, Relaxed);
+    // What is not there at all is no damage that reading finds.
+    shelf.lacking.compare_soon();
+    Ok(left(began).unwrap_or_default().max(Duration::from_secs(1)))
+}
+
+/// Every piece proves itself and its place, and the end names the file.
+async fn read_through(backend: &NodeBackend, id: Id) -> Result<Result<(), FileError>, Failure> {
+    let shelf = &backend.files;
+    let mut reader = match shelf.with_store(move |files| Ok(files.read(&id))).await? {
+        Ok(reader) => reader,
+        Err(error) => return Ok(Err(error)),
+    };
+    loop {
+        let step = shelf.blocking(move || {
+            let read = std::io::copy(&mut reader.by_ref().take(STEP_BYTES), &mut std::io::sink());
+            read.map(|bytes| (reader, bytes))
+        });
+        let bytes;
+        (reader, bytes) = match step.await? {
+            Ok(read) => read,
+            Err(error) => return Ok(Err(error.into())),
+        };
+        shelf.figures.scrubbed_bytes.fetch_add(bytes, Relaxed);
+        let rate = shelf.settings.scrub_rate.as_u64().max(1);
+        tokio::time::sleep(Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
+        if bytes < STEP_BYTES {
+            return Ok(Ok(()));
+        }
+    }
+}

@@ -1,0 +1,547 @@
+//! From a caller's pieces to the commit: written sealed, hashed, recognised by the process that looks into files, named on
+//! this disk, fetched by a quorum, committed. Each step may be repeated.
+
+use super::{FilesSection, Shelf, disk_failure, known::id_of, peers, shut, unavailable};
+use crate::node_backend::NodeBackend;
+use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use okno_domain::{
+    command::Class,
+    entity::{Refusal, RefusalClass},
+    file::{self, Facts, FileId, FileRef, Media, Reader, plain_name},
+    level,
+    registry::AnyCommand,
+};
+use okno_proto::v1;
+use okno_runtime::CallResult;
+use okno_scans::{Kind, Others};
+use okno_storage::files::{FileError, Partial, Whole};
+use sha2::{Digest, Sha256};
+use std::{
+    collections::{BTreeMap, HashMap},
+    io::{self, Write},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::{Duration, Instant},
+};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore},
+    time::timeout_at,
+};
+
+const PIECE_MAX: usize = 512 * 1024;
+/// Unfinished uploads of one caller; one more takes the place of its oldest.
+const OF_ONE_MAX: usize = 64;
+/// Unfinished uploads, and finished ones whose outcome is kept for a caller who asks again.
+const UPLOADS_MAX: usize = 8_192;
+const OUTCOME_KEPT: Duration = Duration::from_secs(600);
+/// What a call that waits for the work leaves of its time for the commit.
+const COMMIT_LEAD: Duration = Duration::from_millis(300);
+
+/// Of an upload on this disk: a digest of its caller, office and id.
+type Name = [u8; 32];
+
+/// A file on the disks of a quorum, since about then.
+#[derive(Clone)]
+struct Placed {
+    file: FileRef,
+    holders: Vec<u64>,
+    began: Instant,
+}
+
+#[derive(Clone)]
+enum Outcome {
+    Refused(Failure),
+    /// On this node's disk.
+    Kept(FileRef),
+    Placed(Placed),
+}
+
+/// The uploads that this process has seen. Those from before its start are known by their files alone.
+#[derive(Default)]
+pub struct Uploads {
+    open: HashMap<Name, (String, Instant)>,
+    done: HashMap<Name, (v1::FinishUploadRequest, Outcome, Instant)>,
+}
+
+impl Uploads {
+    pub fn forget_older(&mut self, age: Duration) {
+        self.open.retain(|_, (_, at)| at.elapsed() < age);
+        self.done.retain(|_, (.., at)| at.elapsed() < OUTCOME_KEPT);
+    }
+
+    /// Returns the upload that must make room.
+    fn begin(&mut self, name: Name, caller: String) -> Result<Option<Name>, Failure> {
+        let own = || self.open.iter().filter(|(_, (whose, _))| *whose == caller);
+        let oldest = own().min_by_key(|(_, (_, at))| *at).map(|(name, _)| *name);
+        let dropped = oldest.filter(|_| own().count() >= OF_ONE_MAX);
+        if let Some(dropped) = &dropped {
+            self.open.remove(dropped);
+        }
+        if self.open.len() >= UPLOADS_MAX {
+            return Err(Failure::exhausted("OVERLOADED", "too many unfinished uploads"));
+        }
+        self.done.remove(&name);
+        self.open.insert(name, (caller, Instant::now()));
+        Ok(dropped)
+    }
+
+    /// Returns whether it is known.
+    fn goes_on(&mut self, name: &Name) -> bool {
+        self.open.get_mut(name).map(|(_, at)| *at = Instant::now()).is_some()
+    }
+
+    fn ended(&mut self, name: Name, request: &v1::FinishUploadRequest, outcome: Outcome) {
+        self.open.remove(&name);
+        if self.done.len() >= UPLOADS_MAX {
+            let oldest = self.done.iter().min_by_key(|(_, (.., at))| *at).map(|(name, _)| *name);
+            self.done.retain(|name, (.., at)| at.elapsed() < OUTCOME_KEPT && Some(*name) != oldest);
+        }
+        self.done.insert(name, (request.clone(), outcome, Instant::now()));
+    }
+
+    fn outcome(&self, name: &Name, request: &v1::FinishUploadRequest) -> Option<Outcome> {
+        let (asked, outcome, at) = self.done.get(name)?;
+        (asked == request && at.elapsed() < OUTCOME_KEPT).then(|| outcome.clone())
+    }
+}
+
+fn refusal(class: RefusalClass, reason: &str, texts: (String, String), facts: &[(&str, String)]) -> Failure {
+    let details: BTreeMap<String, String> =
+        facts.iter().map(|(name, fact)| ((*name).into(), fact.clone())).collect();
+    Failure::Refused(Refusal { class, reason: reason.into(), text_ru: texts.0, text_en: texts.1, details })
+}
+
+/// Bytes as clerks read them.
+fn amount(bytes: u64) -> String {
+    match bytes {
+        ..1_048_576 => format!("{} КБ", bytes >> 10),
+        1_048_576..10_737_418_240 => format!("{} МБ", bytes >> 20),
+        _ => format!("{} ГБ", bytes >> 30),
+    }
+}
+
+/// What the caller hears of the process that looks into files.
+pub fn scan_failure(error: okno_scans::Error) -> Failure {
+    match error {
+        okno_scans::Error::Refused(why) => refusal(
+            RefusalClass::InvalidArgument,
+            "FILE_REFUSED",
+            (why.russian(), why.to_string()),
+            &[("why", why.code().to_owned())],
+        ),
+        okno_scans::Error::Busy => Failure::exhausted("OVERLOADED", error.to_string()),
+        okno_scans::Error::Io(error) => disk_failure(error.into()),
+    }
+}
+
+fn incomplete(received: u64) -> Failure {
+    let texts = (
+        "Файл загружен не до конца: продолжите загрузку".to_owned(),
+        format!("this node has {received} bytes of the upload: go on from there"),
+    );
+    refusal(
+        RefusalClass::FailedPrecondition,
+        "UPLOAD_INCOMPLETE",
+        texts,
+        &[("received", received.to_string())],
+    )
+}
+
+fn place_among(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Failure> {
+    let permit = places.clone().try_acquire_owned();
+    permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being written"))
+}
+
+/// The caller is an office's machine, with what was stored there alone.
+fn is_carried(context: &CallContext) -> bool {
+    context.caller().kind == okno_infra::identity::Kind::Office
+}
+
+fn in_work() -> Failure {
+    Failure::not_applied("FILE_IN_WORK", Duration::from_millis(100), "the file is being checked and copied")
+}
+
+impl Shelf {
+    /// What an office's machine brings, it has accepted already, by the limit that holds there.
+    fn fits_from(&self, context: &CallContext, size: u64) -> Result<(), Failure> {
+        let accepted = is_carried(context) && size <= FilesSection::default().file_bytes_max.as_u64();
+        if accepted { Ok(()) } else { self.fits(size) }
+    }
+
+    fn fits(&self, size: u64) -> Result<(), Failure> {
+        let most = self.settings.file_bytes_max.as_u64();
+        if size <= most {
+            return Ok(());
+        }
+        let texts = (
+            format!(
+                "Файл больше допустимых {}: разделите его или отсканируйте с меньшим разрешением",
+                amount(most)
+            ),
+            format!("the file is larger than {most} bytes (files.file_bytes_max)"),
+        );
+        Err(refusal(RefusalClass::InvalidArgument, "FILE_TOO_LARGE", texts, &[("most", most.to_string())]))
+    }
+
+    /// Gives a file its name on this disk.
+    async fn name_here(&self, whole: Whole) -> Result<(), Failure> {
+        let _turn = self.turns.take(whole.id()).await;
+        self.promise(whole.id());
+        self.with_store(move |files| files.keep(whole)).await
+    }
+}
+
+/// Writes into a partial, up to a bound.
+struct Sink {
+    partial: Partial,
+    most: u64,
+}
+
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.partial.size() + bytes.len() as u64 > self.most {
+            self.most = 0;
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
+        self.partial.append(bytes)?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Backend {
+    async fn upload_of(&self, context: &CallContext, upload: &v1::Upload) -> Result<(Name, Reader), Failure> {
+        if upload.id.is_empty() || upload.id.len() > 128 {
+            return Err(Failure::field("upload.id", "от 1 до 128 байт", "expected 1 to 128 bytes"));
+        }
+        if upload.name.len() > 1_024 {
+            return Err(Failure::field("upload.name", "слишком длинное имя", "expected at most 1,024 bytes"));
+        }
+        self.needs_level(context, level::PAPERS).await?;
+        let reader = match self.uploader(context, &upload.office) {
+            Ok(reader) => reader,
+            // This node may not know the person yet.
+            Err(_) => {
+                self.read_point(context, None).await.and_then(|()| self.uploader(context, &upload.office))?
+            }
+        };
+        self.files.fits_from(context, upload.size)?;
+        let office = if let Reader::Office(office) = &reader { office.as_str() } else { "" };
+        let name = Sha256::digest(format!("{}\0{office}\0{}", context.caller().principal, upload.id));
+        Ok((name.into(), reader))
+    }
+
+    /// Uploads under way are not counted, so a day may end a few files above its limit.
+    async fn fits_the_day(self: &Arc<Self>, reader: &Reader, size: u64) -> Result<(), Failure> {
+        let (backend, whose) = (self.clone(), reader.clone());
+        let brought = self.files.blocking(move || backend.brought_today(&whose)).await?;
+        let (brought, most) = (
+            brought.map_err(|error| self.unreadable(error))?,
+            self.files.settings.office_day_bytes_max.as_u64(),
+        );
+        if brought.saturating_add(size) <= most {
+            return Ok(());
+        }
+        let texts = (
+            format!(
+                "За день можно загрузить {}, этот файл уже не помещается: обратитесь к администратору",
+                amount(most)
+            ),
+            format!("{brought} of {most} bytes were uploaded today (files.office_day_bytes_max)"),
+        );
+        let facts = [("brought", brought.to_string()), ("most", most.to_string())];
+        Err(refusal(RefusalClass::FailedPrecondition, "FILES_DAY_FULL", texts, &facts))
+    }
+
+    /// Returns how many bytes of the upload this node has.
+    pub async fn upload_piece(
+        self: &Arc<Self>,
+        context: &CallContext,
+        piece: v1::UploadPieceRequest,
+    ) -> Result<u64, Failure> {
+        let v1::UploadPieceRequest { upload, offset, data } = piece;
+        let (upload, shelf) = (upload.unwrap_or_default(), &self.files);
+        let (name, reader) = self.upload_of(context, &upload).await?;
+        let end = offset.saturating_add(data.len() as u64);
+        if data.len() > PIECE_MAX || (upload.size > 0 && end > upload.size) {
+            return Err(Failure::field(
+                "data",
+                "не больше 512 КиБ и не дальше конца файла",
+                "expected at most 512 KiB, and nothing beyond the file's size",
+            ));
+        }
+        shelf.fits_from(context, end)?;
+        let permit = place_among(&shelf.writes)?;
+        let turn =
+            timeout_at(context.deadline.into(), shelf.turns.take(&name)).await.map_err(|_| in_work())?;
+        let known = shelf.uploads.lock().goes_on(&name);
+        if !known {
+            let begun = shelf.with_store(move |files| Ok(files.has_partial(&name))).await?;
+            if !begun {
+                shelf.room(true)?;
+                shelf.intake.refuses(Class::New).map_or(Ok(()), |cause| Err(shut(cause)))?;
+                self.fits_the_day(&reader, upload.size.max(end)).await?;
+                if offset > 0 || data.is_empty() {
+                    return Ok(0);
+                }
+            }
+            let dropped = shelf.uploads.lock().begin(name, context.caller().principal.to_string())?;
+            if let Some(dropped) = dropped {
+                shelf.with_store(move |files| files.forget_partial(&dropped)).await?;
+            }
+        }
+        shelf.room(false)?;
+        let written = shelf.with_store(move |files| {
+            // They end with the work, also when the caller has gone.
+            let _held = (turn, permit);
+            let mut partial = files.partial(&name)?;
+            if upload.size > 0 && partial.size() > upload.size {
+                // The id was used for another file before.
+                files.forget_partial(&name)?;
+                partial = files.partial(&name)?;
+            }
+            if (offset..end).contains(&partial.size()) {
+                partial.append(&data[(partial.size() - offset) as usize..])?;
+            }
+            Ok(partial.size())
+        });
+        written.await
+    }
+
+    /// `request` is without its `meta`. Returns the file and the index of its commit.
+    pub async fn finish_upload(
+        self: &Arc<Self>,
+        context: &CallContext,
+        request: v1::FinishUploadRequest,
+    ) -> Result<(FileRef, u64), Failure> {
+        let upload = request.upload.clone().unwrap_or_default();
+        let (name, reader) = self.upload_of(context, &upload).await?;
+        if upload.size == 0 {
+            return Err(scan_failure(okno_scans::Refusal::Empty.into()));
+        }
+        let (backend, whose, carried) = (self.clone(), reader.clone(), is_carried(context));
+        let caller: Name = Sha256::digest(context.caller().principal.as_bytes()).into();
+        let placing = async {
+            let turn = self.files.turns.take(&name).await;
+            let permit = place_among(&self.files.finishes)?;
+            let work = async move {
+                let _held = (turn, permit);
+                backend.place_upload(name, (&caller, carried), &whose, &request).await
+            };
+            self.files.detached(work).await
+        };
+        let until = context.deadline.checked_sub(COMMIT_LEAD).unwrap_or(context.deadline);
+        let placed = timeout_at(until.into(), placing).await.map_err(|_| in_work())??;
+        let index = self.commit_file(context, &placed, reader).await?;
+        self.files.figures.uploaded.fetch_add(1, Relaxed);
+        self.files.figures.uploaded_bytes.fetch_add(placed.file.size, Relaxed);
+        Ok((placed.file, index))
+    }
+
+    /// Goes on where an earlier call ended. In the upload's turn.
+    async fn place_upload(
+        self: &Arc<Self>,
+        name: Name,
+        (caller, carried): (&Name, bool),
+        reader: &Reader,
+        request: &v1::FinishUploadRequest,
+    ) -> Result<Placed, Failure> {
+        let shelf = &self.files;
+        let note = |outcome| shelf.uploads.lock().ended(name, request, outcome);
+        let before = shelf.uploads.lock().outcome(&name, request);
+        let file = match before {
+            Some(Outcome::Refused(failure)) => return Err(failure),
+            Some(Outcome::Placed(placed)) if placed.began.elapsed() < shelf.promised_for() / 4 => {
+                return Ok(placed);
+            }
+            Some(Outcome::Kept(file) | Outcome::Placed(Placed { file, .. })) => file,
+            None => {
+                let whole = self.whole_upload(name, reader, request).await?;
+                let recognised = {
+                    // Files that take long are then their sender's trouble alone.
+                    let _one_of_each = shelf.turns.take(caller).await;
+                    self.recognise(&whole, request, carried).await
+                };
+                match recognised {
+                    Ok(file) => shelf.name_here(whole).await.map(|()| file)?,
+                    Err(failure @ Failure::Refused(_)) => {
+                        shelf.with_store(move |files| files.forget_partial(&name)).await?;
+                        note(Outcome::Refused(failure.clone()));
+                        return Err(failure);
+                    }
+                    Err(failure) => return Err(failure),
+                }
+            }
+        };
+        note(Outcome::Kept(file.clone()));
+        let placed = self.place(file).await?;
+        note(Outcome::Placed(placed.clone()));
+        Ok(placed)
+    }
+
+    async fn whole_upload(
+        self: &Arc<Self>,
+        name: Name,
+        reader: &Reader,
+        request: &v1::FinishUploadRequest,
+    ) -> Result<Whole, Failure> {
+        let size = request.upload.as_ref().map_or(0, |upload| upload.size);
+        self.files.room(false)?;
+        self.fits_the_day(reader, size).await?;
+        let whole = self.files.with_store(move |files| {
+            if !files.has_partial(&name) {
+                return Ok(Err(0));
+            }
+            let partial = files.partial(&name)?;
+            if partial.size() != size {
+                return Ok(Err(if partial.size() < size { partial.size() } else { 0 }));
+            }
+            match partial.finish() {
+                Err(FileError::Damaged(_)) => Ok(Err(files.partial(&name)?.size())),
+                other => other.map(Ok),
+            }
+        });
+        whole.await?.map_err(incomplete)
+    }
+
+    async fn recognise(
+        &self,
+        whole: &Whole,
+        request: &v1::FinishUploadRequest,
+        carried: bool,
+    ) -> Result<FileRef, Failure> {
+        let id = FileId(*whole.id());
+        if !request.sha256.is_empty() && id_of(&request.sha256).ok() != Some(id.0) {
+            let texts = (
+                "Файл изменился или повреждён по дороге: загрузите его заново".to_owned(),
+                "the bytes have another SHA-256: upload the file again".to_owned(),
+            );
+            return Err(refusal(
+                RefusalClass::InvalidArgument,
+                "FILE_HASH_WRONG",
+                texts,
+                &[("found", id.to_string())],
+            ));
+        }
+        let shelf = &self.files;
+        let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
+        // A machine is trusted with its office's history, and so with what it has printed.
+        if carried && name == crate::offline::SHEET_NAME {
+            return Ok(FileRef { id, size: whole.size(), media: Media::Html, pages: 0, name });
+        }
+        let others = if shelf.settings.other_kinds || carried { Others::Taken } else { Others::Refused };
+        let (worker, plain, told) = (shelf.worker.clone(), whole.read().map_err(disk_failure)?, name.clone());
+        // Those who wait hold no thread.
+        let _place = shelf.recognising.acquire().await.map_err(|_| super::ended())?;
+        let found =
+            shelf.blocking(move || worker.recognise(&told, others, plain)).await?.map_err(scan_failure)?;
+        let media = match found.kind {
+            Kind::Pdf => Media::Pdf,
+            Kind::Jpeg => Media::Jpeg,
+            Kind::Png => Media::Png,
+            Kind::Tiff => Media::Tiff,
+            Kind::Signature => Media::Signature,
+            Kind::Xml => Media::Xml,
+            Kind::Other => Media::Other,
+        };
+        Ok(FileRef { id, size: whole.size(), media, pages: found.pages, name: plain_name(&name) })
+    }
+
+    /// From this node's disk to those of a quorum. On the files' threads.
+    async fn place(self: &Arc<Self>, file: FileRef) -> Result<Placed, Failure> {
+        let (id, began) = (file.id.0, Instant::now());
+        {
+            let _turn = self.files.turns.take(&id).await;
+            self.files.promise(&id);
+            if !self.files.with_store(move |files| Ok(files.has(&id))).await? {
+                return Err(incomplete(0));
+            }
+            if let Some(papers) = &self.files.papers {
+                self.files.note(papers, &file, self.platform.now_ms()).await?;
+                return Ok(Placed { holders: Vec::new(), file, began });
+            }
+        }
+        let node = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
+        Ok(Placed { holders: peers::place(&node, id, file.size).await?, file, began })
+    }
+
+    async fn commit_file(
+        &self,
+        context: &CallContext,
+        placed: &Placed,
+        reader: Reader,
+    ) -> Result<u64, Failure> {
+        let FileRef { id, size, media, pages, .. } = placed.file;
+        let until = context.deadline.min(placed.began + self.files.promised_for() / 2);
+        let within = until.checked_duration_since(Instant::now()).ok_or_else(in_work)?;
+        let facts = Facts { size, media, pages, holders: placed.holders.clone() };
+        let command = AnyCommand::File(file::Command::Stored { facts, reader });
+        match self.own_command(id.entity(), command, "", within).await {
+            CallResult::Done { index, .. } => Ok(index),
+            CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
+            CallResult::NotApplied { reason, retry_after_ms } => {
+                Err(crate::backend::not_applied(reason, retry_after_ms))
+            }
+            CallResult::Unknown { reason } => Err(Failure::Unknown { reason }),
+        }
+    }
+
+    /// Keeps a file that the node has made for an office: on a quorum and committed when this returns. Whether the caller
+    /// may have it made is checked before. An empty office: the file is the calling portal's or connector's own.
+    pub async fn keep_file(
+        self: &Arc<Self>,
+        context: &CallContext,
+        office: &str,
+        name: &str,
+        media: Media,
+        bytes: impl AsRef<[u8]> + Send + 'static,
+    ) -> Result<FileRef, Failure> {
+        let write = move |to: &mut dyn Write| {
+            to.write_all(bytes.as_ref()).map_err(|error| disk_failure(error.into()))
+        };
+        self.keep_file_from(context, office, name, media, 0, write).await
+    }
+
+    /// The same for a file that `write` makes as it goes, on a thread that may block.
+    pub async fn keep_file_from(
+        self: &Arc<Self>,
+        context: &CallContext,
+        office: &str,
+        name: &str,
+        media: Media,
+        pages: u32,
+        write: impl FnOnce(&mut dyn Write) -> Result<(), Failure> + Send + 'static,
+    ) -> Result<FileRef, Failure> {
+        self.needs_level(context, level::PAPERS).await?;
+        let reader =
+            if office.is_empty() { self.uploader(context, "")? } else { Reader::Office(office.to_owned()) };
+        self.files.room(false)?;
+        let (backend, name, permit) = (self.clone(), plain_name(name), place_among(&self.files.making)?);
+        let work = async move {
+            let (_permit, shelf) = (permit, backend.files.clone());
+            let made = backend.files.blocking(move || {
+                let (files, draft): (_, Name) = (shelf.store()?, rand::random());
+                let partial = files.partial(&draft).map_err(disk_failure)?;
+                let mut sink = Sink { partial, most: shelf.settings.file_bytes_max.as_u64() };
+                let written = write(&mut sink);
+                let written = if sink.most == 0 { shelf.fits(u64::MAX) } else { written };
+                let whole = written.and_then(|()| sink.partial.finish().map_err(disk_failure));
+                whole.inspect_err(|_| drop(files.forget_partial(&draft)))
+            });
+            let whole = made.await??;
+            let file = FileRef { id: FileId(*whole.id()), size: whole.size(), media, pages, name };
+            backend.files.name_here(whole).await?;
+            backend.place(file).await
+        };
+        let placed =
+            timeout_at(context.deadline.into(), self.files.detached(work)).await.map_err(|_| in_work())??;
+        match self.commit_file(context, &placed, reader).await {
+            Ok(_) => Ok(placed.file),
+            // What the caller asked for has not begun, and a file that nothing names goes by itself.
+            Err(Failure::Unknown { reason }) => Err(unavailable(reason)),
+            Err(failure) => Err(failure),
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Templates and prints on the wire, and in a case's history.
+
+use crate::{
+    failure::{Failure, Language},
+    features::{
+        cases::history::{EventText, told},
+        scans::convert::file_ref,
+    },
+    wire::{Converted, actor, required, timestamp},
+};
+use okno_domain::{
+    case::prints::Print,
+    form::Version,
+    refusal::{FORM_UNKNOWN, TEMPLATE_INVALID, refuse},
+    typed::{self, with_known},
+};
+use okno_proto::v1;
+use okno_templates::Form;
+
+/// A form by its code, as people type it.
+pub fn form_from(code: &str) -> Converted<Form> {
+    required("form", code)?;
+    Form::parse(&typed::code(code).to_lowercase().replace('_', "-")).ok_or_else(|| {
+        let known = Form::ALL.iter().map(|form| form.code());
+        Failure::Refused(with_known(refuse(FORM_UNKNOWN), "form", code, known))
+    })
+}
+
+/// The text of a template as an editor saved it. Line ends become one kind, so that saving it elsewhere changes nothing.
+pub fn template_from(bytes: &[u8]) -> Converted<String> {
+    let text = okno_settings::decode_text(bytes)
+        .map_err(|told| Failure::field("template", "текст не читается: сохраните файл в UTF-8", &told))?;
+    if text.trim().is_empty() || text.contains('\0') {
+        return Err(Failure::field("template", "ожидается текст шаблона", "expected the text of a template"));
+    }
+    Ok(text.replace("\r\n", "\n"))
+}
+
+pub fn template_invalid(error: &okno_templates::Error) -> Failure {
+    let mut refusal = refuse(TEMPLATE_INVALID).with("fault", error.en.clone());
+    refusal.details.extend(error.line.map(|line| ("line".to_owned(), line.to_string())));
+    refusal.text_ru = format!("{}: {}", refusal.text_ru, error.russian());
+    refusal.text_en = format!("The template cannot be filled: {error}");
+    Failure::Refused(refusal)
+}
+
+pub fn version(version: &Version) -> v1::FormVersion {
+    v1::FormVersion {
+        number: version.number,
+        reset: version.text.is_none(),
+        note: version.note.clone(),
+        by: actor(&version.by, "", ""),
+        at: timestamp(version.at_ms),
+    }
+}
+
+pub fn summary(form: Form, service: &str, versions: &[Version], language: Language) -> v1::FormSummary {
+    let (russian, english) = form.names();
+    v1::FormSummary {
+        form: form.code().to_owned(),
+        service: service.to_owned(),
+        name: language.pick(russian, english).to_owned(),
+        last: versions.last().map(version),
+    }
+}
+
+pub fn print(print: &Print) -> v1::CasePrint {
+    let Print { number, sheet, stamp, signed } = print;
+    v1::CasePrint {
+        number: *number,
+        form: sheet.form.clone(),
+        version: sheet.version,
+        of_service: sheet.of_service,
+        file: Some(file_ref(&sheet.file)),
+        by: actor(&stamp.by, &stamp.workstation, &stamp.window),
+        at: timestamp(stamp.at_ms),
+        signed: signed.iter().map(file_ref).collect(),
+    }
+}
+
+/// With the digests by which an outsider can prove which bytes were meant.
+pub(crate) fn tell(print: &Print, language: Language) -> EventText {
+    let code = print.sheet.form.as_str();
+    let (russian, english) = Form::parse(code).map_or((code, code), |form| form.names());
+    let signed = print.signed.last();
+    let (kind, russian, english) = match signed {
+        None => ("printed", format!("Составлен бланк «{russian}»"), format!("form made: {english}")),
+        Some(_) => (
+            "print_signed",
+            format!("Приложен скан подписанного бланка «{russian}»"),
+            format!("scan of the signed form: {english}"),
+        ),
+    };
+    let details = [
+        ("print", print.number.to_string()),
+        ("form", code.to_owned()),
+        ("version", print.sheet.version.to_string()),
+        ("file", print.sheet.file.id.to_string()),
+        ("signed", signed.map(|scan| scan.id.to_string()).unwrap_or_default()),
+    ];
+    told(kind, language, russian, english, details)
+}

@@ -1,0 +1,314 @@
+//! The calls of `okno.v1.FormService` that are about a case: printing, printing again, and the scan of what was signed.
+//!
+//! Order of printing: read the case, fill the form, put the bytes on a quorum, record them in the case. A sheet that no case comes
+//! to name goes after seven days.
+
+use super::{
+    convert::{self, form_from},
+    now, sheets,
+};
+use crate::{
+    access::scope::Scope,
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::{cases::case_ref, files::store::ON_ITS_WAY, scans::convert::file_id},
+    middleware::CallContext,
+};
+use okno_domain::case::printable::{Confirms, not_due};
+use okno_domain::{
+    case::{
+        Case, Command, Reply,
+        prints::{Print, Sheet},
+        scans::PAGES_MAX,
+    },
+    entity::EntityRef,
+    exchange::{BodyRef, LINE_MAX, TEXT_MAX, hex, sha256},
+    file::{FileId, FileRef, Media},
+    level,
+    refusal::{ACCESS_DENIED, CASE_LIMIT, FORM_NOT_DUE, LINE_NEEDED, PRINT_UNKNOWN, SCAN_MISSING, refuse},
+    validators::expect_len,
+};
+use okno_proto::v1::{self, copy_original::Of};
+use okno_templates::{Form, data};
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// How long a visitor waits for the receipt to be kept; at most half of the call's time. Then it is given without.
+const KEPT_WITHIN: Duration = Duration::from_secs(5);
+
+/// Returns the event that `form` confirms, if any.
+const fn confirmed_by(form: Form, note: &str) -> Option<Confirms<'_>> {
+    match form {
+        Form::Receipt | Form::PaperCopy => Some(Confirms::Acceptance),
+        Form::Issue => Some(Confirms::HandOut),
+        Form::Refusal => Some(Confirms::Refusal { note }),
+        _ => None,
+    }
+}
+
+/// Where the pages serve a page of a file as a picture for printing.
+fn page_address((file, page): (FileId, u32), quarters: u8) -> String {
+    format!("/files/{file}/pages/{page}?turn={}&full=true", u32::from(quarters) * 90)
+}
+
+impl Backend {
+    /// What a channel brought, if it is a text.
+    fn text_original(&self, name: &str, body: Option<&BodyRef>) -> Result<data::Original, Failure> {
+        let none =
+            || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
+        let body = body.ok_or_else(none)?;
+        let bytes = self.body_bytes(body)?.ok_or_else(|| self.platform.absent(none()))?;
+        let steers = |sign: char| sign.is_control() && !sign.is_whitespace();
+        let text = okno_settings::decode_text(&bytes).ok();
+        let text = text
+            .filter(|text| !text.trim().is_empty() && !text.contains(steers) && !text.starts_with("%PDF"));
+        let text = text.ok_or_else(|| {
+            Failure::field(
+                "original",
+                "это сообщение — не текст: приложите его к делу как документ",
+                "expected a text: add other files to the case as documents",
+            )
+        })?;
+        Ok(data::Original { name: name.to_owned(), sha256: hex(&body.sha256), text, ..Default::default() })
+    }
+
+    /// A copy is of the files as they came, whatever pages the scan leaves out or moves; only their turn is the officer's.
+    fn scan_original(&self, case: &Case, number: u32) -> Result<data::Original, Failure> {
+        let document = case.documents().find(|document| document.number == number);
+        let found = document.zip(case.scan(number).filter(|scan| !scan.pages.is_empty()));
+        let (document, scan) = found
+            .ok_or_else(|| Failure::Refused(refuse(SCAN_MISSING).with("document", number.to_string())))?;
+        let name = sheets::document_name(&self.query.world().catalogue, case, document);
+        let files = || scan.files.iter().filter(|file| file.pages > 0);
+        if files().map(|file| file.pages as usize).sum::<usize>() > PAGES_MAX {
+            return Err(Failure::Refused(refuse(CASE_LIMIT).with("pages", format!("at most {PAGES_MAX}"))));
+        }
+        let turns: BTreeMap<_, _> = scan.shown().map(|(id, page, turn)| ((id, page), turn)).collect();
+        let pages = files().flat_map(|file| (1..=file.pages).map(|page| (file.id, page)));
+        Ok(data::Original {
+            name: format!("{name} {}", document.reference).trim_end().to_owned(),
+            sha256: files().map(|file| file.id.to_string()).collect::<Vec<_>>().join(" "),
+            pages: pages
+                .map(|page| page_address(page, turns.get(&page).copied().unwrap_or_default()))
+                .collect(),
+            ..Default::default()
+        })
+    }
+
+    fn original(&self, case: &Case, told: v1::CopyOriginal) -> Result<data::Original, Failure> {
+        let v1::CopyOriginal { of, extract, signer, certificate, valid } = told;
+        for (field, text) in [("signer", &signer), ("certificate", &certificate), ("valid", &valid)] {
+            expect_len(&format!("original.{field}"), text, LINE_MAX).map_err(Failure::Refused)?;
+        }
+        let original = match of {
+            Some(Of::Document(number)) => self.scan_original(case, number)?,
+            Some(Of::Answer(number)) => {
+                let subject = case.requests().find(|one| one.number == number).map_or("", |one| &one.subject);
+                let exchange = case.exchanges().find(|one| one.number == number);
+                self.text_original(subject, exchange.and_then(|exchange| exchange.answer.as_ref()))?
+            }
+            Some(Of::Letter(number)) => {
+                let letter = case.letters().find(|one| one.number == number).map(|one| &one.letter);
+                self.text_original(
+                    letter.map_or("", |letter| &letter.subject),
+                    letter.map(|letter| &letter.body),
+                )?
+            }
+            None => {
+                return Err(Failure::field(
+                    "original",
+                    "укажите, с какого документа делается экземпляр",
+                    "expected the document, answer or letter to make a copy of",
+                ));
+            }
+        };
+        Ok(data::Original { extract, signer, certificate, valid, ..original })
+    }
+
+    /// A kept sheet that the caller may read.
+    pub(crate) async fn sheet(
+        self: &Arc<Self>,
+        context: &CallContext,
+        id: FileId,
+    ) -> Result<String, Failure> {
+        // Asked first: what was uploaded may be large.
+        if self.file_readable(context, id).await?.file.media != Media::Html {
+            return Err(Failure::Refused(refuse(PRINT_UNKNOWN).with("file", id.to_string())));
+        }
+        let (_, bytes) = self.read_file_bytes(context, id).await?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Keeps a sheet, and leaves time to answer without.
+    async fn keep_soon(
+        self: &Arc<Self>,
+        context: &CallContext,
+        office: &str,
+        form: Form,
+        html: &str,
+    ) -> Result<FileRef, Failure> {
+        let within = KEPT_WITHIN.min(context.deadline.saturating_duration_since(Instant::now()) / 2);
+        let kept = tokio::time::timeout(within, self.keep_sheet(context, office, form, html)).await;
+        kept.unwrap_or_else(|_| Err(Failure::exhausted("OVERLOADED", "the sheet was not kept in time")))
+    }
+
+    pub(crate) async fn print_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        case: EntityRef,
+        command: Command,
+    ) -> Result<(Arc<Print>, Option<v1::WriteMeta>), Failure> {
+        match self.command_to::<Case>(context, request, case, command).await? {
+            (Reply::Printed(print), meta) => Ok((print, meta)),
+            _ => Err(wrong_reply()),
+        }
+    }
+}
+
+pub(crate) async fn print(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::PrintCaseFormRequest,
+) -> Result<v1::PrintCaseFormResponse, Failure> {
+    let (target, form) = (case_ref(&message.case_id)?, form_from(&message.form)?);
+    if !form.is_of_case() {
+        return Err(Failure::field("form", "этот бланк не относится к делу", "expected a form of a case"));
+    }
+    expect_len("note", &message.note, TEXT_MAX).map_err(Failure::Refused)?;
+    backend.read_point(&context, None).await?;
+    let case = backend.readable_case(&context, &target.id)?.value;
+    let (office, world) = (&case.head().office, backend.query.world());
+    backend.expect_officer(&context, &case)?;
+    let answer = |meta, sheet, print: &Print| v1::PrintCaseFormResponse {
+        meta,
+        sheet,
+        print: Some(convert::print(print)),
+        not_kept: String::new(),
+    };
+    // The visitor at the window gets these whatever is wrong with files.
+    let awaited = matches!(form, Form::Receipt | Form::Issue);
+    let filled = sheets::case(&case, &world.catalogue, &world.directory);
+    let applicants = sha256(&serde_json::to_vec(&filled.applicants).unwrap_or_default());
+    let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
+    let (mut unread, mut once) = (None, message.once);
+    if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {
+        match backend.sheet(&context, known.sheet.file.id).await {
+            Ok(sheet) => return Ok(answer(None, sheet, known)),
+            // It was printed through the cluster, and the line has broken since: it is made anew.
+            Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
+            Err(failure) if awaited => unread = Some(failure),
+            Err(failure) => return Err(failure),
+        }
+    }
+
+    let mut stamp = now(&backend, &context);
+    let window = world.directory.window_of(&request.workstation).filter(|window| window.office == *office);
+    stamp.window = window.map(|window| window.number.clone()).unwrap_or_default();
+    let mut data = data::Case {
+        status_address: backend.press.status_address(),
+        printed: sheets::act(&world.directory, office, &stamp),
+        note: message.note.trim().to_owned(),
+        ..filled
+    };
+    if let Some(event) = confirmed_by(form, &data.note) {
+        case.expect_happened(event).map_err(Failure::Refused)?;
+    }
+    // The queue gives the number some moments after the case is there.
+    if form == Form::Receipt
+        && data.number.is_empty()
+        && level::allows(backend.platform.level(), level::NUMBERS)
+    {
+        return Err(Failure::Refused(not_due(
+            "Номер дела ещё присваивается",
+            "a case that has got its number: try again",
+        )));
+    }
+    let mut shows = Vec::new();
+    if let Some(told) = (form == Form::PaperCopy).then(|| message.original.unwrap_or_default()) {
+        if let Some(Of::Document(number)) = told.of {
+            shows.extend(case.scan(number).iter().flat_map(|scan| &scan.files).map(|file| file.id));
+        }
+        data.original = backend.original(&case, told)?;
+    }
+    let rendered = backend.render_form(form, &case.head().service, data).await?;
+    let kept = match unread {
+        Some(failure) => Err(failure),
+        None if awaited => backend.keep_soon(&context, office, form, &rendered.html).await,
+        None => backend.keep_sheet(&context, office, form, &rendered.html).await,
+    };
+    let file = match kept {
+        Ok(file) => file,
+        Err(failure) if awaited => {
+            let not_kept = failure.reason().to_owned();
+            tracing::info!(form = form.code(), reason = not_kept, "a sheet is given without being kept");
+            return Ok(v1::PrintCaseFormResponse { sheet: rendered.html, not_kept, ..Default::default() });
+        }
+        Err(failure) => return Err(failure),
+    };
+    let id = file.id;
+    let sheet = Sheet {
+        form: form.code().to_owned(),
+        version: rendered.version,
+        of_service: rendered.of_service,
+        applicants,
+        file,
+        shows,
+    };
+    let command = Command::RecordPrint { sheet: Box::new(sheet), once };
+    let (print, meta) = backend.print_command(&context, request, target, command).await?;
+    // An earlier attempt, or another tab, may have recorded a sheet of another minute: that one counts.
+    let sheet = match print.sheet.file.id {
+        recorded if recorded == id => rendered.html,
+        recorded => match backend.sheet(&context, recorded).await {
+            // Its bytes lie at the other end of an office's line.
+            Err(failure) if awaited && [LINE_NEEDED.code, ON_ITS_WAY].contains(&failure.reason()) => {
+                let not_kept = failure.reason().to_owned();
+                return Ok(v1::PrintCaseFormResponse { meta, sheet: rendered.html, not_kept, print: None });
+            }
+            other => other?,
+        },
+    };
+    Ok(answer(meta, sheet, &print))
+}
+
+pub(crate) async fn list(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListPrintsRequest,
+) -> Result<v1::ListPrintsResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let case = backend.readable_case(&context, &target.id)?;
+    let prints = case.value.prints().map(convert::print).collect();
+    Ok(v1::ListPrintsResponse { meta: backend.read_meta_at(case.applied_index), prints })
+}
+
+pub(crate) async fn get(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetSheetRequest,
+) -> Result<v1::GetSheetResponse, Failure> {
+    let id = file_id("file", &message.file)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, sheet) = (backend.read_meta(), backend.sheet(&context, id).await?);
+    backend.record_read(&context, &id.entity().to_string())?;
+    Ok(v1::GetSheetResponse { meta, sheet })
+}
+
+pub(crate) async fn attach_signed(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AttachSignedSheetRequest,
+) -> Result<v1::AttachSignedSheetResponse, Failure> {
+    let (target, named) = (case_ref(&message.case_id)?, message.file.unwrap_or_default());
+    let scan = Box::new(backend.file_named(&context, &named.id, &named.name).await?);
+    let command = Command::AttachSigned { print: message.print, scan };
+    let (print, meta) = backend.print_command(&context, request, target, command).await?;
+    Ok(v1::AttachSignedSheetResponse { meta, print: Some(convert::print(&print)) })
+}

@@ -1,0 +1,108 @@
+//! `okno.v1.GuideService`.
+
+pub(crate) mod convert;
+
+use crate::paging::{cursor_bytes, cursor_from};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    features::registers,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+};
+use okno_domain::{
+    catalogue::Catalogue,
+    entity::{EntityRef, Kind},
+    guide::{self, Article, Command, GENERAL, Guide},
+    refusal::{SERVICE_UNKNOWN, refuse},
+    register::words::Asked,
+    typed::{self, with_known},
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+/// Guides of up to 64 KiB each.
+const PAGE: (u32, u32) = (20, 50);
+
+/// The id of the guide of a service as it was typed.
+fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
+    if service.trim().is_empty() {
+        return Ok(GENERAL.to_owned());
+    }
+    let known = || catalogue.services().map(|service| service.code.as_str());
+    let unknown = || Failure::Refused(with_known(refuse(SERVICE_UNKNOWN), "service", service, known()));
+    typed::meant(service, known()).map(str::to_owned).ok_or_else(unknown)
+}
+
+/// The articles that have all words, the name of the service counted in.
+fn found<'a>(guide: &'a Guide, asked: &Asked, catalogue: &Catalogue) -> Vec<Article<'a>> {
+    let name = catalogue.service(guide.service()).map_or("", |service| &service.name.ru);
+    let mut articles = guide::articles(&guide.head().text).unwrap_or_default();
+    articles.retain(|article| {
+        asked.finds([name, article.title].into_iter().chain(article.lines.iter().copied()))
+    });
+    articles
+}
+
+/// Registers the handlers of `okno.v1.GuideService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().unary(get_guide).unary(list_guides);
+    routes.online().write(put_guide);
+}
+
+async fn put_guide(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::PutGuideRequest,
+) -> Result<v1::PutGuideResponse, Failure> {
+    // A refusal of the service is a read: this node may lag.
+    backend.read_point(&context, None).await?;
+    let id = guide_id(&backend.query.world().catalogue, &message.service)?;
+    let command = Command::Put { text: message.text, revision: message.revision };
+    let target = EntityRef { kind: Kind::Guide, id };
+    let (reply, meta) = backend.command_to::<Guide>(&context, request, target, command).await?;
+    Ok(v1::PutGuideResponse { meta, revision: reply.revision, articles: reply.articles })
+}
+
+async fn get_guide(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetGuideRequest,
+) -> Result<v1::GetGuideResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let id = guide_id(&world.catalogue, &message.service)?;
+    let guide = match backend.long_read(|| backend.query.snapshot()?.entity::<Guide>(&id))? {
+        Some(read) => {
+            let articles = found(&read.value, &Asked::default(), &world.catalogue);
+            v1::Guide { text: read.value.head().text.clone(), ..convert::guide(&read.value, articles) }
+        }
+        None => v1::Guide { service: if id == GENERAL { String::new() } else { id }, ..Default::default() },
+    };
+    Ok(v1::GetGuideResponse { meta, guide: Some(guide) })
+}
+
+async fn list_guides(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListGuidesRequest,
+) -> Result<v1::ListGuidesResponse, Failure> {
+    let filter = message.search.as_bytes();
+    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
+    let after = page.after.as_deref().map(cursor_from).transpose()?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let asked = Asked::parse(&message.search).without_endings();
+    let (guides, next) = backend.long_read(|| {
+        let wanted = |guide: &Guide| !found(guide, &asked, &world.catalogue).is_empty();
+        let page = backend.query.snapshot()?.guides(after.as_ref(), page.size, wanted)?;
+        let told =
+            |(_, guide): &(String, Guide)| convert::guide(guide, found(guide, &asked, &world.catalogue));
+        Ok((page.items.iter().map(told).collect(), page.next))
+    })?;
+    let next = next.map(|next| backend.next_page(&context, filter, &cursor_bytes(&next)));
+    Ok(v1::ListGuidesResponse { meta, guides, next_page_token: next.unwrap_or_default() })
+}

@@ -1,0 +1,280 @@
+//! Transfer registers, sets and the inbox on the wire, in a case's history, and as a channel gets a set.
+
+use crate::{
+    failure::{Failure, Language},
+    features::{
+        cases::{
+            convert::{deadline, stamp_actor, summary},
+            history::{EventText, told},
+        },
+        scans::convert::file_ref,
+    },
+    wire::{Converted, timestamp},
+};
+use okno_domain::{
+    case::{
+        Case, DocumentForm,
+        handover::HandoverEvent,
+        inbox::Verdict,
+        set::{Gap, Set, SetDocument},
+    },
+    catalogue::{Catalogue, Service},
+    file::FileRef,
+    transfer::{Line, Purpose, Stands, State, Transfer},
+};
+use okno_proto::v1;
+use serde_json::{Value, json};
+
+pub fn purpose_from(value: i32) -> Converted<Purpose> {
+    match v1::TransferPurpose::try_from(value) {
+        Ok(v1::TransferPurpose::Unspecified | v1::TransferPurpose::Sets) => Ok(Purpose::Sets),
+        Ok(v1::TransferPurpose::Unclaimed) => Ok(Purpose::Unclaimed),
+        Err(_) => Err(Failure::field("purpose", "неизвестное назначение", "expected a TransferPurpose")),
+    }
+}
+
+pub const fn purpose(purpose: Purpose) -> v1::TransferPurpose {
+    match purpose {
+        Purpose::Sets => v1::TransferPurpose::Sets,
+        Purpose::Unclaimed => v1::TransferPurpose::Unclaimed,
+    }
+}
+
+pub const fn stands(stands: Stands) -> v1::TransferLineState {
+    match stands {
+        Stands::Off => v1::TransferLineState::Unspecified,
+        Stands::Listed => v1::TransferLineState::Listed,
+        Stands::Out => v1::TransferLineState::Out,
+        Stands::ResultBack => v1::TransferLineState::ResultBack,
+        Stands::RefusalBack => v1::TransferLineState::RefusalBack,
+        Stands::PapersBack => v1::TransferLineState::PapersBack,
+        Stands::Returned => v1::TransferLineState::Returned,
+        Stands::Astray => v1::TransferLineState::Astray,
+    }
+}
+
+/// A register without its lines.
+pub fn transfer(transfer: &Transfer) -> v1::Transfer {
+    let root = transfer.head();
+    let lines = transfer.lines();
+    let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+    let handed = root.handed.as_ref();
+    v1::Transfer {
+        transfer_id: transfer.id().to_owned(),
+        office: transfer.office().to_owned(),
+        number: root.number.clone(),
+        authority: root.authority.clone(),
+        purpose: purpose(root.purpose).into(),
+        state: match transfer.state() {
+            State::Open => v1::TransferState::Open,
+            State::HandedOver => v1::TransferState::HandedOver,
+            State::Closed => v1::TransferState::Closed,
+            State::Cancelled => v1::TransferState::Cancelled,
+        }
+        .into(),
+        opened_at: root.opened.as_ref().and_then(|stamp| timestamp(stamp.at_ms)),
+        opened_by: root.opened.as_ref().and_then(stamp_actor),
+        lines: Vec::new(),
+        cases: count(lines.len()),
+        out: count(lines.iter().filter(|line| line.stands == Stands::Out).count()),
+        print: transfer.print().map(|print| file_ref(&print.file)),
+        handed_over_at: handed.and_then(|handed| timestamp(handed.stamp.at_ms)),
+        given_by: handed.map(|handed| handed.given_by.clone()).unwrap_or_default(),
+        taken_by: handed.map(|handed| handed.taken_by.clone()).unwrap_or_default(),
+        scans: root.scans.iter().map(file_ref).collect(),
+        settled: transfer.is_settled(),
+    }
+}
+
+/// Why the case of a line went with an incomplete set. The case knows whether a reason was needed.
+pub fn excuse<'a>(transfer: &Transfer, line: &'a Line, case: &'a Case, catalogue: &Catalogue) -> &'a str {
+    let own = case.placement().is_some_and(|placement| placement.transfer == transfer.id());
+    if own { case.excuse(catalogue) } else { &line.reason }
+}
+
+pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: &Catalogue) -> v1::TransferLine {
+    v1::TransferLine {
+        case: Some(summary(case)),
+        state: stands(line.stands).into(),
+        since: timestamp(line.since_ms),
+        reason: excuse(transfer, line, case, catalogue).to_owned(),
+        authority_deadline: case.head().due.as_ref().map(|due| deadline(&due.deadlines.execution)),
+    }
+}
+
+/// The catalogue's name of a kind of document, or the kind itself.
+fn kind_name<'a>(service: &'a Service, kind: &'a str, language: Language) -> &'a str {
+    service.document(kind).map_or(kind, |listed| listed.name.of(language == Language::English))
+}
+
+/// Of a kind that the service lacks, the officer's note says what it is.
+pub fn document_name<'a>(
+    case: &'a Case,
+    service: &'a Service,
+    document: &'a SetDocument,
+    language: Language,
+) -> &'a str {
+    let own = case.documents().find(|own| own.number == document.number);
+    let noted = own.filter(|own| !own.note.is_empty() && service.document(&own.kind).is_none());
+    noted.map_or_else(|| kind_name(service, &document.kind, language), |own| &own.note)
+}
+
+pub fn gaps(gaps: &[Gap], service: &Service, language: Language) -> Vec<v1::SetGap> {
+    let gap = |gap: &Gap| v1::SetGap {
+        kind: gap.kind.clone(),
+        name: kind_name(service, &gap.kind, language).to_owned(),
+        lack: gap.lack.name().to_owned(),
+    };
+    gaps.iter().map(gap).collect()
+}
+
+pub fn set_document(
+    case: &Case,
+    document: &SetDocument,
+    service: &Service,
+    language: Language,
+) -> v1::SetDocument {
+    let files = document.files.iter().map(|one| v1::SetFile {
+        file: Some(file_ref(&one.file)),
+        signatures: one.signatures.iter().map(file_ref).collect(),
+    });
+    v1::SetDocument {
+        number: document.number,
+        kind: document.kind.clone(),
+        name: document_name(case, service, document, language).to_owned(),
+        form: match document.form {
+            DocumentForm::Original => v1::DocumentForm::Original,
+            DocumentForm::Copy => v1::DocumentForm::Copy,
+        }
+        .into(),
+        sheets: document.sheets,
+        reference: document.reference.clone(),
+        files: files.collect(),
+    }
+}
+
+/// The body of a request that carries a set, as `docs/administrator/handover.md` describes it. Connectors rely on it: keys are only added.
+pub fn set_body(case: &Case, service: &Service, set: &Set, reason: &str) -> Vec<u8> {
+    let file = |file: &FileRef| {
+        json!({
+            "id": file.id.to_string(),
+            "size": file.size,
+            "media_type": file.media.name(),
+            "pages": file.pages,
+            "name": file.name,
+        })
+    };
+    let documents = set.documents.iter().map(|document| {
+        let files = document.files.iter().map(|one| {
+            let mut told = file(&one.file);
+            told["signatures"] = one.signatures.iter().map(file).collect();
+            told
+        });
+        json!({
+            "number": document.number,
+            "kind": document.kind,
+            "name": document_name(case, service, document, Language::Russian),
+            "form": document.form.name(),
+            "sheets": document.sheets,
+            "reference": document.reference,
+            "files": files.collect::<Value>(),
+        })
+    });
+    let applicants = case.applicants().map(|applicant| {
+        Value::Object(applicant.fields().into_iter().map(|(key, value)| (key, value.into())).collect())
+    });
+    let lacking = set.gaps.iter().map(|gap| json!({ "kind": gap.kind, "lack": gap.lack.name() }));
+    let root = case.head();
+    let body = json!({
+        "format": 1,
+        "case_id": case.id(),
+        "number": root.shown_number().map(|number| number.to_string()).unwrap_or_default(),
+        "office": root.office,
+        "service": service.code,
+        "authority": service.authority,
+        "accepted_on": root.due.as_ref().map(|due| due.accepted_on.to_string()).unwrap_or_default(),
+        "applicants": applicants.collect::<Value>(),
+        "documents": documents.collect::<Value>(),
+        "lacking": lacking.collect::<Value>(),
+        "reason": if set.gaps.is_empty() { "" } else { reason },
+    });
+    body.to_string().into_bytes()
+}
+
+pub fn review(case: &Case) -> Option<v1::ApplicationReview> {
+    let review = case.review()?;
+    let (refused, text, until) = match &review.verdict {
+        Verdict::PapersAsked { what, until } => (false, what, until.to_string()),
+        Verdict::Refused { reason } => (true, reason, String::new()),
+    };
+    Some(v1::ApplicationReview {
+        refused,
+        text: text.clone(),
+        until,
+        papers_came: case.papers_came(),
+        time: timestamp(review.stamp.at_ms),
+        actor: stamp_actor(&review.stamp),
+    })
+}
+
+pub fn tell(event: &HandoverEvent, language: Language) -> EventText {
+    let lacking = |words: &str, reason: &str| match reason {
+        "" => String::new(),
+        reason => format!("; {words}: {reason}"),
+    };
+    let (incomplete_ru, incomplete_en) = ("комплект неполон", "the set is incomplete");
+    match event {
+        HandoverEvent::Placed(placement) => {
+            let (russian, english) = match placement.stands {
+                Stands::Off | Stands::Astray => ("дело исключено", "the case was taken off"),
+                Stands::Listed => ("дело внесено", "the case was put on it"),
+                Stands::Out => ("комплект у ведомства", "the authority has the set"),
+                Stands::ResultBack => ("вернулся результат", "a result has come back"),
+                Stands::RefusalBack => ("вернулся отказ", "a refusal has come back"),
+                Stands::PapersBack => ("вернулись документы", "the papers have come back"),
+                Stands::Returned => {
+                    ("результат возвращён в ведомство", "the result went back to the authority")
+                }
+            };
+            let reason = if placement.stands == Stands::Listed { placement.reason.as_str() } else { "" };
+            told(
+                "placed",
+                language,
+                format!("Реестр № {}: {russian}{}", placement.number, lacking(incomplete_ru, reason)),
+                format!("register {}: {english}{}", placement.number, lacking(incomplete_en, reason)),
+                [
+                    ("transfer", placement.transfer.clone()),
+                    ("stands", placement.stands.name().to_owned()),
+                    ("reason", reason.to_owned()),
+                ],
+            )
+        }
+        HandoverEvent::SetSent(sending) => told(
+            "set_sent",
+            language,
+            format!("Комплект отправлен в электронном виде{}", lacking(incomplete_ru, &sending.reason)),
+            format!("the set was sent electronically{}", lacking(incomplete_en, &sending.reason)),
+            [
+                ("asking", sending.asking.to_string()),
+                ("files", sending.files.len().to_string()),
+                ("reason", sending.reason.clone()),
+            ],
+        ),
+        HandoverEvent::Reviewed(review) => match &review.verdict {
+            Verdict::PapersAsked { what, until } => told(
+                "papers_asked",
+                language,
+                format!("У заявителя запрошены документы до {}: {what}", until.strftime("%d.%m.%Y")),
+                format!("papers were asked for until {until}: {what}"),
+                [("what", what.clone()), ("until", until.to_string())],
+            ),
+            Verdict::Refused { reason } => told(
+                "application_refused",
+                language,
+                format!("Причина отказа в приёме: {reason}"),
+                format!("the application was refused: {reason}"),
+                [("reason", reason.clone())],
+            ),
+        },
+    }
+}

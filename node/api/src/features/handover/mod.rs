@@ -1,0 +1,34 @@
+//! `okno.v1.HandoverService`: transfer registers (`registers`, printed by `sheet`), and sets and the inbox (`sets`).
+
+pub(crate) mod convert;
+pub(crate) mod registers;
+pub(crate) mod sets;
+pub(crate) mod sheet;
+
+use crate::{backend::Backend, rpc::Routes};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+/// Registers the handlers of `okno.v1.HandoverService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .offline()
+        .unary(sets::ready)
+        .unary(sets::get)
+        .unary(sets::send)
+        .unary(sets::inbox)
+        .unary(sets::review);
+    routes
+        .online()
+        .unary(registers::open)
+        .unary(registers::add)
+        .unary(registers::remove)
+        .unary(registers::print)
+        .unary(registers::hand_over)
+        .unary(registers::attach)
+        .unary(registers::check_off)
+        .unary(registers::cancel)
+        .unary(registers::get)
+        .unary(registers::list);
+}

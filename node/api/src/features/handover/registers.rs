@@ -1,0 +1,360 @@
+//! The calls about transfer registers. A register's cases answer it by messages, which a call waits for.
+
+use super::{convert, sheet};
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::cases::{case_ref, case_unknown},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    wire::required,
+};
+use okno_cluster::api::Proposer;
+use okno_domain::{
+    case::Case,
+    entity::{EntityRef, Kind},
+    level,
+    number::{CaseNumber, NotANumber},
+    refusal::{CASE_NOT_ON_TRANSFER, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
+    transfer::{Back, Command, Reply, Stands, Transfer, parse_id, transfer_id},
+    typed,
+};
+use okno_proto::v1;
+use okno_runtime::CaseFilter;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+type Answer<T> = Result<T, Failure>;
+
+const PAGE: (u32, u32) = (25, 100);
+/// Numbers that one call tries while others take them first.
+const OPEN_TRIES: u32 = 8;
+/// Of a call's time, what is left for its answer when cases are late.
+const ANSWER_WITHIN: Duration = Duration::from_millis(250);
+
+fn unknown() -> Failure {
+    Failure::Refused(refuse(TRANSFER_UNKNOWN))
+}
+
+/// The id of a register as it stands in its key.
+fn id_from(backend: &Backend, text: &str) -> Answer<String> {
+    let typed = typed::code(required("transfer_id", text)?);
+    let (office, n) = parse_id(&typed).ok_or_else(|| {
+        Failure::field("transfer_id", "ожидается ОФИС:НОМЕР", "expected OFFICE:NUMBER, e.g. tikhaya:17")
+    })?;
+    Ok(transfer_id(&backend.office_typed(office), n))
+}
+
+impl Backend {
+    /// The code of an office whose cases the caller may read. Asked after the read point.
+    pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> Answer<String> {
+        let office = self.office_typed(&typed::code(required("office", typed)?));
+        self.expect_office(context, &office).await?;
+        self.covers(context, &office)?;
+        Ok(office)
+    }
+
+    pub(crate) fn covers(&self, context: &CallContext, office: &str) -> Answer<()> {
+        self.check_scope(context, &self.scope(context)?, office)
+    }
+
+    fn transfer(&self, id: &str) -> Answer<Transfer> {
+        let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<Transfer>(id));
+        Ok(read.map_err(|error| self.unreadable(error))?.ok_or_else(unknown)?.value)
+    }
+
+    /// A register that the caller may read. Asked after the read point.
+    fn own_transfer(&self, context: &CallContext, id: &str) -> Answer<Transfer> {
+        self.covers(context, parse_id(id).ok_or_else(unknown)?.0)?;
+        self.transfer(id)
+    }
+
+    pub(crate) fn stored_case(&self, id: &str) -> Answer<Case> {
+        Ok(self.query.case(id).map_err(|error| self.unreadable(error))?.ok_or_else(case_unknown)?.value)
+    }
+
+    /// A case of the caller's offices by its id, or by its number as it was typed or scanned.
+    async fn case_typed(&self, context: &CallContext, text: &str) -> Answer<Case> {
+        required("case", text)?;
+        let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
+            (Ok(target), _) => Ok(target.id),
+            (_, Ok(number)) => Err(CaseFilter::Number(number)),
+            (_, Err(NotANumber::CheckDigit)) => {
+                return Err(Failure::field(
+                    "case",
+                    "контрольная цифра не сходится: в номере ошибка",
+                    "the check digit is wrong: there is a mistake in the number",
+                ));
+            }
+            (_, Err(NotANumber::Form)) => {
+                return Err(Failure::field(
+                    "case",
+                    "ожидается номер дела из 11 цифр",
+                    "expected a case's number of 11 digits, or its id",
+                ));
+            }
+        };
+        self.read_point(context, None).await?;
+        let case = match by {
+            Ok(id) => self.stored_case(&id)?,
+            Err(filter) => {
+                let found =
+                    self.query.list_cases(&filter, None, 1).map_err(|error| self.unreadable(error))?;
+                found.cases.into_iter().next().ok_or_else(case_unknown)?.value
+            }
+        };
+        self.covers(context, &case.head().office)?;
+        Ok(case)
+    }
+}
+
+pub async fn open(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::OpenTransferRequest,
+) -> Answer<v1::OpenTransferResponse> {
+    let meta = message.meta.take();
+    let authority = typed::code(required("authority", &message.authority)?);
+    let command = Command::Open { authority, purpose: convert::purpose_from(message.purpose)? };
+    backend.read_point(&context, None).await?;
+    let office = backend.readable_office(&context, &message.office).await?;
+    let newest = backend.long_read(|| backend.query.snapshot()?.transfers(&office, false, u32::MAX, 1))?;
+    let last = newest.first().and_then(|transfer| parse_id(transfer.id())).map_or(0, |(_, n)| n);
+    for n in 1..=OPEN_TRIES {
+        let request = WriteRequest::of(&context, meta.clone(), &message)?;
+        let id = transfer_id(&office, last.saturating_add(n));
+        match backend.tell_transfer(&context, request, &id, command.clone(), |_| true).await {
+            Err(failure) if failure.reason() == TRANSFER_EXISTS.code => {}
+            done => {
+                let (transfer, meta) = done?;
+                return Ok(v1::OpenTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) });
+            }
+        }
+    }
+    Err(Failure::Refused(refuse(TRANSFER_EXISTS)))
+}
+
+pub async fn add(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::AddToTransferRequest,
+) -> Answer<v1::AddToTransferResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let id = id_from(&backend, &message.transfer_id)?;
+    let case = backend.case_typed(&context, &message.case).await?;
+    let command = Command::Add { case: case.id().to_owned(), reason: typed::line(&message.reason) };
+    let (transfer, line, meta) = backend.tell_line(&context, request, (&id, case.id()), command).await?;
+    Ok(v1::AddToTransferResponse { meta, transfer: Some(transfer), line })
+}
+
+pub async fn remove(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::RemoveFromTransferRequest,
+) -> Answer<v1::RemoveFromTransferResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let id = id_from(&backend, &message.transfer_id)?;
+    let case = backend.case_typed(&context, &message.case).await?;
+    let command = Command::Remove { case: case.id().to_owned() };
+    let (transfer, _, meta) = backend.tell_line(&context, request, (&id, case.id()), command).await?;
+    Ok(v1::RemoveFromTransferResponse { meta, transfer: Some(transfer) })
+}
+
+pub async fn print(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::PrintTransferRequest,
+) -> Answer<v1::PrintTransferResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let id = id_from(&backend, &message.transfer_id)?;
+    backend.read_point(&context, None).await?;
+    let transfer = backend.own_transfer(&context, &id)?;
+    let file = match transfer.print().filter(|_| transfer.head().handed.is_some()) {
+        Some(print) => print.file.clone(),
+        None => {
+            transfer.expect_complete().map_err(Failure::Refused)?;
+            sheet::print(&backend, &context, &transfer).await?
+        }
+    };
+    let command = Command::KeepPrint { revision: transfer.head().revision, file };
+    let (transfer, meta) = backend.tell_transfer(&context, request, &id, command, |_| true).await?;
+    Ok(v1::PrintTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
+}
+
+pub async fn hand_over(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::HandOverTransferRequest,
+) -> Answer<v1::HandOverTransferResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let id = id_from(&backend, &message.transfer_id)?;
+    let command = Command::HandOver {
+        given_by: typed::line(&message.given_by),
+        taken_by: typed::line(&message.taken_by),
+    };
+    let (transfer, meta) =
+        backend.tell_transfer(&context, request, &id, command, Transfer::is_settled).await?;
+    Ok(v1::HandOverTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
+}
+
+pub async fn attach(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::AttachTransferScanRequest,
+) -> Answer<v1::AttachTransferScanResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let id = id_from(&backend, &message.transfer_id)?;
+    let file = backend.file_named(&context, &message.file_id, &message.name).await?;
+    if !file.media.has_pages() {
+        return Err(Failure::field(
+            "file_id",
+            "ожидается скан: PDF, JPEG, PNG или TIFF",
+            "expected a scan: PDF, JPEG, PNG or TIFF",
+        ));
+    }
+    let command = Command::AttachScan { file };
+    let (transfer, meta) = backend.tell_transfer(&context, request, &id, command, |_| true).await?;
+    Ok(v1::AttachTransferScanResponse { meta, transfer: Some(convert::transfer(&transfer)) })
+}
+
+pub async fn check_off(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::CheckOffCaseRequest,
+) -> Answer<v1::CheckOffCaseResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let refusal = match v1::CaseOutcome::try_from(message.outcome) {
+        Ok(v1::CaseOutcome::Unspecified | v1::CaseOutcome::Result) => None,
+        Ok(v1::CaseOutcome::Refusal) => Some(typed::line(required("reason", &message.reason)?)),
+        Err(_) => return Err(Failure::field("outcome", "неизвестный исход", "expected a CaseOutcome")),
+    };
+    let back = Back { refusal, reference: typed::line(&message.reference), ready: message.make_ready };
+    let case = backend.case_typed(&context, &message.case).await?;
+    let own = case.placement().filter(|placement| placement.stands != Stands::Off);
+    let id = match (message.transfer_id.trim(), own) {
+        ("", Some(placement)) => placement.transfer.clone(),
+        ("", None) => return Err(Failure::Refused(refuse(CASE_NOT_ON_TRANSFER))),
+        (named, _) => id_from(&backend, named)?,
+    };
+    let command = Command::CheckOff { case: case.id().to_owned(), back };
+    let (transfer, line, meta) = backend.tell_line(&context, request, (&id, case.id()), command).await?;
+    Ok(v1::CheckOffCaseResponse { meta, transfer: Some(transfer), line })
+}
+
+pub async fn cancel(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::CancelTransferRequest,
+) -> Answer<v1::CancelTransferResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let id = id_from(&backend, &message.transfer_id)?;
+    let (transfer, meta) =
+        backend.tell_transfer(&context, request, &id, Command::Cancel, Transfer::is_settled).await?;
+    Ok(v1::CancelTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
+}
+
+pub async fn get(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetTransferRequest,
+) -> Answer<v1::GetTransferResponse> {
+    let id = id_from(&backend, &message.transfer_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let transfer = backend.own_transfer(&context, &id)?;
+    backend.record_read(&context, &format!("transfer {id}"))?;
+    let lines = sheet::cases(&backend, &transfer)?;
+    let world = backend.query.world();
+    let lines =
+        lines.iter().map(|(line, case)| convert::line(&transfer, line, case, &world.catalogue)).collect();
+    Ok(v1::GetTransferResponse {
+        meta,
+        transfer: Some(v1::Transfer { lines, ..convert::transfer(&transfer) }),
+    })
+}
+
+pub async fn list(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListTransfersRequest,
+) -> Answer<v1::ListTransfersResponse> {
+    backend.needs_level(&context, level::PAPERS).await?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let office = backend.readable_office(&context, &message.office).await?;
+    let filter = format!("{office} {}", message.unfinished);
+    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    let from = match page.after {
+        None => u32::MAX,
+        Some(from) => u32::from_be_bytes(from.try_into().map_err(|_| Failure::page_token_stale())?),
+    };
+    let meta = backend.read_meta();
+    // One more than the page holds: the next page begins with it.
+    let mut found = backend.long_read(|| {
+        backend.query.snapshot()?.transfers(&office, message.unfinished, from, page.size + 1)
+    })?;
+    let next = found.get(page.size).and_then(|transfer| parse_id(transfer.id()));
+    let next_page_token = next
+        .map(|(_, n)| backend.next_page(&context, filter.as_bytes(), &n.to_be_bytes()))
+        .unwrap_or_default();
+    found.truncate(page.size);
+    Ok(v1::ListTransfersResponse {
+        meta,
+        transfers: found.iter().map(convert::transfer).collect(),
+        next_page_token,
+    })
+}
+
+impl NodeBackend {
+    /// Gives a register a command, and tells how it stands once `answered`, or when the call's time is nearly over.
+    async fn tell_transfer(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        id: &str,
+        command: Command,
+        answered: impl Fn(&Transfer) -> bool,
+    ) -> Answer<(Transfer, Option<v1::WriteMeta>)> {
+        let target = EntityRef { kind: Kind::Transfer, id: id.to_owned() };
+        let (Reply::Done { transfer: id }, meta) =
+            self.command_to::<Transfer>(context, request, target, command).await?
+        else {
+            return Err(wrong_reply());
+        };
+        let committed = meta.map_or(0, |meta| meta.applied_index);
+        // It is applied, and the caller does not hear so: the same request id finds the reply again.
+        let behind = |_| Failure::Unknown { reason: "NODE_BEHIND".to_owned() };
+        self.cluster.wait_applied(committed, context.deadline).await.map_err(behind)?;
+        let until = context.deadline.checked_sub(ANSWER_WITHIN).unwrap_or_else(Instant::now);
+        loop {
+            let before = self.cluster.applied_index();
+            let transfer = self.transfer(&id)?;
+            let over = answered(&transfer) || Instant::now() >= until;
+            if over || self.cluster.wait_applied(before + 1, until).await.is_err() {
+                return Ok((transfer, self.write_meta(self.cluster.applied_index())));
+            }
+        }
+    }
+
+    /// The same for a command about one case, whose refusal is the call's.
+    async fn tell_line(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        (id, case): (&str, &str),
+        command: Command,
+    ) -> Answer<(v1::Transfer, Option<v1::TransferLine>, Option<v1::WriteMeta>)> {
+        let answered = |transfer: &Transfer| transfer.line(case).is_none_or(|line| !line.awaited);
+        let (transfer, meta) = self.tell_transfer(context, request, id, command, answered).await?;
+        let line = transfer.line(case);
+        if let Some(refusal) = line.and_then(|line| line.declined.clone()) {
+            return Err(Failure::Refused(refusal));
+        }
+        let case = self.stored_case(case)?;
+        let mut line = line.map(|line| convert::line(&transfer, line, &case, &self.query.world().catalogue));
+        // Commands are not recorded as reads, so their answers name nobody.
+        line.iter_mut().flat_map(|line| &mut line.case).for_each(|case| case.applicant.clear());
+        Ok((convert::transfer(&transfer), line, meta))
+    }
+}

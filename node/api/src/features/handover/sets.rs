@@ -1,0 +1,233 @@
+//! The calls about single cases and their lists: what is ready to go, sets, and the inbox.
+
+use super::convert;
+use crate::paging::{cursor_bytes, cursor_from};
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::cases::{
+        self, case_ref,
+        convert::{stamp_actor, summary},
+    },
+    middleware::CallContext,
+    wire,
+};
+use okno_domain::{
+    case::{
+        AskBody, Case, Command, Reply, State,
+        handover::{Dispatch, set_asks},
+        inbox::Verdict,
+        set::Way,
+    },
+    catalogue::{Catalogue, Service},
+    exchange::Content,
+    level,
+    refusal::{AUTHORITY_UNKNOWN, SERVICE_UNKNOWN, refuse},
+    transfer::{Purpose, Stands},
+    typed::{self, with_known},
+};
+use okno_proto::v1::{self, review_application_request::Verdict as Told};
+use okno_runtime::CaseFilter;
+use std::sync::Arc;
+
+type Answer<T> = Result<T, Failure>;
+
+const PAGE: (u32, u32) = (50, 200);
+
+fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> Answer<&'a Service> {
+    let code = &case.head().service;
+    catalogue
+        .service(code)
+        .ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN).with("service", code.clone())))
+}
+
+impl Backend {
+    /// One page of an office's cases in these states, state after state, recorded as read; and the next page's token.
+    async fn cases_in(
+        &self,
+        context: &CallContext,
+        (read, office): (Option<&v1::ReadOptions>, &str),
+        states: &[State],
+        (size, token): (u32, &str),
+    ) -> Answer<(Vec<Case>, String, Option<v1::ReadMeta>)> {
+        self.needs_level(context, level::PAPERS).await?;
+        self.read_point(context, read).await?;
+        let office = self.readable_office(context, office).await?;
+        self.platform.holds(&office)?;
+        let names: Vec<_> = states.iter().map(|state| state.name()).collect();
+        let subject = format!("list state={} office={office}", names.join(","));
+        let page = self.page(context, size, PAGE, subject.as_bytes(), token)?;
+        self.record_read(context, &subject)?;
+        // A position is the place among the states, and the cursor within that one, if any.
+        let (first, mut after) = match page.after.as_deref() {
+            None | Some([]) => (0, None),
+            Some([first]) => (*first, None),
+            Some([first, cursor @ ..]) => (*first, Some(cursor_from(cursor)?)),
+        };
+        let meta = self.read_meta();
+        let mut cases = Vec::new();
+        for (place, state) in (0_u8..).zip(states).skip(usize::from(first)) {
+            let filter = CaseFilter::State { state: *state, office: Some(office.clone()) };
+            let position = match page.size - cases.len() {
+                0 => Some(Vec::new()),
+                room => {
+                    let found =
+                        self.long_read(|| self.query.list_cases(&filter, after.take().as_ref(), room))?;
+                    cases.extend(found.cases.into_iter().map(|read| read.value));
+                    found.next.as_ref().map(cursor_bytes)
+                }
+            };
+            if let Some(cursor) = position {
+                let next =
+                    self.next_page(context, subject.as_bytes(), &[&[place], cursor.as_slice()].concat());
+                return Ok((cases, next, meta));
+            }
+        }
+        Ok((cases, String::new(), meta))
+    }
+}
+
+pub async fn ready(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListReadyCasesRequest,
+) -> Answer<v1::ListReadyCasesResponse> {
+    let purpose = convert::purpose_from(message.purpose)?;
+    let states: &[State] = match purpose {
+        Purpose::Sets => &[State::Accepted],
+        Purpose::Unclaimed => &[State::Unclaimed, State::ReadyForIssue],
+    };
+    let (of, page) = ((message.read.as_ref(), &*message.office), (message.page_size, &*message.page_token));
+    let (found, next_page_token, meta) = backend.cases_in(&context, of, states, page).await?;
+    let world = backend.query.world();
+    let authority = typed::code(&message.authority);
+    if !authority.is_empty() && world.catalogue.authority(&authority).is_none() {
+        let known = world.catalogue.authorities().map(|authority| authority.code.as_str());
+        return Err(Failure::Refused(with_known(refuse(AUTHORITY_UNKNOWN), "authority", &authority, known)));
+    }
+    let cases = found.iter().filter(|case| case.expect_free_for(purpose).is_ok()).filter_map(|case| {
+        let service = world.catalogue.service(&case.head().service)?;
+        (authority.is_empty() || service.authority == authority).then(|| v1::ReadyCase {
+            case: Some(summary(case)),
+            authority: service.authority.clone(),
+            purpose: convert::purpose(purpose).into(),
+            gaps: match purpose {
+                Purpose::Sets => {
+                    convert::gaps(&case.set(service, Way::Paper).gaps, service, context.language)
+                }
+                Purpose::Unclaimed => Vec::new(),
+            },
+        })
+    });
+    Ok(v1::ListReadyCasesResponse { meta, cases: cases.collect(), next_page_token })
+}
+
+pub async fn get(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetDocumentSetRequest,
+) -> Answer<v1::GetDocumentSetResponse> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let (case, world, language) = (&read.value, backend.query.world(), context.language);
+    let service = service_of(&world.catalogue, case)?;
+    let set = case.set(service, Way::Paper);
+    let placement = case.placement().filter(|placement| placement.stands != Stands::Off);
+    let sending = case.sending();
+    let sent = sending.map(|(sending, _)| sending.reason.as_str());
+    let reason = placement.map(|_| case.excuse(&world.catalogue)).or(sent);
+    Ok(v1::GetDocumentSetResponse {
+        meta: backend.read_meta_at(read.applied_index),
+        authority: service.authority.clone(),
+        documents: set
+            .documents
+            .iter()
+            .map(|one| convert::set_document(case, one, service, language))
+            .collect(),
+        paper_gaps: convert::gaps(&set.gaps, service, language),
+        channel_gaps: convert::gaps(&case.set(service, Way::Channel).gaps, service, language),
+        asks: set_asks(&world.catalogue, &service.code).map(|ask| ask.code.clone()).collect(),
+        transfer_id: placement.map(|placement| placement.transfer.clone()).unwrap_or_default(),
+        transfer_number: placement.map(|placement| placement.number.clone()).unwrap_or_default(),
+        line_state: convert::stands(placement.map_or(Stands::Off, |placement| placement.stands)).into(),
+        sending: sending.map_or("", |(_, state)| state.name()).to_owned(),
+        reason: reason.unwrap_or_default().to_owned(),
+    })
+}
+
+pub async fn send(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::SendDocumentSetRequest,
+) -> Answer<v1::SendDocumentSetResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, None).await?;
+    let case = backend.stored_case(&target.id)?;
+    backend.covers(&context, &case.head().office)?;
+    let world = backend.query.world();
+    let service = service_of(&world.catalogue, &case)?;
+    let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));
+    // Without one the case refuses, and names those that there are.
+    let ask = set_asks(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
+    let set = case.set(service, Way::Channel);
+    let number = case.head().shown_number().map(|number| number.to_string()).unwrap_or_default();
+    let body = AskBody {
+        subject: format!("Комплект документов по делу {number}"),
+        key: target.id.clone(),
+        body: Content(convert::set_body(&case, service, &set, &reason)),
+    };
+    let dispatch = Dispatch {
+        code: ask.map_or(code, |ask| ask.code.clone()),
+        reason,
+        documents: set.documents,
+        bodies: vec![body; ask.map_or(0, |ask| ask.requests.len())],
+    };
+    match backend.command_to::<Case>(&context, request, target, Command::SendSet(Box::new(dispatch))).await? {
+        (Reply::Asked { asking, state }, meta) => {
+            Ok(v1::SendDocumentSetResponse { meta, asking, state: cases::convert::state(state).into() })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+pub async fn inbox(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListInboxRequest,
+) -> Answer<v1::ListInboxResponse> {
+    let (of, page) = ((message.read.as_ref(), &*message.office), (message.page_size, &*message.page_token));
+    let (found, next_page_token, meta) = backend.cases_in(&context, of, &[State::Draft], page).await?;
+    let entries = found.iter().filter(|case| case.is_in_inbox()).map(|case| v1::InboxEntry {
+        case: Some(summary(case)),
+        opened_by: case.head().opened.as_ref().and_then(stamp_actor),
+        review: convert::review(case),
+    });
+    Ok(v1::ListInboxResponse { meta, entries: entries.collect(), next_page_token })
+}
+
+pub async fn review(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ReviewApplicationRequest,
+) -> Answer<v1::ReviewApplicationResponse> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let target = case_ref(&message.case_id)?;
+    let verdict = match message.verdict {
+        Some(Told::AskForPapers(asked)) => Verdict::PapersAsked {
+            what: asked.what.trim().to_owned(),
+            until: wire::date("until", &asked.until)?,
+        },
+        Some(Told::Refuse(refused)) => Verdict::Refused { reason: refused.reason.trim().to_owned() },
+        None => {
+            return Err(Failure::field(
+                "verdict",
+                "ожидается ask_for_papers или refuse",
+                "expected ask_for_papers or refuse",
+            ));
+        }
+    };
+    let (_, meta) = backend.command_to::<Case>(&context, request, target, Command::Review(verdict)).await?;
+    Ok(v1::ReviewApplicationResponse { meta })
+}

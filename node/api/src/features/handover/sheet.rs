@@ -1,0 +1,109 @@
+//! The printed sheet of a transfer register.
+
+use super::convert::{document_name, excuse};
+use crate::{
+    backend::Backend,
+    failure::{Failure, Language},
+    middleware::CallContext,
+};
+use okno_domain::{
+    case::{Case, DocumentForm, Life, Outcome, set::Way},
+    catalogue::Service,
+    file::FileRef,
+    time::local_date,
+    transfer::{Line, Purpose, Transfer},
+};
+use okno_templates::{Form, data};
+use std::sync::Arc;
+
+/// The lines of a register with their cases.
+pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a Line, Case)>, Failure> {
+    backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        let mut found = Vec::new();
+        for line in transfer.lines() {
+            found.extend(snapshot.entity::<Case>(&line.case)?.map(|read| (line, read.value)));
+        }
+        Ok(found)
+    })
+}
+
+/// Prints the register as it is now. The file is on a quorum; the register has yet to hold it.
+pub async fn print(
+    backend: &Arc<Backend>,
+    context: &CallContext,
+    transfer: &Transfer,
+) -> Result<FileRef, Failure> {
+    let world = backend.query.world();
+    let root = transfer.head();
+    let office = world.directory.office(transfer.office());
+    let rows = cases(backend, transfer)?.into_iter().map(|(line, case)| {
+        let service = world.catalogue.service(&case.head().service);
+        let contact =
+            case.applicants().next().map(|applicant| applicant.contact().clone()).unwrap_or_default();
+        let contacts: Vec<_> =
+            [contact.phone, contact.email].into_iter().filter(|one| !one.is_empty()).collect();
+        data::RegisterRow {
+            number: case.head().shown_number().map(|number| number.to_string()).unwrap_or_default(),
+            applicant: case.applicants().map(|one| one.display_name()).collect::<Vec<_>>().join("; "),
+            address: contact.address,
+            contacts: contacts.join(", "),
+            service: service.map_or(&case.head().service, |service| &service.name.ru).clone(),
+            documents: match root.purpose {
+                Purpose::Sets => service.map(|service| set_in_words(&case, service)).unwrap_or_default(),
+                Purpose::Unclaimed => result_in_words(&case).to_owned(),
+            },
+            note: match excuse(transfer, line, &case, &world.catalogue) {
+                "" => String::new(),
+                reason => format!("Комплект неполон: {reason}"),
+            },
+        }
+    });
+    let rows: Vec<_> = rows.collect();
+    let only = rows.first().filter(|first| rows.iter().all(|row| row.service == first.service));
+    let officer = context.caller().id.to_string();
+    let today = local_date(backend.query.applied().1, office.map_or(0, |office| office.utc_offset_minutes));
+    let sheet = data::Register {
+        number: root.number.clone(),
+        date: today.strftime("%d.%m.%Y").to_string(),
+        office: data::Office {
+            name: office.map(|office| office.name.clone()).unwrap_or_default(),
+            address: office.map(|office| office.address.clone()).unwrap_or_default(),
+        },
+        authority: world
+            .catalogue
+            .authority(&root.authority)
+            .map_or(&root.authority, |one| &one.name.ru)
+            .clone(),
+        service: only.map(|row| row.service.clone()).unwrap_or_default(),
+        officer: world.directory.person(&officer).map_or(&officer, |person| &person.name).clone(),
+        note: String::new(),
+        rows,
+    };
+    let form = match root.purpose {
+        Purpose::Sets => Form::TransferRegister,
+        Purpose::Unclaimed => Form::UnclaimedRegister,
+    };
+    Ok(backend.print_form(context, transfer.office(), form, sheet).await?.file)
+}
+
+fn set_in_words(case: &Case, service: &Service) -> String {
+    let set = case.set(service, Way::Paper);
+    let told = set.documents.iter().map(|document| {
+        let form = match document.form {
+            DocumentForm::Original => "оригинал",
+            DocumentForm::Copy => "копия",
+        };
+        let sheets = if document.sheets == 0 { String::new() } else { format!(", {} л.", document.sheets) };
+        format!("{} ({form}{sheets})", document_name(case, service, document, Language::Russian))
+    });
+    told.collect::<Vec<_>>().join("; ")
+}
+
+fn result_in_words(case: &Case) -> &'static str {
+    match case.head().life {
+        Life::ReadyForIssue { outcome: Outcome::Refusal, .. }
+        | Life::Unclaimed { outcome: Outcome::Refusal, .. } => "Уведомление об отказе",
+        _ => "Результат услуги",
+    }
+}

@@ -1,0 +1,73 @@
+//! The features of `okno.v1`, one folder each. A folder's `mod.rs` has the handlers and registers them in `routes`, and its
+//! `convert.rs` translates between protobuf and domain types. Handlers translate and query; business rules belong to the domain.
+//!
+//! Backups and node operations need the database itself, so their handlers are in the server crate.
+
+pub mod accounts;
+pub(crate) mod applicants;
+pub(crate) mod cases;
+pub(crate) mod catalogue;
+pub(crate) mod channels;
+pub mod cluster;
+pub(crate) mod complaints;
+pub mod connectors;
+pub(crate) mod correspondence;
+pub(crate) mod directory;
+pub(crate) mod drafts;
+pub(crate) mod early_warnings;
+pub(crate) mod exchanges;
+pub mod files;
+pub mod forms;
+pub(crate) mod guides;
+pub(crate) mod handover;
+pub(crate) mod notices;
+pub mod offices;
+pub(crate) mod publication;
+pub mod queue;
+pub(crate) mod ratings;
+pub(crate) mod registers;
+pub mod reports;
+pub(crate) mod requests;
+pub(crate) mod scans;
+pub mod signatures;
+pub(crate) mod telephone;
+pub mod workstations;
+
+use crate::{rpc::Routes, sessions::Sessions, web::settings::WebSection};
+use std::sync::Arc;
+
+/// Registers the handlers of this crate, except [`offices::link::routes`], which needs a node's table of office servers.
+pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
+    accounts::routes(routes, sessions, web);
+    // Both features accept a receipt code. They share one limit, so that a caller does not get two sets of guesses.
+    let tries = applicants::receipt_tries();
+    applicants::routes(routes, tries.clone());
+    ratings::routes(routes, tries);
+    cases::routes(routes);
+    catalogue::routes(routes);
+    channels::routes(routes);
+    cluster::routes(routes);
+    complaints::routes(routes);
+    connectors::routes(routes);
+    correspondence::routes(routes);
+    directory::routes(routes);
+    drafts::routes(routes);
+    early_warnings::routes(routes);
+    exchanges::routes(routes);
+    files::routes(routes);
+    forms::routes(routes);
+    guides::routes(routes);
+    handover::routes(routes);
+    notices::routes(routes);
+    offices::routes(routes);
+    publication::routes(routes);
+    queue::routes(routes);
+    registers::routes(routes);
+    reports::routes(routes);
+    requests::routes(routes);
+    scans::routes(routes);
+    scans::pictures::routes(routes);
+    signatures::routes(routes);
+    telephone::routes(routes);
+    workstations::routes(routes);
+}

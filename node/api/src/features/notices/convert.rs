@@ -1,0 +1,172 @@
+//! A case's notices on the wire and in its history, and the region's templates filled with an example.
+
+use crate::{
+    failure::{Failure, Language},
+    features::{
+        cases::history::{EventText, told},
+        channels,
+    },
+    wire::timestamp,
+};
+use okno_domain::{
+    case::notices::{Choice, Fate, Notice, Noticed},
+    entity::Refusal,
+    exchange::BodyRef,
+    notice::{self, Rules, Way},
+    refusal::{NOTICE_RULES_INVALID, refuse},
+};
+use okno_proto::v1;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// Characters of a text message: ten parts in Russian, which is where operators stop.
+const SMS_MAX: usize = 670;
+/// A made-up case; what is marked may be empty in a real one.
+const EXAMPLE: [(&str, &str, bool); 9] = [
+    ("number", "42000000017", true),
+    ("office", "МФЦ на Тихой", false),
+    ("address", "г. Примерск, ул. Тихая, д. 1", true),
+    ("deadline", "16.03.2026", true),
+    ("until", "15.04.2026", true),
+    ("name", "Образцова Анна Вымысловна", false),
+    ("service", "Выдача примерной справки", false),
+    ("reason", "не хватает примерного документа", true),
+    ("refusal", "да", true),
+];
+
+/// What a connector answers when it has sent a notice; one that says nothing of it leaves both empty.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Words {
+    subject: String,
+    text: String,
+}
+
+/// Everything that passed for a notice.
+pub fn bodies(notice: &Notice) -> impl Iterator<Item = &BodyRef> {
+    notice.order.iter().chain(&notice.answer).chain(&notice.others)
+}
+
+pub fn ways(rules: Option<&Rules>) -> Vec<String> {
+    rules.into_iter().flat_map(Rules::ways).map(|way| way.name().to_owned()).collect()
+}
+
+pub fn choice(choice: &Choice) -> v1::NoticeChoice {
+    v1::NoticeChoice {
+        email: choice.to.email.clone(),
+        phone: choice.to.phone.clone(),
+        call: choice.to.call.clone(),
+        chosen_at: timestamp(choice.at_ms),
+        chosen_by: format!("{}/{}", choice.by.kind, choice.by.id),
+    }
+}
+
+pub fn notice(case: &str, notice: &Notice, words: Words) -> v1::CaseNotice {
+    let (why, detail) = match &notice.fate {
+        Fate::Failed(outcome) if !outcome.reason().is_empty() => (outcome.name(), outcome.reason()),
+        Fate::Failed(outcome) => (outcome.name(), notice.trouble.as_str()),
+        Fate::Dropped(why) => (why.name(), notice.trouble.as_str()),
+        Fate::Waiting { .. } | Fate::Sending | Fate::Recalled(_) | Fate::Sent => {
+            ("", notice.trouble.as_str())
+        }
+    };
+    v1::CaseNotice {
+        number: notice.number,
+        occasion: notice.occasion.name().to_owned(),
+        way: notice.way.name().to_owned(),
+        to: notice.to.clone(),
+        made_at: timestamp(notice.made_ms),
+        state: notice.fate.name().to_owned(),
+        state_since: timestamp(notice.since_ms),
+        waits_until: if let Fate::Waiting { until_ms } = notice.fate { timestamp(until_ms) } else { None },
+        why: why.to_owned(),
+        detail: detail.to_owned(),
+        subject: words.subject,
+        text: words.text,
+        forgotten: notice.forgotten,
+        channel: notice.channel.clone(),
+        message_id: notice
+            .order
+            .as_ref()
+            .map(|_| notice::message_id(case, notice.number))
+            .unwrap_or_default(),
+        bodies: bodies(notice).map(channels::convert::body).collect(),
+    }
+}
+
+/// Fills every template, with all facts and with as few as a case may have. Blocks for some milliseconds each.
+pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
+    let mut faults = BTreeMap::new();
+    let mut examples = Vec::new();
+    for template in rules.templates.iter().filter(|template| template.way != Way::Call) {
+        let (occasion, way) = (template.occasion.name(), template.way);
+        let mut filled = |key: &str, source: &str| {
+            let checked = fill(source, way, true).and_then(|_| fill(source, way, false));
+            checked.unwrap_or_else(|fault| {
+                faults.insert(format!("on.{occasion}.{key}"), fault);
+                String::new()
+            })
+        };
+        let subject = if way == Way::Mail { filled("subject", &template.subject) } else { String::new() };
+        let text = filled(way.name(), &template.text);
+        examples.push(v1::NoticeExample { occasion: occasion.into(), way: way.name().into(), subject, text });
+    }
+    if faults.is_empty() {
+        Ok(examples)
+    } else {
+        Err(Failure::Refused(Refusal { details: faults, ..refuse(NOTICE_RULES_INVALID) }))
+    }
+}
+
+fn fill(source: &str, way: Way, sparse: bool) -> Result<String, String> {
+    let facts = EXAMPLE.into_iter().filter(|(name, ..)| way.facts().any(|fact| fact == *name));
+    let facts = facts.map(|(name, text, optional)| (name, if sparse && optional { "" } else { text }));
+    let text = okno_templates::render_text(source, &facts.collect::<BTreeMap<_, _>>())
+        .map_err(|error| format!("{error}; its facts are {}", way.facts().collect::<Vec<_>>().join(", ")))?;
+    match text.trim() {
+        "" if !sparse => Err("a template that gives some text".to_owned()),
+        text if way == Way::Sms && text.chars().count() > SMS_MAX => {
+            Err(format!("at most {SMS_MAX} characters once it is filled"))
+        }
+        text => Ok(text.to_owned()),
+    }
+}
+
+/// The addresses stand in the case, not in its history's words.
+pub(crate) fn tell_choice(choice: &Choice, language: Language) -> EventText {
+    let chosen: Vec<_> = Way::ALL.into_iter().filter(|way| choice.to.of(*way).is_some()).collect();
+    let words = |way: &Way| match way {
+        Way::Mail => ("письма", "mail"),
+        Way::Sms => ("СМС", "text message"),
+        Way::Call => ("звонки", "telephone"),
+    };
+    let (russian, english): (Vec<_>, Vec<_>) = chosen.iter().map(words).unzip();
+    let (russian, english) = if chosen.is_empty() {
+        ("Заявитель отказался от уведомлений".to_owned(), "no notices are wanted".to_owned())
+    } else {
+        (
+            format!("Заявитель выбрал уведомления: {}", russian.join(" и ")),
+            format!("notices by {}", english.join(" and ")),
+        )
+    };
+    let ways = chosen.iter().map(|way| way.name()).collect::<Vec<_>>().join(" ");
+    told("notices_chosen", language, russian, english, [("ways", ways)])
+}
+
+pub(crate) fn tell(noticed: &Noticed, language: Language) -> EventText {
+    let each = |show: fn(&Notice) -> String| {
+        noticed.notices.iter().map(|notice| show(notice)).collect::<Vec<_>>().join("; ")
+    };
+    let (russian, english) = if noticed.notices.is_empty() {
+        ("Уведомления заявителю проверены", "notices to the applicant were looked over")
+    } else {
+        ("Уведомления заявителю", "notices to the applicant")
+    };
+    let facts = [
+        ("numbers", each(|notice| notice.number.to_string())),
+        ("occasions", each(|notice| notice.occasion.name().to_owned())),
+        ("ways", each(|notice| notice.way.name().to_owned())),
+        ("states", each(|notice| notice.fate.name().to_owned())),
+    ];
+    told("noticed", language, russian.into(), english.into(), facts)
+}

@@ -1,0 +1,134 @@
+//! `okno.v1.NoticeService`: word to the applicant by e-mail, text message and telephone (R-C18).
+
+pub(crate) mod convert;
+
+use self::convert::Words;
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::cases::case_ref,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+};
+use okno_domain::{
+    case::{
+        self, Case,
+        notices::{Addresses, Fate, NOTICES_MAX, Notice},
+    },
+    catalogue::{self, Catalogue},
+    entity::{EntityRef, Kind},
+    notice::Rules,
+    typed,
+};
+use okno_proto::v1::{self};
+use std::{collections::BTreeSet, sync::Arc};
+use tonic::{Request, Response, Status};
+
+/// Bytes of an address as it was pasted, with a name around it.
+const TYPED_MAX: usize = 1_024;
+
+impl Backend {
+    /// What was sent, as the connector told it.
+    fn words_of(&self, notice: &Notice) -> Result<Words, Failure> {
+        let answer = notice.answer.as_ref().filter(|_| notice.fate == Fate::Sent && !notice.forgotten);
+        let bytes = answer.map(|body| self.body_bytes(body)).transpose()?.flatten();
+        Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
+    }
+
+    fn missing_channels(&self, rules: &Rules) -> Result<Vec<String>, Failure> {
+        let mut missing = Vec::new();
+        for code in rules.routes.values().map(|route| &route.channel).collect::<BTreeSet<_>>() {
+            if self.channel_head(code)?.is_none() {
+                missing.push(code.clone());
+            }
+        }
+        Ok(missing)
+    }
+}
+
+/// Registers the handlers of `okno.v1.NoticeService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().write(choose_notices).unary(list_case_notices).unary(get_notice_rules);
+    routes.online().write(load_notice_rules);
+}
+
+async fn choose_notices(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::ChooseNoticesRequest,
+) -> Result<v1::ChooseNoticesResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    for (field, text) in [("email", &message.email), ("phone", &message.phone), ("call", &message.call)] {
+        if text.len() > TYPED_MAX {
+            return Err(Failure::field(field, "слишком длинно", "expected at most 1,024 bytes"));
+        }
+    }
+    let to = Addresses {
+        email: typed::email(&message.email),
+        phone: message.phone.trim().to_owned(),
+        call: message.call.trim().to_owned(),
+    };
+    let command = case::Command::ChooseNotices(Box::new(to));
+    let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
+    Ok(v1::ChooseNoticesResponse { meta })
+}
+
+async fn list_case_notices(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListCaseNoticesRequest,
+) -> Result<v1::ListCaseNoticesResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let case = &read.value;
+    let notices = case.notices().map(|notice| Ok(convert::notice(&id, notice, backend.words_of(notice)?)));
+    Ok(v1::ListCaseNoticesResponse {
+        meta: backend.read_meta_at(read.applied_index),
+        choice: case.choice().map(convert::choice),
+        notices: notices.collect::<Result<_, Failure>>()?,
+        ways: convert::ways(backend.query.world().catalogue.notice_rules()),
+        full: case.notices().any(|notice| notice.number >= NOTICES_MAX),
+    })
+}
+
+async fn load_notice_rules(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::LoadNoticeRulesRequest,
+) -> Result<v1::LoadNoticeRulesResponse, Failure> {
+    backend.read_point(&context, None).await?;
+    backend.keeps_forms(&context)?;
+    let rules = Arc::new(Rules::read(&message.text).map_err(Failure::Refused)?);
+    // The leader may run the release before this one, which knows no calls.
+    backend.needs_level(&context, rules.level()).await?;
+    let tried = Arc::clone(&rules);
+    let examples = backend.press.run(move || convert::examples(&tried)).await??;
+    let missing_channels = backend.missing_channels(&rules)?;
+    if message.dry_run {
+        return Ok(v1::LoadNoticeRulesResponse { meta: None, changed: false, examples, missing_channels });
+    }
+    let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
+    let command = catalogue::Command::LoadNotices(rules);
+    match backend.command_to::<Catalogue>(&context, request, target, command).await? {
+        (catalogue::Reply::Loaded { changed, .. }, meta) => {
+            Ok(v1::LoadNoticeRulesResponse { meta, changed: changed > 0, examples, missing_channels })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn get_notice_rules(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::GetNoticeRulesRequest,
+) -> Result<v1::GetNoticeRulesResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let rules = world.catalogue.notice_rules();
+    let text = rules.filter(|_| message.with_text).map(|rules| rules.source.clone());
+    Ok(v1::GetNoticeRulesResponse { meta, ways: convert::ways(rules), text: text.unwrap_or_default() })
+}

@@ -1,0 +1,190 @@
+//! `okno.v1.OfficeService`: offices' own machines, and the tasks that their work alone has left.
+
+pub mod convert;
+pub mod link;
+pub mod servers;
+
+use crate::{
+    access::scope::Scope,
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    offline::pass::{INVITATION_CHARACTERS, invitation, invitation_letters},
+    rpc::Routes,
+};
+use okno_domain::{
+    case::Case,
+    directory::Role,
+    entity::{Entity, EntityRef, Kind},
+    outpost::{Command, Deed, Outpost, Reply},
+    validators::expect_code,
+};
+use okno_infra::identity;
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+/// Tasks on a page: unless asked otherwise, and at most.
+const PAGE: (u32, u32) = (50, 200);
+
+/// The code of an office as somebody typed it.
+fn code_of(backend: &Backend, typed: &str) -> Result<String, Failure> {
+    let office = backend.office_typed(typed);
+    expect_code("office", &office, 32).map_err(Failure::Refused)?;
+    Ok(office)
+}
+
+async fn give(
+    backend: &Backend,
+    context: &CallContext,
+    request: WriteRequest,
+    office: &str,
+    command: Command,
+) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
+    let target = EntityRef { kind: Kind::Outpost, id: code_of(backend, office)? };
+    backend.command_to::<Outpost>(context, request, target, command).await
+}
+
+/// Whose machines the caller sees. They hold nothing personal, so administrators see them, too.
+fn sight(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
+    let (caller, world) = (context.caller(), backend.query.world());
+    let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator);
+    if person.is_some_and(|person| person.role == Role::Administrator) {
+        return Ok(Scope::All);
+    }
+    backend.scope(context)
+}
+
+fn expect_seen(backend: &Backend, context: &CallContext, scope: &Scope, office: &str) -> Result<(), Failure> {
+    backend.check_scope(context, &scope, office)
+}
+
+/// Registers the handlers of `okno.v1.OfficeService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .online()
+        .unary(invite_machine)
+        .write(give_up_machine)
+        .write(admit_machine)
+        .unary(list_office_machines)
+        .unary(list_office_tasks)
+        .write(close_office_task);
+}
+
+async fn invite_machine(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::InviteMachineRequest,
+) -> Result<v1::InviteMachineResponse, Failure> {
+    // The secret stays out of the digest by which the request is remembered; the cluster's own digest of it is in.
+    let typed = std::mem::take(&mut message.code);
+    let (meta, code) = (message.meta.take(), invitation(&typed));
+    message.code = hex::encode(code);
+    let request = WriteRequest::of(&context, meta, &message)?;
+    if !INVITATION_CHARACTERS.contains(&invitation_letters(&typed).chars().count()) {
+        return Err(Failure::field(
+            "code",
+            "от 20 до 200 букв и цифр",
+            "expected 20 to 200 letters and digits",
+        ));
+    }
+    let command = Command::Invite { code, reserve: message.reserve };
+    match give(&backend, &context, request, &message.office, command).await? {
+        (Reply::Generation(generation), meta) => Ok(v1::InviteMachineResponse { meta, generation }),
+        (Reply::None, _) => Err(wrong_reply()),
+    }
+}
+
+async fn give_up_machine(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::GiveUpMachineRequest,
+) -> Result<v1::GiveUpMachineResponse, Failure> {
+    let (_, meta) = give(&backend, &context, request, &message.office, Command::GiveUp).await?;
+    Ok(v1::GiveUpMachineResponse { meta })
+}
+
+async fn admit_machine(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AdmitMachineRequest,
+) -> Result<v1::AdmitMachineResponse, Failure> {
+    let command = Command::Admit { generation: message.generation };
+    let (_, meta) = give(&backend, &context, request, &message.office, command).await?;
+    Ok(v1::AdmitMachineResponse { meta })
+}
+
+async fn list_office_machines(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListOfficeMachinesRequest,
+) -> Result<v1::ListOfficeMachinesResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (scope, meta) = (sight(&backend, &context)?, backend.read_meta());
+    let mut outposts = if message.office.trim().is_empty() {
+        backend.long_read(|| backend.query.snapshot()?.outposts())?
+    } else {
+        let office = code_of(&backend, &message.office)?;
+        expect_seen(&backend, &context, &scope, &office)?;
+        let outpost = backend.long_read(|| backend.query.snapshot()?.outpost(&office))?;
+        if !outpost.exists() {
+            backend.expect_office(&context, &office).await?;
+        }
+        vec![outpost]
+    };
+    outposts.retain(|outpost| outpost.exists() && scope.covers(outpost.office()));
+    let world = backend.query.world();
+    let offices = outposts.iter().map(|outpost| convert::machines(outpost, &world.directory)).collect();
+    Ok(v1::ListOfficeMachinesResponse { meta, offices })
+}
+
+async fn list_office_tasks(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListOfficeTasksRequest,
+) -> Result<v1::ListOfficeTasksResponse, Failure> {
+    let size = backend.page(&context, message.page_size, PAGE, &[], "")?.size;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let office = code_of(&backend, &message.office)?;
+    expect_seen(&backend, &context, &backend.scope(&context)?, &office)?;
+    context.audit.access_granted();
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let (outpost, tasks) = backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        let mut tasks = Vec::new();
+        for task in snapshot.office_tasks(&office, message.after, size)? {
+            let entry = &task.finding.entry;
+            let case = match entry.deed {
+                Deed::Case(_) => snapshot.entity::<Case>(&entry.entity)?.map(|read| read.value),
+                _ => None,
+            };
+            // A machine may name any id.
+            let case = case.filter(|case| case.head().office == office);
+            tasks.push(convert::task(&task, &office, case.as_ref(), &world, context.language));
+        }
+        Ok((snapshot.outpost(&office)?, tasks))
+    })?;
+    if !outpost.exists() {
+        backend.expect_office(&context, &office).await?;
+    }
+    if let (Some(first), Some(last)) = (tasks.first(), tasks.last()) {
+        backend.record_read(&context, &format!("outpost/{office} tasks {}-{}", first.number, last.number))?;
+    } else {
+        context.audit.nothing_disclosed()?;
+    }
+    Ok(v1::ListOfficeTasksResponse { meta, tasks, open: outpost.head().tasks_open })
+}
+
+async fn close_office_task(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CloseOfficeTaskRequest,
+) -> Result<v1::CloseOfficeTaskResponse, Failure> {
+    let command = Command::CloseTask { number: message.number, note: message.note };
+    let (_, meta) = give(&backend, &context, request, &message.office, command).await?;
+    Ok(v1::CloseOfficeTaskResponse { meta })
+}

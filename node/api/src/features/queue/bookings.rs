@@ -1,0 +1,177 @@
+//! Booked visits as readers see them: free slots, the list, and what hinders a visit. Worked out as the queue would, without
+//! deciding anything.
+
+use super::{convert, settings};
+use crate::{
+    backend::Backend,
+    failure::Failure,
+    features::directory::lookup,
+    middleware::CallContext,
+    wire::{self, required},
+};
+use jiff::civil::Date;
+use okno_domain::{
+    directory::{Command, Directory},
+    entity::{Context, Entity, EntityRef, EventMeta, Fence, Kind, Origin, Principal},
+    queue::{Booking, Queue, Share},
+    time::local_date,
+};
+use okno_infra::identity;
+use okno_proto::v1;
+use prost::Message;
+use std::sync::Arc;
+
+const PAGE: (u32, u32) = (100, 500);
+
+/// Whose bookings are counted.
+#[derive(Debug, Clone, Copy)]
+pub enum Among<'a> {
+    Office(&'a str),
+    /// Those of the office's present day.
+    Today(&'a str),
+    AllOffices,
+}
+
+impl Backend {
+    fn itself(&self) -> Origin {
+        let principal = Principal { kind: "node".into(), id: self.node_id.to_string() };
+        Origin { principal, workstation: String::new() }
+    }
+
+    /// Looks at an office's queue now, by this directory.
+    pub(crate) fn seeing<T>(
+        &self,
+        office: &str,
+        directory: &Directory,
+        see: impl FnOnce(&Context<'_>) -> T,
+    ) -> T {
+        see(&Context {
+            this: &EntityRef { kind: Kind::Queue, id: office.to_owned() },
+            now_ms: self.query.applied().1,
+            origin: &self.itself(),
+            request_id: uuid::Uuid::nil(),
+            catalogue: &self.query.world().catalogue,
+            directory,
+            level: self.platform.level(),
+            fence: Fence::default(),
+        })
+    }
+
+    /// The slots that can be booked now.
+    pub(crate) fn free_slots(&self, queue: &Queue, service: &str, day: Date) -> Vec<i64> {
+        let directory = self.query.world().directory.clone();
+        self.seeing(queue.office(), &directory, |context| queue.free_slots(service, day, context))
+    }
+
+    /// How many visits are hindered after a change. `None`: this node has not heard of the change in time, which is made all the
+    /// same.
+    pub(crate) async fn hindered_after(
+        &self,
+        context: &CallContext,
+        change: Option<&v1::WriteMeta>,
+        among: Among<'_>,
+    ) -> Option<u32> {
+        self.wait_applied(context, change?.applied_index).await.ok()?;
+        let directory = self.query.world().directory.clone();
+        let today = |office: &str| {
+            let offset_minutes = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
+            local_date(self.query.applied().1, offset_minutes)
+        };
+        let count = |office: &str, day| {
+            let queue = self.long_read(|| self.query.queue(office, Share::Bookings(day))).ok()?;
+            let Some(queue) = queue else { return Some(0) };
+            Some(self.seeing(office, &directory, |context| queue.value.hindered(day, context).len()))
+        };
+        let hindered = match among {
+            Among::Office(office) => count(office, None)?,
+            Among::Today(office) => count(office, Some(today(office)))?,
+            Among::AllOffices => {
+                directory.offices().map(|office| count(&office.code, None)).sum::<Option<_>>()?
+            }
+        };
+        u32::try_from(hindered).ok()
+    }
+
+    /// The directory as it would be with what a reader only wants to try: other settings of an office, or one window less.
+    pub(crate) fn tried(
+        &self,
+        office: &str,
+        settings: Option<v1::QueueSettings>,
+        without_window: &str,
+    ) -> Result<Arc<Directory>, Failure> {
+        let present = self.query.world().directory.clone();
+        let settings = settings.map(|settings| {
+            settings::command(Some(v1::QueueSettings { office: office.to_owned(), ..settings }))
+        });
+        let mut commands: Vec<Command> = settings.transpose()?.into_iter().collect();
+        if !without_window.is_empty() {
+            let number = lookup::window_typed(&present, office, without_window);
+            commands.push(Command::RemoveWindow { office: office.to_owned(), number });
+        }
+        if commands.is_empty() {
+            return Ok(present);
+        }
+        let mut directory = Directory::clone(&present);
+        for command in &commands {
+            let decision = self.seeing(office, &present, |context| directory.decide(command, context));
+            let meta = EventMeta { time_ms: self.query.applied().1, origin: self.itself() };
+            let events = decision.map_err(Failure::Refused)?.events;
+            events.iter().for_each(|event| directory.evolve(event, &meta));
+        }
+        Ok(Arc::new(directory))
+    }
+
+    pub(crate) async fn list_bookings(
+        &self,
+        context: &CallContext,
+        mut message: v1::ListBookingsRequest,
+    ) -> Result<v1::ListBookingsResponse, Failure> {
+        message.office = self.office_typed(&message.office);
+        let office = message.office.as_str();
+        required("office", office)?;
+        let day = wire::date_opt("day", &message.day)?;
+        let mut filter = format!("{office}\0{}", message.day).into_bytes();
+        if message.hindered {
+            let asked = v1::ListBookingsRequest {
+                read: None,
+                page_size: 0,
+                page_token: String::new(),
+                ..message.clone()
+            };
+            filter.extend(asked.encode_to_vec());
+        }
+        let page = self.page(context, message.page_size, PAGE, &filter, &message.page_token)?;
+        self.read_point(context, message.read.as_ref()).await?;
+        self.check_office(context, office)?;
+        self.record_read(context, &format!("bookings of {office}"))?;
+        let meta = self.read_meta();
+        let directory = self.tried(office, message.settings.clone(), &message.without_window)?;
+        let queue = self.queue_of(context, office, Share::Bookings(day)).await?;
+        let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
+        let (bookings, next_page_token) = self.seeing(office, &directory, |seen| {
+            let shown = |booking: &&Booking| {
+                day.is_none_or(|day| booking.booking.day == day)
+                    && may_see(context, booking)
+                    && (!message.hindered || queue.hindrance(booking, seen).is_some())
+            };
+            let named = queue.bookings().filter(shown).map(|booking| (booking.booking.part_name(), booking));
+            let (found, next) = self.page_by_text(context, &page, &filter, named, |(name, _)| name);
+            let found = found
+                .into_iter()
+                .map(|(_, booking)| convert::booking(office, booking, queue.hindrance(booking, seen)));
+            (found.collect(), next)
+        });
+        Ok(v1::ListBookingsResponse { meta, bookings, next_page_token })
+    }
+}
+
+/// A portal is told of what it has booked itself.
+pub(crate) fn may_see(context: &CallContext, booking: &Booking) -> bool {
+    context.caller().kind != identity::Kind::Portal || is_own(context, booking)
+}
+
+/// References are free texts of whoever booked.
+pub(crate) fn is_own(context: &CallContext, booking: &Booking) -> bool {
+    let caller = context.caller();
+    booking.booked_by.kind == caller.kind.name() && booking.booked_by.id == caller.id.to_string()
+}

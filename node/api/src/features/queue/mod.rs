@@ -1,0 +1,602 @@
+//! `okno.v1.QueueService`. Its streams are in `board` and `queue_stream`.
+
+pub mod board;
+pub(crate) mod bookings;
+pub(crate) mod convert;
+pub(crate) mod external;
+pub(crate) mod settings;
+pub(crate) mod stream;
+
+use self::bookings::Among;
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::{cases, directory::lookup},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{self, date, required},
+};
+use okno_domain::{
+    directory::Role,
+    entity::{Entity, EntityRef, Kind, RefusalClass},
+    queue::{Command, Queue, Reply, Share, Ticket},
+    time::local_date,
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+const PAGE: (u32, u32) = (100, 500);
+
+impl Backend {
+    /// A command to the queue of an office, which is named as the directory does.
+    async fn queue_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        office: &str,
+        command: Command,
+    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
+        required("office", office)?;
+        let command = lookup::with_window_typed(&self.query.world().directory, office, command);
+        let target = EntityRef { kind: Kind::Queue, id: office.to_owned() };
+        self.command_to::<Queue>(context, request, target, command).await
+    }
+
+    async fn ticket_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        office: &str,
+        command: Command,
+    ) -> Result<(Option<v1::Ticket>, Option<v1::WriteMeta>), Failure> {
+        let (reply, meta) = self.queue_command(context, request, office, command).await?;
+        let ticket = reply.ticket().ok_or_else(wrong_reply)?;
+        Ok((Some(convert::ticket_for(context.caller().kind, office, &ticket)), meta))
+    }
+
+    /// Sends a command about a window, and returns the window's new state.
+    async fn window_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        office: &str,
+        command: Command,
+    ) -> Result<(Option<v1::Desk>, Option<v1::WriteMeta>), Failure> {
+        match self.queue_command(context, request, office, command).await? {
+            (Reply::Window(window), meta) => {
+                Ok((Some(convert::desk(&window.window, window.day, Some(&window), None)), meta))
+            }
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    pub(crate) async fn booking_command(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        office: &str,
+        command: Command,
+    ) -> Result<(Option<v1::Booking>, Option<v1::WriteMeta>), Failure> {
+        match self.queue_command(context, request, office, command).await? {
+            (Reply::Booking(booking), meta) => Ok((Some(convert::booking(office, &booking, None)), meta)),
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    /// Operators may read the figures of their own offices; the table of methods has checked everybody else. Ask it at
+    /// the read point, so that an office assigned a moment ago counts.
+    pub(crate) fn check_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
+        if context.caller().kind != okno_infra::identity::Kind::Operator {
+            context.audit.access_granted();
+            return Ok(());
+        }
+        let world = self.query.world();
+        let person = world.directory.person(&context.caller().id);
+        let may = person.is_some_and(|person| {
+            matches!(person.role, Role::Administrator | Role::Auditor)
+                || person.offices.iter().any(|own| own == office)
+        });
+        if may {
+            context.audit.access_granted();
+            return Ok(());
+        }
+        if world.directory.office(office).is_none() {
+            return Err(lookup::office_unknown(&world.directory, office));
+        }
+        self.record_denial(context, "OFFICE_FOREIGN");
+        Err(Failure::refused(
+            RefusalClass::PermissionDenied,
+            "OFFICE_FOREIGN",
+            "Очередь другого офиса",
+            "the queue is another office's",
+        ))
+    }
+}
+
+/// A ticket that is named.
+fn named(ticket: Option<v1::TicketRef>) -> Result<okno_domain::queue::TicketRef, Failure> {
+    cases::convert::ticket_from("ticket", ticket.unwrap_or_default())
+}
+
+/// Registers the handlers of `okno.v1.QueueService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .offline()
+        .write(take_ticket)
+        .write(call_next)
+        .write(begin_service)
+        .write(finish_service)
+        .unary(list_tickets)
+        .write(call_number)
+        .write(call_again)
+        .write(put_off_ticket)
+        .write(redirect_ticket)
+        .write(bind_ticket)
+        .write(return_ticket)
+        .write(leave_queue)
+        .write(set_ticket_note)
+        .write(record_consultation)
+        .unary(list_consultations)
+        .write(open_window)
+        .write(close_window)
+        .write(start_break)
+        .unary(list_desks)
+        .write(close_day)
+        .write(book_slot)
+        .write(cancel_booking)
+        .write(check_in)
+        .unary(list_bookings)
+        .unary(list_slots)
+        .unary(get_queue_statistics)
+        .stream(watch_board)
+        .stream(watch_queue);
+    routes.online().write(tell_outside_event);
+}
+
+async fn take_ticket(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::TakeTicketRequest,
+) -> Result<v1::TakeTicketResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    let command = Command::TakeTicket {
+        purpose: convert::purpose_from(message.purpose)?,
+        service: message.service,
+        category: message.category,
+    };
+    let (reply, meta) = backend.queue_command(&context, request, &message.office, command).await?;
+    let (ticket, ahead) = reply.given().ok_or_else(wrong_reply)?;
+    let ticket = Some(convert::ticket(&message.office, &ticket));
+    Ok(v1::TakeTicketResponse { meta, ticket, ahead })
+}
+
+async fn call_next(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CallNextRequest,
+) -> Result<v1::CallNextResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    required("window", &message.window)?;
+    let command = Command::CallNext { window: message.window };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::CallNextResponse { meta, ticket })
+}
+
+async fn begin_service(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::BeginServiceRequest,
+) -> Result<v1::BeginServiceResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::Begin { ticket: named(message.ticket)?, window: message.window };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::BeginServiceResponse { meta, ticket })
+}
+
+async fn finish_service(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::FinishServiceRequest,
+) -> Result<v1::FinishServiceResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let outcome = convert::outcome_from(message.outcome)?;
+    let command = Command::Finish { ticket: named(message.ticket)?, window: message.window, outcome };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::FinishServiceResponse { meta, ticket })
+}
+
+async fn list_tickets(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ListTicketsRequest,
+) -> Result<v1::ListTicketsResponse, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    let mut states = message.states.clone();
+    states.sort_unstable();
+    states.dedup();
+    if states.iter().any(|state| *state == 0 || v1::TicketState::try_from(*state).is_err()) {
+        return Err(Failure::field("states", "неизвестное состояние", "expected states of TicketState"));
+    }
+    let filter = format!("{}\0{states:?}", message.office);
+    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let queue = backend.queue_of(&context, &message.office, Share::Tickets).await?;
+    let queue = queue.as_ref().map(|read| &read.value);
+    let wanted =
+        |ticket: &&Ticket| states.is_empty() || states.contains(&i32::from(convert::state(&ticket.state)));
+    let tickets = queue.into_iter().flat_map(Queue::tickets).filter(wanted);
+    let (found, next_page_token) =
+        backend.page_by_text(&context, &page, filter.as_bytes(), tickets, |ticket| &ticket.ticket.number);
+    let reader = context.caller().kind;
+    let shown = |ticket| convert::ticket_for(reader, &message.office, ticket);
+    let tickets = found.into_iter().map(shown).collect();
+    Ok(v1::ListTicketsResponse { meta, tickets, next_page_token })
+}
+
+async fn call_number(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CallNumberRequest,
+) -> Result<v1::CallNumberResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    required("window", &message.window)?;
+    let command = Command::CallNumber { ticket: named(message.ticket)?, window: message.window };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::CallNumberResponse { meta, ticket })
+}
+
+async fn call_again(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CallAgainRequest,
+) -> Result<v1::CallAgainResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::CallAgain { ticket: named(message.ticket)?, window: message.window };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::CallAgainResponse { meta, ticket })
+}
+
+async fn put_off_ticket(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::PutOffTicketRequest,
+) -> Result<v1::PutOffTicketResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let minutes = convert::minutes_from("minutes", message.minutes)?;
+    let command = Command::PutOff { ticket: named(message.ticket)?, window: message.window, minutes };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::PutOffTicketResponse { meta, ticket })
+}
+
+async fn redirect_ticket(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::RedirectTicketRequest,
+) -> Result<v1::RedirectTicketResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let to = convert::destination_from(message.to)?;
+    let command = Command::Redirect { ticket: named(message.ticket)?, window: message.window, to };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::RedirectTicketResponse { meta, ticket })
+}
+
+async fn bind_ticket(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::BindTicketRequest,
+) -> Result<v1::BindTicketResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::Bind { ticket: named(message.ticket)?, window: message.window };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::BindTicketResponse { meta, ticket })
+}
+
+async fn return_ticket(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::ReturnTicketRequest,
+) -> Result<v1::ReturnTicketResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::ReturnToQueue { ticket: named(message.ticket)?, window: message.window };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::ReturnTicketResponse { meta, ticket })
+}
+
+async fn leave_queue(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::LeaveQueueRequest,
+) -> Result<v1::LeaveQueueResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::Leave { ticket: named(message.ticket)? };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::LeaveQueueResponse { meta, ticket })
+}
+
+async fn set_ticket_note(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::SetTicketNoteRequest,
+) -> Result<v1::SetTicketNoteResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::SetNote { ticket: named(message.ticket)?, note: message.note };
+    let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
+    Ok(v1::SetTicketNoteResponse { meta, ticket })
+}
+
+async fn record_consultation(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::RecordConsultationRequest,
+) -> Result<v1::RecordConsultationResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    let command = Command::Consult {
+        window: message.window,
+        ticket: message.ticket.map(|ticket| named(Some(ticket))).transpose()?,
+        service: message.service,
+        note: message.note,
+    };
+    match backend.queue_command(&context, request, &message.office, command).await? {
+        (Reply::Consultation(consultation), meta) => {
+            let consultation = Some(convert::consultation(&consultation));
+            Ok(v1::RecordConsultationResponse { meta, consultation })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn list_consultations(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ListConsultationsRequest,
+) -> Result<v1::ListConsultationsResponse, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    let day = date("day", &message.day)?;
+    let filter = format!("{}\0{day}", message.office);
+    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.check_office(&context, &message.office)?;
+    backend.record_read(&context, &format!("consultations of {} on {day}", message.office))?;
+    let meta = backend.read_meta();
+    let queue = backend.queue_of(&context, &message.office, Share::Consultations(day)).await?;
+    let consultations = queue.as_ref().into_iter().flat_map(|read| read.value.consultations(day));
+    let named = consultations.map(|consultation| (consultation.part_name(), consultation));
+    let (found, next_page_token) =
+        backend.page_by_text(&context, &page, filter.as_bytes(), named, |(name, _)| name);
+    let consultations = found.iter().map(|(_, one)| convert::consultation(one)).collect();
+    Ok(v1::ListConsultationsResponse { meta, consultations, next_page_token })
+}
+
+async fn open_window(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::OpenWindowRequest,
+) -> Result<v1::OpenWindowResponse, Failure> {
+    required("window", &message.window)?;
+    let office = backend.office_typed(&message.office);
+    let command = Command::OpenWindow { window: message.window };
+    let (desk, meta) = backend.window_command(&context, request, &office, command).await?;
+    Ok(v1::OpenWindowResponse { meta, desk })
+}
+
+async fn close_window(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::CloseWindowRequest,
+) -> Result<v1::CloseWindowResponse, Failure> {
+    required("window", &message.window)?;
+    let office = backend.office_typed(&message.office);
+    let command = Command::CloseWindow { window: message.window };
+    let (desk, meta) = backend.window_command(&context, request, &office, command).await?;
+    Ok(v1::CloseWindowResponse { meta, desk })
+}
+
+async fn start_break(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    message: v1::StartBreakRequest,
+) -> Result<v1::StartBreakResponse, Failure> {
+    required("window", &message.window)?;
+    let office = backend.office_typed(&message.office);
+    let minutes = convert::minutes_from("minutes", message.minutes)?;
+    let command = Command::StartBreak { window: message.window, minutes };
+    let (desk, meta) = backend.window_command(&context, request, &office, command).await?;
+    Ok(v1::StartBreakResponse { meta, desk })
+}
+
+async fn list_desks(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ListDesksRequest,
+) -> Result<v1::ListDesksResponse, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let queue = backend.queue_of(&context, &message.office, Share::Hall).await?;
+    let queue = queue.as_ref().map(|read| &read.value);
+    let world = backend.query.world();
+    let offset = world.directory.office(&message.office).map_or(0, |office| office.utc_offset_minutes);
+    let asked = lookup::window_typed(&world.directory, &message.office, &message.window);
+    let date = local_date(backend.query.applied().1, offset);
+    let today = queue.and_then(Queue::day).map_or(date, |day| day.max(date));
+    let reader = context.caller().kind;
+    let desks = world
+        .directory
+        .windows(&message.office)
+        .filter(|window| asked.is_empty() || window.number == asked)
+        .map(|window| {
+            let number = &window.number;
+            let known = queue.and_then(|queue| queue.desk(number));
+            let held = queue.and_then(|queue| queue.at_window(number));
+            let held = held.filter(|ticket| ticket.ticket.day == today);
+            let held = held.map(|ticket| convert::ticket_for(reader, &message.office, ticket));
+            convert::desk(number, today, known, held)
+        })
+        .collect();
+    Ok(v1::ListDesksResponse { meta, desks })
+}
+
+async fn close_day(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CloseDayRequest,
+) -> Result<v1::CloseDayResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    match backend.queue_command(&context, request, &message.office, Command::CloseDay).await? {
+        (Reply::DayClosed { left }, meta) => {
+            let today = Among::Today(&message.office);
+            let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), today).await;
+            Ok(v1::CloseDayResponse { meta, left, hindered_bookings })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn book_slot(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::BookSlotRequest,
+) -> Result<v1::BookSlotResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::Book {
+        purpose: convert::purpose_from(message.purpose)?,
+        slot_ms: convert::moment_from("slot", message.slot)?,
+        service: message.service,
+        category: message.category,
+        reference: message.reference,
+    };
+    let (booking, meta) = backend.booking_command(&context, request, &office, command).await?;
+    Ok(v1::BookSlotResponse { meta, booking })
+}
+
+async fn cancel_booking(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CancelBookingRequest,
+) -> Result<v1::CancelBookingResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    let command = Command::CancelBooking { booking: convert::booking_from(message.booking)? };
+    let (booking, meta) = backend.booking_command(&context, request, &message.office, command).await?;
+    Ok(v1::CancelBookingResponse { meta, booking })
+}
+
+async fn check_in(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CheckInRequest,
+) -> Result<v1::CheckInResponse, Failure> {
+    message.office = backend.office_typed(&message.office);
+    let command = Command::CheckIn { booking: convert::booking_from(message.booking)? };
+    let (reply, meta) = backend.queue_command(&context, request, &message.office, command).await?;
+    let (ticket, ahead) = reply.given().ok_or_else(wrong_reply)?;
+    let ticket = Some(convert::ticket(&message.office, &ticket));
+    Ok(v1::CheckInResponse { meta, ticket, ahead })
+}
+
+async fn list_bookings(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListBookingsRequest,
+) -> Result<v1::ListBookingsResponse, Failure> {
+    backend.list_bookings(&context, message).await
+}
+
+async fn list_slots(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ListSlotsRequest,
+) -> Result<v1::ListSlotsResponse, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    let day = date("day", &message.day)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let meta = backend.read_meta();
+    let queue = backend.queue_of(&context, &message.office, Share::Slots).await?;
+    let queue = queue.map_or_else(|| Queue::empty(&message.office), |read| read.value);
+    let slots = backend.free_slots(&queue, &message.service, day);
+    Ok(v1::ListSlotsResponse { meta, slots: slots.into_iter().filter_map(wire::timestamp).collect() })
+}
+
+async fn get_queue_statistics(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::GetQueueStatisticsRequest,
+) -> Result<v1::GetQueueStatisticsResponse, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    let (from, to) = (date("from", &message.from)?, date("to", &message.to)?);
+    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.check_office(&context, &message.office)?;
+    let meta = backend.read_meta();
+    let queue = backend.queue_of(&context, &message.office, Share::Statistics(from, to)).await?;
+    let queue = queue.map_or_else(|| Queue::empty(&message.office), |read| read.value);
+    let statistics = queue.statistics(from, to).map_err(Failure::Refused)?;
+    Ok(convert::statistics(meta, &statistics))
+}
+
+async fn watch_board(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::WatchBoardRequest,
+) -> Result<board::BoardStream, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    backend.read_point(&context, message.read.as_ref()).await?;
+    board::start(&backend, &context, &message)
+}
+
+async fn tell_outside_event(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::TellOutsideEventRequest,
+) -> Result<v1::TellOutsideEventResponse, Failure> {
+    let office = backend.office_typed(&message.office);
+    let command = Command::Outside(external::event_from(message.event)?);
+    match backend.queue_command(&context, request, &office, command).await? {
+        (Reply::Outside(ticket), meta) => {
+            let ticket = ticket.map(|ticket| convert::ticket(&office, &ticket));
+            Ok(v1::TellOutsideEventResponse { meta, ticket })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn watch_queue(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::WatchQueueRequest,
+) -> Result<stream::QueueStream, Failure> {
+    required("office", &message.office)?;
+    message.office = backend.office_typed(&message.office);
+    // An export contains everything that was acknowledged before it began.
+    backend.read_point(&context, None).await?;
+    backend.check_office(&context, &message.office)?;
+    stream::start(&backend, &context, &message)
+}

@@ -1,0 +1,291 @@
+//! What happened to an office's tickets, told from the journal in the form of the universal interface (R-Q13): to an
+//! outside queue system as it happens, or as an export of what there is.
+//!
+//! The journal is the buffer, as for cases ([`super::watch`]): a slow reader costs no memory and resumes by log index on
+//! any node. A reader that takes nothing for long is told to come back.
+//!
+//! Bookings that something hinders are told from what is in force, not from the journal: all of them when a stream begins, then
+//! what changes.
+
+use super::{
+    bookings::{is_own, may_see},
+    convert, external,
+};
+use crate::{
+    backend::Backend,
+    failure::Failure,
+    features::directory::lookup::office_unknown,
+    journal_stream::{self, News, Reader},
+    middleware::CallContext,
+    platform::line_needed,
+    wire,
+};
+use futures::Stream;
+use okno_domain::{
+    entity::{EntityRef, Kind},
+    queue::{BookingRef, BookingState, Event, Hindrance, OutsideEvent, Share},
+    registry::AnyEvent,
+};
+use okno_infra::identity;
+use okno_proto::v1;
+use okno_runtime::query::HistoryEntry;
+use std::{collections::BTreeMap, pin::Pin, sync::Arc};
+
+/// Commits of a queue looked at in one turn.
+const ROWS_MAX: usize = 256;
+
+pub type QueueStream = Pin<Box<dyn Stream<Item = Result<v1::WatchQueueResponse, tonic::Status>> + Send>>;
+
+/// Begins to tell.
+pub fn start(
+    backend: &Arc<Backend>,
+    context: &CallContext,
+    message: &v1::WatchQueueRequest,
+) -> Result<QueueStream, Failure> {
+    let directory = backend.query.world().directory.clone();
+    if directory.office(&message.office).is_none() {
+        return Err(office_unknown(&directory, &message.office));
+    }
+    let permit = backend.watches.clone().try_acquire_owned();
+    let permit = permit.map_err(|_| Failure::exhausted("WATCHES_FULL", "too many watches on this node"))?;
+    let after = match message.resume_token.as_str() {
+        "" if message.follow => backend.query.applied().0,
+        "" => 0,
+        token => backend.tokens.open_resume(token).map_err(|_| Failure::page_token_stale())?,
+    };
+    if let Some(office) = backend.platform.office() {
+        backend.platform.holds(&message.office)?;
+        // Its journal begins where it was left alone.
+        match message.resume_token.as_str() {
+            "" if message.follow => {}
+            "" => return Err(line_needed()),
+            _ if office.knows_since(after) => {}
+            _ => return Err(Failure::page_token_stale()),
+        }
+    }
+    let teller = |reader| {
+        let teller = Teller {
+            backend: backend.clone(),
+            queue: EntityRef { kind: Kind::Queue, id: message.office.clone() },
+            follow: message.follow,
+            after,
+            through: backend.query.applied().0,
+            hindered: BTreeMap::new(),
+            looked: None,
+            context: context.clone(),
+            reader,
+        };
+        teller.run()
+    };
+    Ok(journal_stream::stream(permit, context.language, teller))
+}
+
+struct Teller {
+    backend: Arc<Backend>,
+    queue: EntityRef,
+    follow: bool,
+    /// Everything up to this log index was told.
+    after: u64,
+    /// An export ends here.
+    through: u64,
+    /// The bookings of which the reader knows that something hinders them.
+    hindered: BTreeMap<BookingRef, Hindrance>,
+    /// The versions of directory and catalogue by which that was worked out; `None`: the office's day was ended since.
+    looked: Option<(u64, u64)>,
+    context: CallContext,
+    reader: Reader<v1::WatchQueueResponse>,
+}
+
+impl Teller {
+    /// Until the reader goes or an export is done (`None`), or the stream has to end.
+    async fn run(mut self) -> Option<Failure> {
+        let mut slices = self.backend.query.subscribe();
+        if self.follow {
+            // Sent at once, so that a reader whose stream breaks before anything happens knows where it began.
+            if let Err(end) = self.send(self.after, v1::WatchQueueResponse::default()).await {
+                return end;
+            }
+        }
+        loop {
+            loop {
+                let through = self.backend.query.applied().0;
+                let found =
+                    self.backend.long_read(|| self.backend.query.history(&self.queue, self.after, ROWS_MAX));
+                let found = match found {
+                    Ok(found) => found,
+                    Err(failure) => return Some(failure),
+                };
+                let full = found.len() == ROWS_MAX;
+                for commit in found {
+                    if !self.follow && commit.index > self.through {
+                        return None;
+                    }
+                    if let Err(end) = self.tell(commit).await {
+                        return end;
+                    }
+                }
+                if !full {
+                    self.after = self.after.max(through);
+                    break;
+                }
+            }
+            if !self.follow {
+                return None;
+            }
+            if let Err(end) = self.tell_hindered().await {
+                return end;
+            }
+            match self.reader.news(&self.backend, &mut slices).await {
+                Ok(News::Applied) => {}
+                Ok(News::Quiet) => {
+                    if let Err(end) = self.send(self.after, v1::WatchQueueResponse::default()).await {
+                        return end;
+                    }
+                }
+                Err(end) => return end,
+            }
+        }
+    }
+
+    async fn tell(&mut self, commit: HistoryEntry) -> Result<(), Option<Failure>> {
+        if commit.events.iter().any(|event| matches!(event, AnyEvent::Queue(Event::DayClosed(_)))) {
+            self.looked = None;
+        }
+        if self.context.caller().kind != identity::Kind::Portal {
+            for (through, response) in responses(&self.queue.id, &commit) {
+                self.send(through, response).await?;
+            }
+        }
+        self.after = commit.index;
+        Ok(())
+    }
+
+    /// Tells which bookings are hindered now and were not, and the other way round.
+    async fn tell_hindered(&mut self) -> Result<(), Option<Failure>> {
+        let (backend, office) = (self.backend.clone(), self.queue.id.clone());
+        let directory = backend.query.world().directory.clone();
+        let versions = (directory.version(), backend.query.world().catalogue.version());
+        if self.looked.replace(versions) == Some(versions) {
+            return Ok(());
+        }
+        let queue =
+            backend.long_read(|| backend.query.queue(&office, Share::Bookings(None))).map_err(Some)?;
+        let Some(queue) = queue else { return Ok(()) };
+        let expected = queue.value.bookings().filter(|booking| booking.state == BookingState::Booked);
+        let mut changed = Vec::new();
+        let now: BTreeMap<BookingRef, Hindrance> = backend.seeing(&office, &directory, |seen| {
+            let seen_by_reader = expected.filter(|booking| may_see(&self.context, booking));
+            let looked_at = seen_by_reader.filter_map(|booking| {
+                let hindrance = queue.value.hindrance(booking, seen);
+                if hindrance != self.hindered.get(&booking.booking).copied() {
+                    let mut told = convert::booking(&office, booking, hindrance);
+                    if !is_own(&self.context, booking) {
+                        told.reference.clear();
+                    }
+                    changed.push(told);
+                }
+                Some((booking.booking.clone(), hindrance?))
+            });
+            looked_at.collect()
+        });
+        self.hindered = now;
+        for booking in changed {
+            let response = v1::WatchQueueResponse { booking: Some(booking), ..Default::default() };
+            self.send(self.after, response).await?;
+        }
+        Ok(())
+    }
+
+    async fn send(
+        &mut self,
+        through: u64,
+        mut response: v1::WatchQueueResponse,
+    ) -> Result<(), Option<Failure>> {
+        response.resume_token = self.backend.tokens.resume(through);
+        response.served_by = self.backend.node_id;
+        self.reader.send(response).await
+    }
+}
+
+/// The messages of a commit, each with the log index up to which its reader then knows everything.
+fn responses(office: &str, commit: &HistoryEntry) -> Vec<(u64, v1::WatchQueueResponse)> {
+    let told = commit.events.iter().enumerate().filter_map(|(number, event)| {
+        let AnyEvent::Queue(event) = event else { return None };
+        let told = OutsideEvent::of(office, event, commit.time_ms)?;
+        let (ticket, window) = match event {
+            Event::Moved(moved) => (Some(convert::ticket(office, &moved.ticket)), moved.window.clone()),
+            _ => (None, String::new()),
+        };
+        let response = v1::WatchQueueResponse {
+            event: Some(external::event(&told)),
+            ticket,
+            window,
+            index: commit.index,
+            number: u32::try_from(number).unwrap_or(u32::MAX),
+            actor: wire::actor(&commit.origin.principal, &commit.origin.workstation, ""),
+            ..v1::WatchQueueResponse::default()
+        };
+        // A stream that resumes before a commit's last message gets the whole commit again: twice rather than never.
+        Some((commit.index - 1, response))
+    });
+    let mut told: Vec<_> = told.collect();
+    if let Some((through, _)) = told.last_mut() {
+        *through = commit.index;
+    }
+    told
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use okno_domain::{
+        entity::{Origin, Principal},
+        queue::{Desk as Window, DeskState, Move, Moved, Purpose, Ticket, TicketRef, TicketState, TicketV1},
+    };
+    use okno_storage::commit::CommitId;
+
+    fn moved(number: &str, what: Move) -> AnyEvent {
+        let ticket = Ticket::from(&TicketV1 {
+            ticket: TicketRef { day: jiff::civil::date(2026, 3, 2), number: number.into() },
+            purpose: Purpose::Other,
+            service: String::new(),
+            category: String::new(),
+            priority: false,
+            sequence: 1,
+            taken_ms: 0,
+            state: TicketState::Waiting,
+            cases: Vec::new(),
+        });
+        let moved = Moved { ticket: Arc::new(ticket), what, window: String::new(), board: 0, counted: None };
+        AnyEvent::Queue(Event::Moved(Box::new(moved)))
+    }
+
+    /// A reader that has all messages of a commit does not get them again, whatever else the commit holds.
+    #[test]
+    fn the_last_that_is_told_stands_for_its_commit() {
+        let window = AnyEvent::Queue(Event::WindowChanged(Arc::new(Window {
+            window: "1".into(),
+            day: jiff::civil::date(2026, 3, 2),
+            state: DeskState::Open,
+            changed_ms: 0,
+            officer: String::new(),
+            unattended: None,
+            leased: false,
+        })));
+        let mut commit = HistoryEntry {
+            index: 40,
+            time_ms: 0,
+            commit: CommitId::NONE,
+            origin: Origin {
+                principal: Principal { kind: "node".into(), id: "1".into() },
+                workstation: String::new(),
+            },
+            events: vec![moved("П001", Move::Taken), moved("П002", Move::Taken), window.clone()],
+        };
+        let told = responses("tikhaya", &commit);
+        let shown: Vec<_> = told.iter().map(|(through, told)| (*through, told.number)).collect();
+        assert_eq!(shown, [(39, 0), (40, 1)]);
+        commit.events = vec![window];
+        assert!(responses("tikhaya", &commit).is_empty());
+    }
+}

@@ -1,0 +1,295 @@
+//! `okno.v1.MarkService`: quality marks come in one by one, and leave only added up (R-I11).
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::{Failure, Language},
+    features::applicants::{ReceiptTries, proved},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::date,
+};
+use okno_domain::{
+    case::Case,
+    catalogue::{self, Catalogue},
+    directory::{Directory, Office, Role},
+    entity::{Entity, EntityRef, Kind},
+    mark::{About, CRITERIA, Command, Listed, Mark, Rules, Standing, rules::QUESTIONS_MAX},
+    number::CaseNumber,
+    refusal::{
+        ACCESS_DENIED, MARK_CASE_UNKNOWN, MARK_OFFICE_FOREIGN, OFFICE_FOREIGN, OFFICE_UNKNOWN, Reason, refuse,
+    },
+    time::plus_days,
+    typed::with_known,
+};
+use okno_infra::identity;
+use okno_proto::v1::{self};
+use std::{collections::BTreeMap, sync::Arc};
+use tonic::{Request, Response, Status};
+
+/// Days of a summary.
+const DAYS_MAX: i32 = 366;
+/// Fewer marks than these are counted, and not shown: the head knows who was there.
+const SHOWN_FROM: u64 = 3;
+/// Bytes of a telephone number, a question or an answer as they come.
+const TYPED_MAX: usize = 200;
+/// Warnings about one file of rules.
+const WARNINGS_MAX: usize = 50;
+
+fn refused(reason: Reason) -> Failure {
+    Failure::Refused(refuse(reason))
+}
+
+fn short(field: &str, text: &str) -> Result<(), Failure> {
+    if text.len() > TYPED_MAX {
+        return Err(Failure::field(field, "слишком длинно", "expected at most 200 bytes"));
+    }
+    Ok(())
+}
+
+impl Backend {
+    fn case_to_rate(&self, number: &str) -> Result<(Case, CaseNumber), Failure> {
+        let number = number.parse().map_err(|_| refused(MARK_CASE_UNKNOWN))?;
+        Ok((self.numbered_case(number)?.ok_or_else(|| refused(MARK_CASE_UNKNOWN))?, number))
+    }
+
+    /// In an office's own hall the number is enough, for it is all that a scanner reads; from anywhere else the code proves it.
+    fn rated_by(
+        &self,
+        context: &CallContext,
+        tries: &ReceiptTries,
+        receipt: Option<&v1::Receipt>,
+    ) -> Result<(Case, CaseNumber), Failure> {
+        let caller = context.caller();
+        if caller.kind != identity::Kind::Kiosk {
+            return proved(self, context, tries, receipt);
+        }
+        let (case, number) = self.case_to_rate(receipt.map_or("", |receipt| &receipt.number))?;
+        let world = self.query.world();
+        let own = |office: &Office| office.kiosks.iter().any(|kiosk| **kiosk == *caller.id);
+        if !world.directory.office(&case.head().office).is_some_and(own) {
+            self.record_denial(context, MARK_OFFICE_FOREIGN.code);
+            return Err(refused(MARK_OFFICE_FOREIGN));
+        }
+        Ok((case, number))
+    }
+
+    fn mark_warnings(&self, rules: &Rules) -> Result<Vec<String>, Failure> {
+        let world = self.query.world();
+        let mut warnings = Vec::new();
+        if !rules.channel.is_empty() {
+            if self.channel_head(&rules.channel)?.is_none() {
+                warnings.push(format!("channel {} is not installed: marks wait until it is", rules.channel));
+            }
+            let lacking =
+                world.directory.offices().filter(|office| !rules.offices.contains_key(&office.code));
+            warnings.extend(
+                lacking.map(|office| format!("office {} is not listed: its marks wait", office.code)),
+            );
+        }
+        let offices = rules.offices.keys().filter(|code| world.directory.office(code).is_none());
+        warnings.extend(offices.map(|code| format!("the directory has no office {code}")));
+        let services = rules.services.keys().filter(|code| world.catalogue.service(code).is_none());
+        warnings.extend(services.map(|code| format!("the catalogue has no service {code}")));
+        warnings.truncate(WARNINGS_MAX);
+        Ok(warnings)
+    }
+}
+
+fn about(case: &Case) -> Result<Box<About>, Failure> {
+    About::of(case).map(Box::new).ok_or_else(|| refused(MARK_CASE_UNKNOWN))
+}
+
+fn target(case: &Case) -> EntityRef {
+    EntityRef { kind: Kind::Mark, id: case.id().to_owned() }
+}
+
+/// The offices of a summary: heads have their own, auditors all, officers none.
+fn offices_of<'a>(
+    context: &CallContext,
+    directory: &'a Directory,
+    asked: &str,
+) -> Result<Vec<&'a Office>, Failure> {
+    let caller = context.caller();
+    let own = match directory.person(&caller.id) {
+        _ if caller.kind != identity::Kind::Operator => None,
+        Some(person) if person.role == Role::Auditor => None,
+        Some(person) if person.role == Role::Head => Some(&person.offices),
+        _ => return Err(refused(ACCESS_DENIED)),
+    };
+    let seen = |office: &&Office| own.is_none_or(|own| own.contains(&office.code));
+    if asked.trim().is_empty() {
+        return Ok(directory.offices().filter(seen).collect());
+    }
+    let known = directory.offices().map(|office| office.code.as_str());
+    let unknown = || Failure::Refused(with_known(refuse(OFFICE_UNKNOWN), "office", asked, known));
+    let office = directory.office_typed(asked).ok_or_else(unknown)?;
+    if seen(&office) { Ok(vec![office]) } else { Err(refused(OFFICE_FOREIGN)) }
+}
+
+#[derive(Default)]
+struct Tally {
+    cases: u64,
+    /// By criterion and mark.
+    counts: [[u64; 5]; 5],
+}
+
+impl Tally {
+    fn add(&mut self, listed: &Listed<'_>) {
+        self.cases += 1;
+        for (counts, mark) in self.counts.iter_mut().zip(listed.marks) {
+            if let Some(count) = usize::from(mark).checked_sub(1).and_then(|at| counts.get_mut(at)) {
+                *count += 1;
+            }
+        }
+    }
+
+    fn shown(&self, code: &str, name: &str) -> v1::MarkTally {
+        let one = |(criterion, counts): (&str, [u64; 5])| v1::CriterionTally {
+            criterion: criterion.to_owned(),
+            counts: counts.to_vec(),
+        };
+        let criteria = CRITERIA.into_iter().zip(self.counts).filter(|_| self.cases >= SHOWN_FROM).map(one);
+        v1::MarkTally {
+            code: code.into(),
+            name: name.into(),
+            cases: self.cases,
+            criteria: criteria.collect(),
+        }
+    }
+}
+
+/// Registers the handlers of `okno.v1.MarkService`.
+pub fn routes(routes: &mut Routes, tries: ReceiptTries) {
+    routes.online().write(bring_mark).unary(get_mark_summary).write(load_mark_rules).unary(get_mark_rules);
+    routes.online().with(tries).unary(check_mark).write(give_mark);
+}
+
+async fn check_mark(
+    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    context: CallContext,
+    message: v1::CheckMarkRequest,
+) -> Result<v1::CheckMarkResponse, Failure> {
+    backend.needs_level(&context, okno_domain::level::STATE).await?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let (case, number) = backend.rated_by(&context, &tries, message.receipt.as_ref())?;
+    let mark = backend.long_read(|| backend.query.snapshot()?.entity::<Mark>(case.id()))?;
+    let mark = mark.map_or_else(|| Mark::empty(case.id()), |read| read.value);
+    let (about, rules) = (about(&case)?, world.catalogue.mark_rules());
+    mark.check(&about, rules).map_err(Failure::Refused)?;
+    let survey = rules.is_some_and(|rules| rules.passes(&about.service));
+    Ok(v1::CheckMarkResponse { meta, number: number.to_string(), survey })
+}
+
+async fn give_mark(
+    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::GiveMarkRequest,
+) -> Result<v1::GiveMarkResponse, Failure> {
+    short("phone", &message.phone)?;
+    backend.read_point(&context, None).await?;
+    let (case, _) = backend.rated_by(&context, &tries, message.receipt.as_ref())?;
+    let v1::QualityMarks { time, queue, staff, comfort, information } = message.marks.unwrap_or_default();
+    let marks = [time, queue, staff, comfort, information].map(|mark| u8::try_from(mark).unwrap_or(u8::MAX));
+    let command = Command::Give { about: about(&case)?, marks, phone: message.phone };
+    let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
+    Ok(v1::GiveMarkResponse { meta })
+}
+
+async fn bring_mark(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::BringMarkRequest,
+) -> Result<v1::BringMarkResponse, Failure> {
+    short("phone", &message.phone)?;
+    if message.answers.len() > QUESTIONS_MAX {
+        return Err(Failure::field("answers", "не больше 16 ответов", "expected at most 16"));
+    }
+    for (question, answer) in &message.answers {
+        short("answers", question).and(short("answers", answer))?;
+    }
+    backend.read_point(&context, None).await?;
+    let (case, _) = backend.case_to_rate(&message.number)?;
+    let command = Command::Bring { about: about(&case)?, answers: message.answers, phone: message.phone };
+    let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
+    Ok(v1::BringMarkResponse { meta })
+}
+
+async fn get_mark_summary(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetMarkSummaryRequest,
+) -> Result<v1::GetMarkSummaryResponse, Failure> {
+    let days = (date("from", &message.from)?, date("to", &message.to)?);
+    if days.1 < days.0 || days.1 >= plus_days(days.0, DAYS_MAX) {
+        let russian = "конец периода не раньше начала, и не больше 366 дней";
+        return Err(Failure::field("to", russian, "expected 1 to 366 days"));
+    }
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let world = backend.query.world();
+    let offices = offices_of(&context, &world.directory, &message.office)
+        .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
+    let mut answer = v1::GetMarkSummaryResponse { meta: backend.read_meta(), ..Default::default() };
+    let (mut total, mut services) = (Tally::default(), BTreeMap::<String, Tally>::new());
+    backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        for office in offices {
+            let mut own = Tally::default();
+            snapshot.each_mark(&office.code, days, |listed| {
+                for tally in [&mut total, &mut own, services.entry(listed.service.into()).or_default()] {
+                    tally.add(&listed);
+                }
+                match listed.standing {
+                    Standing::KeptOnly => answer.kept_only += 1,
+                    Standing::Waiting => answer.waiting += 1,
+                    Standing::Passed => answer.passed += 1,
+                    Standing::Failed => answer.failed += 1,
+                }
+            })?;
+            answer.offices.push(own.shown(&office.code, &office.name));
+        }
+        Ok(())
+    })?;
+    let english = context.language == Language::English;
+    let name = |code: &str| world.catalogue.service(code).map_or("", |service| service.name.of(english));
+    answer.services = services.iter().map(|(code, tally)| tally.shown(code, name(code))).collect();
+    answer.total = Some(total.shown("", ""));
+    Ok(answer)
+}
+
+async fn load_mark_rules(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::LoadMarkRulesRequest,
+) -> Result<v1::LoadMarkRulesResponse, Failure> {
+    backend.read_point(&context, None).await?;
+    backend.keeps_forms(&context)?;
+    let rules = Rules::read(&message.text).map_err(Failure::Refused)?;
+    let warnings = backend.mark_warnings(&rules)?;
+    if message.dry_run {
+        return Ok(v1::LoadMarkRulesResponse { meta: None, changed: false, warnings });
+    }
+    let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
+    let command = catalogue::Command::LoadMarks(Arc::new(rules));
+    match backend.command_to::<Catalogue>(&context, request, target, command).await? {
+        (catalogue::Reply::Loaded { changed, .. }, meta) => {
+            Ok(v1::LoadMarkRulesResponse { meta, changed: changed > 0, warnings })
+        }
+        _ => Err(wrong_reply()),
+    }
+}
+
+async fn get_mark_rules(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetMarkRulesRequest,
+) -> Result<v1::GetMarkRulesResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let text = world.catalogue.mark_rules().map(|rules| rules.source.clone()).unwrap_or_default();
+    Ok(v1::GetMarkRulesResponse { meta, text })
+}

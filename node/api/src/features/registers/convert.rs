@@ -1,0 +1,116 @@
+//! Converts registers and their entries between protobuf and domain types.
+
+use crate::{
+    failure::Failure,
+    wire::{Converted, actor, date_opt, date_text, deadline, from_wire, one_of, timestamp, to_wire},
+};
+use okno_domain::{
+    case::ways::{Means, Way},
+    catalogue::Deadline,
+    complaint::{Complaint, Ground, Outcome, Standing},
+    entry::{Entry, Value},
+    guide::{Article, ArticleKind, Guide},
+    register::{Column, Definition, Source, ValueKind},
+    typed,
+};
+use okno_proto::v1;
+use std::collections::BTreeMap;
+
+const KINDS: [(v1::ColumnKind, ValueKind); 4] = [
+    (v1::ColumnKind::Text, ValueKind::Text),
+    (v1::ColumnKind::Unspecified, ValueKind::Text),
+    (v1::ColumnKind::Date, ValueKind::Date),
+    (v1::ColumnKind::Number, ValueKind::Number),
+];
+
+const SOURCES: [(v1::ColumnSource, Source); 11] = [
+    (v1::ColumnSource::Unspecified, Source::Hand),
+    (v1::ColumnSource::Service, Source::Service),
+    (v1::ColumnSource::Office, Source::Office),
+    (v1::ColumnSource::ResultDate, Source::ResultDate),
+    (v1::ColumnSource::ResultReference, Source::ResultReference),
+    (v1::ColumnSource::ResultNote, Source::ResultNote),
+    (v1::ColumnSource::CaseNumber, Source::CaseNumber),
+    (v1::ColumnSource::ApplicantName, Source::ApplicantName),
+    (v1::ColumnSource::ApplicantInn, Source::ApplicantInn),
+    (v1::ColumnSource::ApplicantSnils, Source::ApplicantSnils),
+    (v1::ColumnSource::ApplicantAddress, Source::ApplicantAddress),
+];
+
+pub fn definition_from(register: v1::Register) -> Converted<Definition> {
+    let column = |(place, column): (usize, v1::RegisterColumn)| {
+        let source = from_wire(&format!("columns[{place}].source"), &SOURCES, column.source)?;
+        let kind = from_wire(&format!("columns[{place}].kind"), &KINDS, column.kind)?;
+        Ok(Column {
+            code: column.code.trim().to_owned(),
+            name: typed::line(&column.name),
+            // Whoever names no kind means the one that the source has.
+            kind: if column.kind == 0 && source == Source::ResultDate { ValueKind::Date } else { kind },
+            source,
+            required: column.required,
+            publish_personal: column.publish_personal,
+        })
+    };
+    let mut services: Vec<_> = register.services.iter().map(|service| typed::code(service)).collect();
+    services.sort();
+    services.dedup();
+    Ok(Definition {
+        code: register.code.trim().to_owned(),
+        name: typed::line(&register.name),
+        public: register.public,
+        closed: register.closed,
+        columns: register.columns.into_iter().enumerate().map(column).collect::<Converted<_>>()?,
+        services,
+        revision: register.revision,
+    })
+}
+
+/// `entries`: the last number that was given.
+pub fn register(definition: &Definition, entries: u64) -> v1::Register {
+    let column = |column: &Column| v1::RegisterColumn {
+        code: column.code.clone(),
+        name: column.name.clone(),
+        kind: to_wire(&KINDS, &column.kind),
+        source: to_wire(&SOURCES, &column.source),
+        required: column.required,
+        publish_personal: column.publish_personal,
+    };
+    v1::Register {
+        code: definition.code.clone(),
+        name: definition.name.clone(),
+        public: definition.public,
+        closed: definition.closed,
+        columns: definition.columns.iter().map(column).collect(),
+        services: definition.services.clone(),
+        revision: definition.revision,
+        entries,
+    }
+}
+
+pub fn values<'a>(values: impl IntoIterator<Item = &'a Value>) -> BTreeMap<String, String> {
+    values.into_iter().map(|value| (value.column.clone(), value.text.clone())).collect()
+}
+
+/// An entry as the public sees it, with these of its values.
+pub fn public_entry<'a>(entry: &Entry, shown: impl IntoIterator<Item = &'a Value>) -> v1::RegisterEntry {
+    let head = entry.head();
+    v1::RegisterEntry {
+        number: head.number,
+        values: values(shown),
+        made_at: timestamp(head.made_ms),
+        changed_at: timestamp(head.changed_ms),
+        struck: head.struck.is_some(),
+        revision: head.revision,
+        ..Default::default()
+    }
+}
+
+pub fn entry(entry: &Entry) -> v1::RegisterEntry {
+    let head = entry.head();
+    v1::RegisterEntry {
+        struck_reason: head.struck.clone().unwrap_or_default(),
+        office: head.content.office.clone(),
+        case_id: head.content.case.clone(),
+        ..public_entry(entry, &head.content.values)
+    }
+}

@@ -1,0 +1,366 @@
+//! `okno.v1.RegisterService`.
+
+pub(crate) mod convert;
+
+use crate::paging::{cursor_bytes, cursor_from};
+use crate::{
+    access::scope::Scope,
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{actor, required, timestamp},
+};
+use okno_domain::{
+    catalogue::{self, Catalogue},
+    entity::{Entity, EntityRef, Kind},
+    entry::{Command, Entry, Event, REVISIONS_MAX, Value, entry_id},
+    ids, level,
+    refusal::{REGISTER_ENTRY_UNKNOWN, REGISTER_UNKNOWN, refuse},
+    register::{Definition, Register, words::Asked},
+    registry::{AnyEvent, Registered},
+    typed::{self, with_known},
+};
+use okno_proto::v1::{self};
+use okno_runtime::{HistoryEntry, Snapshot};
+use okno_storage::error::StorageError;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::Semaphore;
+use tonic::{Request, Response, Status};
+
+const PAGE: (u32, u32) = (50, 200);
+/// A number is two commits away. Whoever waits longer is better told that the rest is kept.
+const NUMBER_WAIT_MAX: Duration = Duration::from_secs(5);
+/// What is left of a call's time for its answer.
+const ANSWER_TIME: Duration = Duration::from_millis(500);
+const NUMBER_POLL: Duration = Duration::from_millis(10);
+
+/// Pages of public registers that a node reads at a time: anybody may ask for them, and officers must not wait for that.
+static PUBLIC_READS: Semaphore = Semaphore::const_new(2);
+/// So long one waits for its turn.
+const PUBLIC_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// Who reads a list.
+enum Reader {
+    Public,
+    Staff(Scope),
+}
+
+impl Reader {
+    /// What came from a case is for those who may read the case.
+    fn sees(&self, entry: &Entry) -> bool {
+        let content = &entry.head().content;
+        match self {
+            Self::Public => true,
+            Self::Staff(scope) => content.case.is_empty() || scope.covers(&content.office),
+        }
+    }
+
+    fn values<'a>(&self, definition: &Definition, entry: &'a Entry) -> Vec<&'a Value> {
+        let head = entry.head();
+        let shown = |value: &&Value| match self {
+            Self::Public => head.struck.is_none() && definition.publishes(value),
+            Self::Staff(_) => true,
+        };
+        head.content.values.iter().filter(shown).collect()
+    }
+}
+
+/// One page of a register.
+struct Listed {
+    meta: Option<v1::ReadMeta>,
+    register: Option<v1::Register>,
+    entries: Vec<v1::RegisterEntry>,
+    next_page_token: String,
+}
+
+impl Backend {
+    /// Waits a moment for what a message brings to an entity that was just made, and moves `meta` on to it. `None`: it has not
+    /// come yet; the change that made the entity stands all the same.
+    pub(crate) async fn numbered<E: Registered>(
+        &self,
+        context: &CallContext,
+        id: &str,
+        meta: &mut Option<v1::WriteMeta>,
+        has_number: fn(&E) -> bool,
+    ) -> Option<E> {
+        let until = (Instant::now() + NUMBER_WAIT_MAX + ANSWER_TIME).min(context.deadline);
+        loop {
+            let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<E>(id)).ok()?;
+            if let Some(read) = read.filter(|read| has_number(&read.value)) {
+                if let Some(meta) = meta {
+                    meta.resume_token = self.tokens.resume(read.head_index.max(meta.applied_index));
+                }
+                return Some(read.value);
+            }
+            if Instant::now() + ANSWER_TIME >= until {
+                return None;
+            }
+            tokio::time::sleep(NUMBER_POLL).await;
+        }
+    }
+
+    /// A register by its code as it was typed. The public is not told that there are others.
+    fn register(&self, code: &str, public_only: bool) -> Result<Definition, Failure> {
+        required("register", code)?;
+        let world = self.query.world();
+        let known = || world.catalogue.registers().filter(|register| register.public || !public_only);
+        let codes = || known().map(|register| register.code.as_str());
+        let meant = typed::meant(code, codes());
+        let found = known().find(|register| Some(register.code.as_str()) == meant).cloned();
+        found.ok_or_else(|| Failure::Refused(with_known(refuse(REGISTER_UNKNOWN), "register", code, codes())))
+    }
+
+    /// The entry that a command is for.
+    async fn entry_named(
+        &self,
+        context: &CallContext,
+        register: &str,
+        number: u64,
+    ) -> Result<EntityRef, Failure> {
+        self.read_point(context, None).await?;
+        let code = self.register(register, false)?.code;
+        let found = self.long_read(|| self.query.snapshot()?.register_entry(&code, number))?;
+        found.map(|(id, _)| EntityRef { kind: Kind::Entry, id }).ok_or_else(|| entry_unknown(number))
+    }
+
+    fn entries(
+        &self,
+        context: &CallContext,
+        reader: &Reader,
+        (register, search): (&str, &str),
+        (page_size, page_token): (u32, &str),
+    ) -> Result<Listed, Failure> {
+        let definition = self.register(register, matches!(reader, Reader::Public))?;
+        let code = &definition.code;
+        if matches!(reader, Reader::Staff(_)) {
+            // The reader's scope filters the entries below.
+            context.audit.access_granted();
+            // The search text is not recorded, because it may be a name.
+            self.record_read(context, &format!("list register={code}"))?;
+        }
+        let asked = Asked::parse(search);
+        let filter = format!("{code} {search}");
+        let page = self.page(context, page_size, PAGE, filter.as_bytes(), page_token)?;
+        let after = page.after.as_deref().map(cursor_from).transpose()?;
+        let number =
+            search.trim().strip_prefix(['№', '#']).and_then(|number| number.trim().parse::<u64>().ok());
+        let wanted = |entry: &Entry| {
+            let values = reader.values(&definition, entry);
+            reader.sees(entry) && asked.finds(values.into_iter().map(|value| value.text.as_str()))
+        };
+        let meta = self.read_meta();
+        let (register, found) = self.long_read(|| {
+            let snapshot = self.query.snapshot()?;
+            let found = match number {
+                Some(number) => {
+                    let one = snapshot.register_entry(code, number)?.filter(|(_, entry)| reader.sees(entry));
+                    Some((one.into_iter().collect(), None))
+                }
+                None => snapshot
+                    .register_entries(code, &asked, after.as_ref(), page.size, wanted)?
+                    .map(|found| (found.items, found.next)),
+            };
+            Ok((counted(&snapshot, &definition)?, found))
+        })?;
+        let (entries, next): (Vec<(String, Entry)>, _) = found.ok_or_else(Failure::page_token_stale)?;
+        let told = |(_, entry): &(String, Entry)| match reader {
+            Reader::Public => convert::public_entry(entry, reader.values(&definition, entry)),
+            Reader::Staff(_) => convert::entry(entry),
+        };
+        let next = next.map(|next| self.next_page(context, filter.as_bytes(), &cursor_bytes(&next)));
+        Ok(Listed {
+            meta,
+            register: Some(register),
+            entries: entries.iter().map(told).collect(),
+            next_page_token: next.unwrap_or_default(),
+        })
+    }
+}
+
+fn entry_unknown(number: u64) -> Failure {
+    Failure::Refused(refuse(REGISTER_ENTRY_UNKNOWN).with("number", number.to_string()))
+}
+
+fn counted(snapshot: &Snapshot, definition: &Definition) -> Result<v1::Register, StorageError> {
+    let book = snapshot.entity::<Register>(&definition.code)?;
+    Ok(convert::register(definition, book.map_or(0, |book| book.value.root().last)))
+}
+
+fn change(commit: &HistoryEntry, event: &AnyEvent) -> Option<v1::RegisterEntryChange> {
+    let (kind, reason, values) = match event {
+        AnyEvent::Entry(Event::Made(content)) => ("made", "", content.values.as_slice()),
+        AnyEvent::Entry(Event::Corrected { values, reason }) => {
+            ("corrected", reason.as_str(), values.as_slice())
+        }
+        AnyEvent::Entry(Event::Struck { reason }) => ("struck", reason.as_str(), &[][..]),
+        _ => return None,
+    };
+    Some(v1::RegisterEntryChange {
+        time: timestamp(commit.time_ms),
+        actor: actor(&commit.origin.principal, &commit.origin.workstation, ""),
+        kind: kind.to_owned(),
+        reason: reason.to_owned(),
+        values: convert::values(values),
+    })
+}
+
+/// Registers the handlers of `okno.v1.RegisterService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .online()
+        .write(put_register)
+        .unary(list_registers)
+        .write(add_register_entry)
+        .write(correct_register_entry)
+        .write(strike_register_entry)
+        .unary(get_register_entry)
+        .unary(list_register_entries)
+        .unary(list_public_entries);
+}
+
+async fn put_register(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::PutRegisterRequest,
+) -> Result<v1::PutRegisterResponse, Failure> {
+    let definition = convert::definition_from(message.register.unwrap_or_default())?;
+    let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
+    let command = catalogue::Command::PutRegister(Arc::new(definition));
+    let (_, meta) = backend.command_to::<Catalogue>(&context, request, target, command).await?;
+    Ok(v1::PutRegisterResponse { meta })
+}
+
+async fn list_registers(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListRegistersRequest,
+) -> Result<v1::ListRegistersResponse, Failure> {
+    use okno_infra::identity::Kind::{Admin, Auditor, Connector, Operator};
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let staff = matches!(context.caller().kind, Operator | Connector | Auditor | Admin);
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let registers = backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        let shown = world.catalogue.registers().filter(|register| staff || register.public);
+        shown.map(|register| counted(&snapshot, register)).collect()
+    })?;
+    Ok(v1::ListRegistersResponse { meta, registers })
+}
+
+async fn add_register_entry(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AddRegisterEntryRequest,
+) -> Result<v1::AddRegisterEntryResponse, Failure> {
+    backend.needs_level(&context, level::PAPERS).await?;
+    if backend.register(&message.register, false).is_err() {
+        // A refusal is a read: this node may lag.
+        backend.read_point(&context, None).await?;
+    }
+    let code = backend.register(&message.register, false)?.code;
+    // As a case's id does, it follows from the request: a retry makes the same entry.
+    let id = entry_id(&code, &ids::case_id(&request.principal, request.request_id));
+    let target = EntityRef { kind: Kind::Entry, id: id.clone() };
+    let command = Command::Add { office: backend.office_typed(&message.office), values: message.values };
+    let ((), mut meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
+    let entry = backend.numbered::<Entry>(&context, &id, &mut meta, |entry| entry.head().number != 0).await;
+    Ok(v1::AddRegisterEntryResponse { meta, number: entry.map_or(0, |entry| entry.head().number) })
+}
+
+async fn correct_register_entry(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::CorrectRegisterEntryRequest,
+) -> Result<v1::CorrectRegisterEntryResponse, Failure> {
+    let target = backend.entry_named(&context, &message.register, message.number).await?;
+    let v1::CorrectRegisterEntryRequest { values, reason, revision, .. } = message;
+    let command = Command::Correct { values, reason, revision };
+    let ((), meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
+    Ok(v1::CorrectRegisterEntryResponse { meta })
+}
+
+async fn strike_register_entry(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::StrikeRegisterEntryRequest,
+) -> Result<v1::StrikeRegisterEntryResponse, Failure> {
+    let target = backend.entry_named(&context, &message.register, message.number).await?;
+    let command = Command::Strike { reason: message.reason };
+    let ((), meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
+    Ok(v1::StrikeRegisterEntryResponse { meta })
+}
+
+async fn get_register_entry(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetRegisterEntryRequest,
+) -> Result<v1::GetRegisterEntryResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let scope = backend.scope(&context)?;
+    let definition = backend.register(&message.register, false)?;
+    let meta = backend.read_meta();
+    let found = backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        let Some((id, entry)) = snapshot.register_entry(&definition.code, message.number)? else {
+            return Ok(None);
+        };
+        // Its forms, its number, and striking it out.
+        let commits = usize::try_from(REVISIONS_MAX + 2).unwrap_or(usize::MAX);
+        let history = snapshot.history(&EntityRef { kind: Kind::Entry, id }, 0, commits)?;
+        Ok(Some((entry, history, counted(&snapshot, &definition)?)))
+    })?;
+    let (entry, history, register) = found.ok_or_else(|| entry_unknown(message.number))?;
+    let content = &entry.head().content;
+    if !content.case.is_empty() {
+        backend.check_scope(&context, &scope, &content.office)?;
+    } else {
+        // An entry without a case is open to all staff.
+        context.audit.access_granted();
+    }
+    backend.record_read(&context, &format!("register={} entry={}", definition.code, message.number))?;
+    let changes =
+        history.iter().flat_map(|commit| commit.events.iter().filter_map(move |event| change(commit, event)));
+    Ok(v1::GetRegisterEntryResponse {
+        meta,
+        register: Some(register),
+        entry: Some(convert::entry(&entry)),
+        changes: changes.collect(),
+    })
+}
+
+async fn list_register_entries(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListRegisterEntriesRequest,
+) -> Result<v1::ListRegisterEntriesResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let reader = Reader::Staff(backend.scope(&context)?);
+    let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));
+    let Listed { meta, register, entries, next_page_token } =
+        backend.entries(&context, &reader, what, page)?;
+    Ok(v1::ListRegisterEntriesResponse { meta, register, entries, next_page_token })
+}
+
+async fn list_public_entries(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListPublicEntriesRequest,
+) -> Result<v1::ListPublicEntriesResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let Ok(Ok(_turn)) = tokio::time::timeout(PUBLIC_WAIT_MAX, PUBLIC_READS.acquire()).await else {
+        return Err(Failure::exhausted("OVERLOADED", "too many read public registers at once"));
+    };
+    let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));
+    let Listed { meta, register, entries, next_page_token } =
+        backend.entries(&context, &Reader::Public, what, page)?;
+    Ok(v1::ListPublicEntriesResponse { meta, register, entries, next_page_token })
+}

@@ -1,0 +1,112 @@
+//! Reports and their facts on the wire.
+
+use crate::wire::timestamp;
+use okno_proto::v1;
+use okno_reports::{
+    Definition, Fact, FactKind, Question, Sight, Table,
+    compute::Row,
+    definition::{self, Chart, Column},
+    dimension::{Base, Dimension, authority_meant},
+    figure::Unit,
+    words::Words,
+};
+
+pub fn column(column: &Column, english: bool) -> v1::ReportColumn {
+    let unit = match column.unit {
+        Unit::Count => v1::ReportUnit::Count,
+        Unit::Percent => v1::ReportUnit::Percent,
+        Unit::Minutes => v1::ReportUnit::Minutes,
+        Unit::Days => v1::ReportUnit::Days,
+        Unit::Number => v1::ReportUnit::Number,
+    };
+    v1::ReportColumn {
+        code: column.code.clone(),
+        title: column.title.of(english).to_owned(),
+        unit: unit.into(),
+        opens: column.opens(),
+        charted: column.charted,
+    }
+}
+
+fn dimension(dimension: &Dimension, english: bool) -> v1::ReportDimension {
+    v1::ReportDimension { code: dimension.code.clone(), title: dimension.title.of(english).to_owned() }
+}
+
+pub fn info(report: &Definition, sight: &Sight, english: bool) -> v1::ReportInfo {
+    let chart = match report.chart {
+        Chart::None => v1::ReportChart::Unspecified,
+        Chart::Bars => v1::ReportChart::Bars,
+        Chart::Lines => v1::ReportChart::Lines,
+        Chart::Heat => v1::ReportChart::Heat,
+    };
+    let offered = report.offered().filter(|one| one.base != Base::Officer || sight.sees_officers());
+    v1::ReportInfo {
+        code: report.code.clone(),
+        title: report.title.of(english).to_owned(),
+        about: report.about.of(english).to_owned(),
+        shipped: definition::shipped().iter().any(|(shipped, _)| shipped.code == report.code),
+        columns: report.columns.iter().map(|one| column(one, english)).collect(),
+        group: report.group.iter().map(|one| one.code.clone()).collect(),
+        dimensions: offered.map(|one| dimension(one, english)).collect(),
+        chart: chart.into(),
+    }
+}
+
+/// Without its `meta`.
+pub fn report(question: &Question<'_>, table: &Table, words: Words<'_>) -> v1::GetReportResponse {
+    let row = |row: &Row| {
+        let keys = question.group.iter().zip(&row.keys);
+        v1::ReportRow {
+            keys: keys
+                .map(|(of, key)| v1::ReportKey { key: key.clone(), label: words.label(of, key) })
+                .collect(),
+            cells: row.cells.iter().map(|value| v1::ReportCell { value: *value }).collect(),
+            corrections: row.corrections,
+        }
+    };
+    let corrections = table.corrections.iter().map(|(day, (facts, last_ms))| v1::ReportCorrection {
+        day: day.to_string(),
+        facts: *facts,
+        last_at: timestamp(*last_ms),
+    });
+    v1::GetReportResponse {
+        meta: None,
+        report: Some(info(question.report, question.sight, words.english)),
+        from: question.period.from.to_string(),
+        to: question.period.to.to_string(),
+        group: question.group.iter().map(|one| dimension(one, words.english)).collect(),
+        rows: table.rows.iter().map(row).collect(),
+        total: Some(row(&table.total)),
+        corrections: corrections.collect(),
+    }
+}
+
+/// Without the number of its case.
+pub fn fact(fact: &Fact, value: Option<f64>, words: Words<'_>) -> v1::ReportFact {
+    let key = |base, key: &str| Some(v1::ReportKey { key: key.to_owned(), label: words.name(base, key) });
+    let authority = match fact.authority.as_str() {
+        "" => words.catalogue.service(&fact.service).map_or("", |service| &service.authority),
+        typed => authority_meant(words.catalogue, typed),
+    };
+    let mut told = v1::ReportFact {
+        kind: fact.kind.name().to_owned(),
+        day: fact.day.to_string(),
+        at: timestamp(fact.at_ms),
+        index: fact.index,
+        office: key(Base::Office, &fact.office),
+        service: key(Base::Service, &fact.service),
+        officer: key(Base::Officer, &fact.officer),
+        authority: key(Base::Authority, authority),
+        detail: key(Base::Detail, &fact.detail),
+        value,
+        late: fact.late,
+        ..Default::default()
+    };
+    let subject = match fact.kind {
+        FactKind::Visit | FactKind::Consultation => &mut told.ticket,
+        FactKind::Complaint | FactKind::ComplaintEnded => &mut told.complaint_id,
+        _ => &mut told.case_id,
+    };
+    subject.clone_from(&fact.subject);
+    told
+}

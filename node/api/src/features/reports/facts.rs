@@ -1,0 +1,299 @@
+//! The node's figures (ADR 0018): a thread of low priority follows the journal and keeps its facts; readers take views of them, and
+//! compute on threads of their own, a few at a time.
+//!
+//! Nothing here is on the way of a commit: the thread is not told of any. It looks once a second, or when a reader waits for it.
+
+use crate::failure::Failure;
+use okno_domain::entity::EntityRef;
+use okno_infra::chain;
+use okno_reports::{
+    Error, Store, View,
+    extract::{Entry, Extractor, Past},
+    store::Place,
+};
+use okno_runtime::query::{Change, Snapshot};
+use okno_settings::{between, section};
+use okno_storage::{error::StorageError, priority, state::StateReader};
+use parking_lot::Mutex;
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    thread::{self, JoinHandle},
+    time::{Duration, Instant},
+};
+use tokio::{
+    sync::{Semaphore, oneshot, watch},
+    time::timeout,
+};
+use tokio_util::sync::CancellationToken;
+
+/// Within the data directory.
+const FOLDER: &str = "figures";
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// What a crash makes the node count again.
+const SAVE_EVERY: Duration = Duration::from_secs(60);
+/// Entries read at once: bounds memory, and how long a view of the database is held.
+pub const ENTRIES: usize = 256;
+/// Entries between two writes of facts, while it catches up.
+const ROUND_ENTRIES: usize = 16 * ENTRIES;
+/// After each read, so that a second's work is done in pieces that hold up no command; not while it is so many entries behind.
+const REST: Duration = Duration::from_millis(2);
+const CATCHING_UP: u64 = 20_000;
+const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(10);
+/// After a power cut the store may be ahead of the database, which applies the rest in a moment.
+const AHEAD_FOR: Duration = Duration::from_secs(20);
+/// A reader waits so long for the store, and as long for its turn.
+const WAIT_MAX: Duration = Duration::from_secs(4);
+
+section! {
+    /// Figures for reports, which every node computes from its journal and keeps in `figures/` of its data directory.
+    pub struct ReportsSection {
+        /// False: this node keeps none, answers no report and sends none by mail.
+        keep: bool = true;
+        /// Reports computed at a time, each on a thread of low priority.
+        at_once: usize = 2, between(1, 64);
+        /// Reports that wait for their turn; one more is told to come again.
+        waiting_max: usize = 32, between(1, 1_000);
+    }
+}
+
+pub struct Figures {
+    folder: PathBuf,
+    keep: bool,
+    /// `None`: there are none that can be trusted.
+    views: watch::Sender<Option<View>>,
+    thread: Mutex<Option<JoinHandle<()>>>,
+    turns: Arc<Semaphore>,
+    waiting: Semaphore,
+}
+
+impl Figures {
+    pub fn new(data_dir: &Path, settings: &ReportsSection) -> Self {
+        Self {
+            folder: data_dir.join(FOLDER),
+            keep: settings.keep,
+            views: watch::Sender::new(None),
+            thread: Mutex::new(None),
+            turns: Arc::new(Semaphore::new(settings.at_once)),
+            waiting: Semaphore::new(settings.waiting_max),
+        }
+    }
+
+    pub fn start(self: &Arc<Self>, journal: StateReader, stop: CancellationToken) {
+        if !self.keep {
+            return;
+        }
+        let this = Arc::clone(self);
+        match thread::Builder::new().name("figures".into()).spawn(move || this.follow(&journal, &stop)) {
+            Ok(thread) => *self.thread.lock() = Some(thread),
+            Err(error) => tracing::error!(%error, "figures are not kept"),
+        }
+    }
+
+    /// Waits until the thread has seen that the node stops, and has saved what it has.
+    pub async fn ended(&self) {
+        let Some(thread) = self.thread.lock().take() else { return };
+        thread.thread().unpark();
+        if timeout(WAIT_MAX, tokio::task::spawn_blocking(move || thread.join())).await.is_err() {
+            tracing::warn!("figures were not saved in time: their last minute is counted again");
+        }
+    }
+
+    /// The facts of the journal up to this index at least.
+    pub async fn view(&self, index: u64) -> Result<View, Failure> {
+        let good = |view: &Option<View>| {
+            view.as_ref().is_some_and(|view| view.index() >= index && !view.is_damaged())
+        };
+        let mut views = self.views.subscribe();
+        if self.keep && !good(&views.borrow()) {
+            self.thread.lock().iter().for_each(|thread| thread.thread().unpark());
+            // What it has by then is looked at below.
+            let _ = timeout(WAIT_MAX, views.wait_for(good)).await;
+        }
+        let view = views.borrow().clone();
+        let counted = view.as_ref().map_or(0, View::index);
+        Some(view).filter(good).flatten().ok_or_else(|| match self.keep {
+            true => behind(format!("this node has counted {counted} of {index} entries of its journal")),
+            false => behind("this node keeps no figures (reports.keep)".to_owned()),
+        })
+    }
+
+    /// Runs what reads facts or the journal, away from the threads that serve.
+    pub async fn run<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let busy = || Failure::exhausted("REPORTS_BUSY", "the node computes as many reports as it may");
+        let turn = {
+            let _place = self.waiting.try_acquire().map_err(|_| busy())?;
+            let turn = timeout(WAIT_MAX, Arc::clone(&self.turns).acquire_owned()).await;
+            turn.ok().and_then(Result::ok).ok_or_else(busy)?
+        };
+        let (done, outcome) = oneshot::channel();
+        // A thread of its own, for a priority once lowered cannot be raised. It keeps its turn though the caller goes.
+        let spawned = thread::Builder::new().name("report".into()).spawn(move || {
+            priority::lower(0);
+            let result = work();
+            drop(turn);
+            let _ = done.send(result);
+        });
+        spawned.map_err(|_| busy())?;
+        outcome
+            .await
+            .unwrap_or_else(|_| Err(Failure::Internal { detail: "the report was not computed".into() }))
+    }
+
+    fn follow(&self, journal: &StateReader, stop: &CancellationToken) {
+        priority::lower(0);
+        while let Err(error) = self.count(journal, stop) {
+            tracing::error!(%error, "figures are not kept up; trying again");
+            let again = Instant::now() + PAUSE_AFTER_ERROR;
+            while Instant::now() < again && !stop.is_cancelled() {
+                thread::park_timeout(LOOK_EVERY);
+            }
+            if stop.is_cancelled() {
+                return;
+            }
+        }
+    }
+
+    /// From what was last saved, until the node stops.
+    fn count(&self, journal: &StateReader, stop: &CancellationToken) -> Result<(), Error> {
+        self.views.send_replace(None);
+        let mut store = Store::open(&self.folder)?;
+        let (began, mut saved, mut extractor) = (Instant::now(), Instant::now(), None);
+        while !stop.is_cancelled() {
+            let (place, applied) = (store.place(), journal.applied().0);
+            if applied < place.index && began.elapsed() < AHEAD_FOR {
+                thread::park_timeout(LOOK_EVERY / 10);
+                continue;
+            }
+            let foreign =
+                applied < place.index || (place.index > 0 && place != place_at(journal, place.index)?);
+            if foreign || store.is_damaged() {
+                tracing::warn!(foreign, "the figures are damaged or of another journal: counting anew");
+                self.views.send_replace(None);
+                store.clear()?;
+                extractor = None;
+                continue;
+            }
+            let (mut through, mut facts) = (place.index, Vec::new());
+            for _ in 0..ROUND_ENTRIES / ENTRIES {
+                let past = Journal::of(journal)?;
+                if through >= past.0.applied_index {
+                    break;
+                }
+                let extractor = match &mut extractor {
+                    Some(extractor) => extractor,
+                    none => none.insert(Extractor::new(&past, through)?),
+                };
+                through = past.read(through, |entry| extractor.take(entry, &past, &mut facts))?;
+                if applied - place.index < CATCHING_UP {
+                    thread::sleep(REST);
+                }
+            }
+            if through > place.index {
+                store.add(&facts, place_at(journal, through)?)?;
+            }
+            self.views.send_replace(Some(store.view()));
+            if saved.elapsed() >= SAVE_EVERY {
+                store.save()?;
+                saved = Instant::now();
+            }
+            if through >= applied {
+                thread::park_timeout(LOOK_EVERY);
+            }
+        }
+        if store.is_damaged() { store.clear() } else { store.save() }
+    }
+}
+
+fn behind(detail: String) -> Failure {
+    Failure::not_applied("REPORTS_BEHIND", Duration::from_secs(1), detail)
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        if let Error::Refused(refusal) = error {
+            return Self::Refused(refusal);
+        }
+        tracing::error!(%error, "no figures");
+        match error {
+            Error::File(detail) => Self::Internal { detail },
+            _ => behind("this node cannot read its figures; another may".to_owned()),
+        }
+    }
+}
+
+fn unreadable(error: StorageError) -> Error {
+    Error::Journal(chain(&error))
+}
+
+fn place_at(journal: &StateReader, index: u64) -> Result<Place, Error> {
+    Ok(Place { index, chain: journal.view().chain_at(index).map_err(unreadable)?.unwrap_or_default() })
+}
+
+/// The journal at one moment. It pins resources: hold it briefly.
+pub struct Journal(pub Snapshot);
+
+impl Journal {
+    pub fn of(reader: &StateReader) -> Result<Self, Error> {
+        Snapshot::of(reader.view()).map(Self).map_err(unreadable)
+    }
+
+    /// The next [`ENTRIES`] behind `after`; returns how far that was.
+    pub fn read(
+        &self,
+        after: u64,
+        mut each: impl FnMut(Entry<'_>) -> Result<(), Error>,
+    ) -> Result<u64, Error> {
+        let read = self.0.changes(after, ENTRIES).map_err(unreadable)?;
+        for Change { index, time_ms, decided_ms, entity, events, .. } in &read.changes {
+            if let Some(entity) = entity {
+                each(Entry {
+                    index: *index,
+                    time_ms: *decided_ms,
+                    delay_ms: time_ms - decided_ms,
+                    entity,
+                    events,
+                })?;
+            }
+        }
+        Ok(read.through)
+    }
+
+    /// An index up to which everything was written before a moment. Stamps of entries are in order to within seconds.
+    pub fn before(&self, at_ms: i64) -> Result<u64, Error> {
+        let (mut low, mut high) = (0, self.0.applied_index);
+        while high - low > ENTRIES as u64 {
+            let middle = low.midpoint(high);
+            let changes = self.0.changes(middle, ENTRIES).map_err(unreadable)?.changes;
+            *if changes.first().is_some_and(|first| first.time_ms < at_ms) { &mut low } else { &mut high } =
+                middle;
+        }
+        Ok(low)
+    }
+}
+
+impl Past for Journal {
+    fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error> {
+        let mut after = 0;
+        loop {
+            let page = self.0.history(entity, after, ENTRIES).map_err(unreadable)?;
+            for old in page.iter().filter(|old| old.index < before) {
+                // The past gives no facts, so nothing in it is late.
+                each(Entry {
+                    index: old.index,
+                    time_ms: old.time_ms,
+                    delay_ms: 0,
+                    entity,
+                    events: &old.events,
+                });
+            }
+            match page.last() {
+                Some(last) if page.len() == ENTRIES && last.index < before => after = last.index,
+                _ => return Ok(()),
+            }
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! The calls that read the journal itself, a stretch at a time: checking the kept figures against it, and exporting it.
+
+use super::{facts::Journal, position, query};
+use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use okno_cluster::api::Proposer;
+use okno_domain::time::{DAY_MS, local_hour_ms};
+use okno_proto::v1;
+use okno_reports::{export, extract::Extractor};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// Of reading, in one call; well within a caller's deadline.
+const STRETCH: Duration = Duration::from_secs(2);
+/// Facts that one check holds in memory.
+const FACTS_MAX: usize = 100_000;
+/// Of one page of lines.
+const BYTES_MAX: usize = 1024 * 1024;
+
+pub async fn check(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::CheckFiguresRequest,
+) -> Result<v1::CheckFiguresResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let period = query::period(&message.from, &message.to, &backend.query.world().directory)?;
+    let filter = format!("{} {} {}", backend.node_id, message.from, message.to).into_bytes();
+    let checked =
+        position(backend.page(&context, 0, (1, 1), &filter, &message.page_token)?.after.as_deref())?;
+    let view = backend.reports.view(backend.cluster.applied_index()).await?;
+    let (reader, end) = (backend.cluster.state(), view.index());
+    let compared = backend.reports.run(move || {
+        let journal = Journal::of(&reader)?;
+        // No fact is told before its day, and any may be told long after it: so from the period's beginning to the journal's end.
+        let after = match checked {
+            Some(checked) => checked,
+            None => journal.before(local_hour_ms(period.from, 0, 0) - 2 * DAY_MS)?,
+        };
+        let (mut extractor, mut facts, mut through) = (Extractor::new(&journal, after)?, Vec::new(), after);
+        let (began, mut of_entry) = (Instant::now(), Vec::new());
+        while through < end && began.elapsed() < STRETCH && facts.len() < FACTS_MAX {
+            let read = journal.read(through, |entry| {
+                extractor.take(entry, &journal, &mut of_entry)?;
+                facts.extend(of_entry.drain(..).filter(|fact| fact.index <= end && period.holds(fact.day)));
+                Ok(())
+            });
+            through = read?.min(end);
+        }
+        let differences =
+            view.compare(period, &(checked.map_or(0, |checked| checked + 1)..=through), &facts)?;
+        Ok((through, through.saturating_sub(after), facts.len() as u64, differences))
+    });
+    let (through, entries, facts, differences) = compared.await?;
+    if !differences.is_empty() {
+        tracing::error!(days = differences.len(), "the kept figures are not those of the journal");
+    }
+    let differences = differences.into_iter().map(|one| v1::FiguresDifference {
+        day: one.day.to_string(),
+        only_kept: one.only_kept,
+        only_in_journal: one.only_given,
+    });
+    let next = (through < end).then(|| backend.next_page(&context, &filter, &through.to_be_bytes()));
+    Ok(v1::CheckFiguresResponse {
+        meta: backend.read_meta_at(through),
+        entries,
+        facts,
+        differences: differences.collect(),
+        next_page_token: next.unwrap_or_default(),
+    })
+}
+
+pub async fn lines(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListJournalLinesRequest,
+) -> Result<v1::ListJournalLinesResponse, Failure> {
+    let after = position(backend.page(&context, 0, (1, 1), &[], &message.page_token)?.after.as_deref())?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let reader = backend.cluster.state();
+    let read = backend.reports.run(move || {
+        let (journal, began) = (Journal::of(&reader)?, Instant::now());
+        let (mut through, mut lines, mut bytes) = (after.unwrap_or(0), Vec::new(), 0);
+        while through < journal.0.applied_index && began.elapsed() < STRETCH && bytes < BYTES_MAX {
+            through = journal.read(through, |entry| {
+                lines.extend(export::lines(entry).inspect(|line| bytes += line.len()));
+                Ok(())
+            })?;
+        }
+        Ok((lines, through, journal.0.applied_index))
+    });
+    let (lines, through, end) = read.await?;
+    let next = (through < end).then(|| backend.next_page(&context, &[], &through.to_be_bytes()));
+    Ok(v1::ListJournalLinesResponse {
+        meta: backend.read_meta_at(through),
+        lines,
+        next_page_token: next.unwrap_or_default(),
+    })
+}

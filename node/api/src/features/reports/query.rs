@@ -1,0 +1,202 @@
+//! A question as it was typed becomes one that can be computed: whose facts the caller sees, which report, which keys are meant.
+
+use crate::{access::scope::Scope, failure::Failure};
+use okno_domain::{
+    directory::{Directory, Role},
+    entity::{Refusal, RefusalClass},
+    refusal::{FIELD_INVALID, OFFICE_FOREIGN, REPORT_UNKNOWN, refuse},
+    reporting::{Reporting, Sort},
+    time::local_date,
+    typed::{self, with_known},
+};
+use okno_infra::identity::Kind;
+use okno_proto::v1;
+use okno_reports::{
+    Definition, FactKind, Period, Question, Sight, View,
+    definition::{self, FILTERS_MAX},
+    dimension::{Base, Dimension, Filter},
+    plan::Plan,
+    schedule::Schedule,
+    sight::Partner,
+};
+use okno_runtime::world::World;
+use std::{
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+pub fn now_ms() -> i64 {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(0))
+}
+
+/// A period as it was typed. Today is that of the office where it is latest.
+pub fn period(from: &str, to: &str, directory: &Directory) -> Result<Period, Failure> {
+    let offset = directory.offices().map(|office| office.utc_offset_minutes).max().unwrap_or(0);
+    Period::typed(from, to, local_date(now_ms(), offset)).map_err(Failure::Refused)
+}
+
+/// Whose facts a caller sees (R-S1, R-P2).
+pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting) -> Result<Sight, Failure> {
+    match kind {
+        Kind::Partner => {
+            let grant = reporting.setting(Sort::Partner, id).and_then(|one| Partner::parse(&one.text).ok());
+            grant.map(Partner::sight).ok_or_else(|| {
+                let (russian, english) =
+                    ("Вашей организации отчёты не открыты", "no reports were granted to this partner");
+                Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english)
+            })
+        }
+        // Whoever adds reports must see them. Cases stay closed to them.
+        Kind::Operator if directory.person(id).is_some_and(|person| person.role == Role::Administrator) => {
+            Ok(Sight::All)
+        }
+        _ => Ok(match Scope::of(kind, id, directory)? {
+            Scope::All => Sight::All,
+            Scope::Offices(offices) => Sight::Some { offices, authorities: Vec::new() },
+        }),
+    }
+}
+
+/// The same report before and after a visitor's minute at the kiosk would tell that visitor's marks (R-I11). So officers see none, and
+/// partners, whose people may sit at the window, only days that are over everywhere.
+pub fn expect_marks_open(
+    kind: Kind,
+    id: &str,
+    report: &Definition,
+    period: Option<Period>,
+    directory: &Directory,
+) -> Result<(), Failure> {
+    if !report.kinds().contains(&FactKind::Mark) {
+        return Ok(());
+    }
+    let offset = directory.offices().map(|office| office.utc_offset_minutes).min().unwrap_or(0);
+    let (russian, english) = match kind {
+        Kind::Operator if directory.person(id).is_none_or(|person| person.role == Role::Officer) => {
+            ("Оценки качества сотрудникам не показываются", "officers are not shown quality marks")
+        }
+        Kind::Partner if period.is_some_and(|period| period.to >= local_date(now_ms(), offset)) => {
+            ("Оценки качества показываются по вчерашний день", "quality marks are shown until yesterday")
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english))
+}
+
+pub fn definition(reporting: &Reporting, typed: &str) -> Result<Definition, Refusal> {
+    let shipped = || definition::shipped().iter().map(|(report, _)| report);
+    let known = || {
+        let own = reporting.settings(Sort::Report).map(|one| one.code.as_str());
+        shipped().map(|report| report.code.as_str()).chain(own)
+    };
+    let code = typed::meant(typed, known()).unwrap_or_default();
+    match (shipped().find(|report| report.code == code), reporting.setting(Sort::Report, code)) {
+        (Some(report), _) => Ok(report.clone()),
+        (None, Some(own)) => Definition::parse(&own.text),
+        (None, None) => Err(with_known(refuse(REPORT_UNKNOWN), "report", typed, known())),
+    }
+}
+
+pub struct Asked {
+    pub report: Definition,
+    pub world: Arc<World>,
+    period: Period,
+    group: Vec<Dimension>,
+    filters: Vec<Filter>,
+    sight: Sight,
+    plans: Vec<Plan>,
+}
+
+impl Asked {
+    /// `view` knows the offices and officers that are no more.
+    pub fn new(
+        query: v1::ReportQuery,
+        period: Period,
+        reporting: &Reporting,
+        world: &Arc<World>,
+        sight: Sight,
+        view: Option<&View>,
+    ) -> Result<Self, Failure> {
+        let report = definition(reporting, &query.report).map_err(Failure::Refused)?;
+        if query.filters.len() > FILTERS_MAX {
+            return Err(Failure::field(
+                "filters",
+                &format!("не больше {FILTERS_MAX}"),
+                &format!("at most {FILTERS_MAX}"),
+            ));
+        }
+        let filter = |filter: v1::ReportFilter| {
+            let mut filter = report.filter(&filter.dimension, filter.keys)?;
+            put_right(&mut filter, world, &sight, view).map(|()| filter)
+        };
+        let filters =
+            query.filters.into_iter().map(filter).collect::<Result<_, _>>().map_err(Failure::Refused)?;
+        let plans = reporting.settings(Sort::Plan).filter(|plan| {
+            report.needs_plans()
+                && plan.code.parse().is_ok_and(|year| (period.from.year()..=period.to.year()).contains(&year))
+        });
+        let plans =
+            plans.map(|plan| Plan::parse(&plan.text)).collect::<Result<_, _>>().map_err(Failure::Refused)?;
+        let group = report.grouping(&query.group).map_err(Failure::Refused)?;
+        Ok(Self { report, world: Arc::clone(world), period, group, filters, sight, plans })
+    }
+
+    pub fn of_schedule(
+        schedule: &Schedule,
+        period: Period,
+        reporting: &Reporting,
+        world: &Arc<World>,
+        sight: Sight,
+    ) -> Result<Self, Failure> {
+        let filters =
+            schedule.filters.iter().cloned().map(|(dimension, keys)| v1::ReportFilter { dimension, keys });
+        let query = v1::ReportQuery {
+            report: schedule.report.clone(),
+            group: schedule.group.clone(),
+            filters: filters.collect(),
+            ..Default::default()
+        };
+        Self::new(query, period, reporting, world, sight, None)
+    }
+
+    pub fn question(&self) -> Question<'_> {
+        Question {
+            report: &self.report,
+            period: self.period,
+            group: self.group.clone(),
+            filters: self.filters.clone(),
+            sight: &self.sight,
+            catalogue: &self.world.catalogue,
+            plans: &self.plans,
+        }
+    }
+}
+
+/// A slip in a code would give a report of zeros, which looks like an answer.
+fn put_right(filter: &mut Filter, world: &World, sight: &Sight, view: Option<&View>) -> Result<(), Refusal> {
+    let (base, World { catalogue, directory, .. }) = (filter.dimension.plain(), world);
+    let known: Vec<&str> = match base {
+        Some(Base::Office) => directory.offices().map(|one| one.code.as_str()).collect(),
+        Some(Base::Service) => catalogue.services().map(|one| one.code.as_str()).collect(),
+        Some(Base::Authority) => catalogue.authorities().map(|one| one.code.as_str()).collect(),
+        Some(Base::Officer) if sight.sees_officers() => {
+            directory.people().map(|one| one.id.as_str()).collect()
+        }
+        _ => return Ok(()),
+    };
+    for key in filter.keys.iter_mut().filter(|key| !key.is_empty()) {
+        if !known.contains(&key.as_str()) && !view.is_some_and(|view| view.knows(key)) {
+            let title = &filter.dimension.title.ru;
+            let unknown = || Refusal {
+                text_ru: format!("{title}: такого нет"),
+                ..with_known(refuse(FIELD_INVALID), &filter.dimension.code, key, known.iter().copied())
+            };
+            *key = typed::meant(key, known.iter().copied()).ok_or_else(unknown)?.to_owned();
+        }
+        if base == Some(Base::Office) && !sight.reaches(key) {
+            return Err(refuse(OFFICE_FOREIGN).with("office", key.as_str()));
+        }
+    }
+    Ok(())
+}

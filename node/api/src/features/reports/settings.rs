@@ -1,0 +1,168 @@
+//! The region's files about reports: each is read and checked here before the cluster keeps it.
+
+use super::{Asked, now_ms};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    wire::timestamp,
+};
+use okno_domain::{
+    directory::Role,
+    entity::RefusalClass,
+    exchange::Outcome,
+    reporting::{Command, Letter, Reporting, Sort},
+    typed,
+};
+use okno_infra::identity::Kind;
+use okno_proto::v1;
+use okno_reports::{Definition, Sight, definition, plan::Plan, schedule::Schedule, sight::Partner};
+use okno_runtime::world::World;
+use std::sync::Arc;
+
+fn sort(kind: i32) -> Result<Sort, Failure> {
+    match v1::ReportSettingKind::try_from(kind) {
+        Ok(v1::ReportSettingKind::Report) => Ok(Sort::Report),
+        Ok(v1::ReportSettingKind::Plan) => Ok(Sort::Plan),
+        Ok(v1::ReportSettingKind::Schedule) => Ok(Sort::Schedule),
+        Ok(v1::ReportSettingKind::Partner) => Ok(Sort::Partner),
+        _ => Err(Failure::field(
+            "kind",
+            "отчёт, план, рассылка или партнёр",
+            "a report, plan, schedule or partner",
+        )),
+    }
+}
+
+/// Of the people of the directory, only those with one of these roles.
+fn expect_role(backend: &Backend, context: &CallContext, roles: &[Role]) -> Result<(), Failure> {
+    let (caller, world) = (context.caller(), backend.query.world());
+    if caller.kind != Kind::Operator
+        || world.directory.person(&caller.id).is_some_and(|one| roles.contains(&one.role))
+    {
+        return Ok(());
+    }
+    backend.record_denial(context, "ACCESS_DENIED");
+    let (russian, english) = ("Отчёты настраивает администратор", "reports are set up by administrators");
+    Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english))
+}
+
+/// The code of a text that is good.
+fn checked(sort: Sort, text: &str, reporting: &Reporting, world: &Arc<World>) -> Result<String, Failure> {
+    let refused = Failure::Refused;
+    sort.expect_fits(text).map_err(refused)?;
+    Ok(match sort {
+        Sort::Report => {
+            let code = Definition::parse(text).map_err(refused)?.code;
+            if typed::meant(&code, definition::shipped().iter().map(|(report, _)| report.code.as_str()))
+                .is_some()
+            {
+                let russian = "так называется готовый отчёт, выберите другой код";
+                return Err(Failure::field(
+                    "code",
+                    russian,
+                    "a shipped report has this code: choose another",
+                ));
+            }
+            code
+        }
+        Sort::Plan => {
+            let plan = Plan::parse(text).map_err(refused)?;
+            plan.check(&world.catalogue, &world.directory).map_err(refused)?;
+            plan.year.to_string()
+        }
+        Sort::Schedule => {
+            let schedule = Schedule::parse(text).map_err(refused)?;
+            Asked::of_schedule(&schedule, schedule.due(now_ms(), 0), reporting, world, Sight::All)?;
+            schedule.code
+        }
+        Sort::Partner => {
+            let partner = Partner::parse(text).map_err(refused)?;
+            partner.check(&world.catalogue, &world.directory).map_err(refused)?;
+            partner.code
+        }
+    })
+}
+
+pub async fn put(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::PutReportSettingRequest,
+) -> Result<v1::PutReportSettingResponse, Failure> {
+    let meta = message.meta.take();
+    let (request, sort) = (WriteRequest::of(&context, meta, &message)?, sort(message.kind)?);
+    // What refuses a file is read here, and this node may lag.
+    backend.read_point(&context, None).await?;
+    expect_role(&backend, &context, &[Role::Administrator])?;
+    let v1::PutReportSettingRequest { mut code, text, dry_run, .. } = message;
+    let (reporting, world) = (backend.reporting()?, backend.query.world());
+    if text.is_empty() {
+        crate::wire::required("code", &code)?;
+        let mut schedules =
+            reporting.settings(Sort::Schedule).filter_map(|one| Schedule::parse(&one.text).ok());
+        if let Some(Schedule { code, .. }) = schedules.find(|one| sort == Sort::Report && one.report == code)
+        {
+            let russian = format!("отчёт нужен рассылке {code}, сначала уберите её");
+            return Err(Failure::field(
+                "code",
+                &russian,
+                &format!("the schedule {code} sends it: remove that first"),
+            ));
+        }
+    } else {
+        let own = tokio::task::block_in_place(|| checked(sort, &text, &reporting, &world))?;
+        if !code.is_empty() && code != own {
+            return Err(Failure::field(
+                "code",
+                &format!("в файле стоит {own}"),
+                &format!("the file says {own}"),
+            ));
+        }
+        code = own;
+    }
+    if dry_run {
+        return Ok(v1::PutReportSettingResponse { meta: None, code });
+    }
+    let command = Command::Put { sort, code: code.clone(), text };
+    let ((), meta) = backend.command_to::<Reporting>(&context, request, Reporting::entity(), command).await?;
+    Ok(v1::PutReportSettingResponse { meta, code })
+}
+
+fn fate(letter: &Letter) -> String {
+    let fate = match &letter.outcome {
+        None => "sending".to_owned(),
+        Some(Outcome::Answered) => "sent".to_owned(),
+        Some(other) => format!("{} {}", other.name(), other.reason()),
+    };
+    format!("{}: {}", letter.to, fate.trim_end())
+}
+
+pub async fn list(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::ListReportSettingsRequest,
+) -> Result<v1::ListReportSettingsResponse, Failure> {
+    let (kind, sort) = (message.kind, sort(message.kind)?);
+    backend.read_point(&context, message.read.as_ref()).await?;
+    expect_role(&backend, &context, &[Role::Administrator, Role::Auditor])?;
+    let (meta, reporting) = (backend.read_meta(), backend.reporting()?);
+    let told = |code: &str, text: &str| v1::ReportSetting {
+        kind,
+        code: code.into(),
+        text: text.into(),
+        ..Default::default()
+    };
+    let shipped = definition::shipped().iter().filter(|_| sort == Sort::Report);
+    let own = reporting.settings(sort).map(|one| {
+        let round = reporting.round(&one.code).filter(|_| sort == Sort::Schedule);
+        v1::ReportSetting {
+            changed_at: timestamp(one.changed_ms),
+            sent_until: round.map(|round| round.until.to_string()).unwrap_or_default(),
+            fate: round.iter().flat_map(|round| &round.letters).map(fate).collect::<Vec<_>>().join("; "),
+            ..told(&one.code, &one.text)
+        }
+    });
+    let settings = shipped.map(|(report, text)| told(&report.code, text)).chain(own).collect();
+    Ok(v1::ListReportSettingsResponse { meta, settings })
+}

@@ -1,0 +1,157 @@
+//! How the requests of a case stand, and their answers as an officer reads them.
+
+use super::{convert, english, unknown};
+use crate::{
+    backend::Backend, failure::Failure, features::cases::case_ref, middleware::CallContext,
+    node_backend::NodeBackend,
+};
+use okno_client::state::{Answer, Raw};
+use okno_domain::{
+    case::{Case, Exchange},
+    channel::{Breaker, Mode},
+    entity::RefusalClass,
+    exchange::BodyRef,
+};
+use okno_proto::v1;
+use std::sync::Arc;
+
+impl Backend {
+    /// `None`: the body is gone, or is no answer in this form. Of one that is too large to be read here, what its body has;
+    /// its `whole` then stays set.
+    pub(crate) async fn read_answer(
+        self: &Arc<Self>,
+        context: &CallContext,
+        body: &BodyRef,
+    ) -> Result<Option<Answer>, Failure> {
+        let parse = |bytes: &[u8]| {
+            serde_json::from_slice::<Answer>(bytes).ok().filter(|one| *one != Answer::default())
+        };
+        let Some(brief) = self.body_bytes(body)?.and_then(|bytes| parse(&bytes)) else { return Ok(None) };
+        let Ok(id) = crate::features::scans::convert::file_id("whole", &brief.whole) else {
+            return Ok(Some(brief));
+        };
+        match self.read_file_bytes(context, id).await {
+            Ok((_, bytes)) => {
+                let whole = tokio::task::block_in_place(|| parse(&bytes));
+                Ok(Some(whole.map_or(brief, |whole| Answer { whole: String::new(), ..whole })))
+            }
+            Err(Failure::Refused(refusal)) if refusal.class != RefusalClass::PermissionDenied => {
+                Ok(Some(brief))
+            }
+            Err(failure) => Err(failure),
+        }
+    }
+
+    fn kind_exchange(
+        &self,
+        case: &Case,
+        exchange: &Exchange,
+        english: bool,
+    ) -> Result<v1::KindExchange, Failure> {
+        let mut told = convert::exchange(case, exchange, &self.query.world().catalogue, english);
+        if told.state == "sent"
+            && let Some(channel) = self.channel_head(&exchange.channel)?
+        {
+            if channel.root.mode == Mode::Paused {
+                "paused".clone_into(&mut told.held);
+            } else if !matches!(channel.root.account.breaker, Breaker::Closed { .. }) {
+                "broken".clone_into(&mut told.held);
+            }
+        }
+        Ok(told)
+    }
+
+    /// A body as a file to be saved; none if it is gone.
+    fn body_file(&self, role: &str, name: &str, body: &BodyRef) -> Result<Option<v1::AnswerFile>, Failure> {
+        Ok(self.body_bytes(body)?.map(|content| {
+            let role = role.to_owned();
+            // A message that is larger than a body lies in a file, which the body names.
+            if let Some(raw) = serde_json::from_slice::<Raw>(&content).ok().filter(|raw| !raw.file.is_empty())
+            {
+                let name = format!("{name}.xml");
+                return v1::AnswerFile { role, name, size: raw.size, file: raw.file, ..Default::default() };
+            }
+            let ending = match content.trim_ascii_start().first() {
+                Some(b'<') => "xml",
+                Some(b'{') => "json",
+                _ => "txt",
+            };
+            v1::AnswerFile {
+                role,
+                name: format!("{name}.{ending}"),
+                size: content.len() as u64,
+                content,
+                ..Default::default()
+            }
+        }))
+    }
+}
+
+pub(crate) async fn list(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListKindRequestsRequest,
+) -> Result<v1::ListKindRequestsResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let (case, world, english) = (&read.value, backend.query.world(), english(&context));
+    let mut requests = case
+        .desk_requests()
+        .map(|one| backend.kind_exchange(case, one, english))
+        .collect::<Result<Vec<_>, _>>()?;
+    let letters = case.letters().filter(|one| world.catalogue.data_kind(&one.letter.kind).is_some());
+    requests.extend(letters.map(|one| convert::letter(one, &world.catalogue, english)));
+    Ok(v1::ListKindRequestsResponse { meta: backend.read_meta_at(read.applied_index), requests })
+}
+
+pub(crate) async fn get(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetAnswerRequest,
+) -> Result<v1::GetAnswerResponse, Failure> {
+    let (id, number) = (case_ref(&message.case_id)?.id, message.number);
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let (case, world, english) = (&read.value, backend.query.world(), english(&context));
+    let mut told = v1::GetAnswerResponse {
+        meta: backend.read_meta_at(read.applied_index),
+        page: 1,
+        ..Default::default()
+    };
+    let body = if message.letter {
+        let letter = case.letters().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
+        (told.request, told.forgotten) =
+            (Some(convert::letter(letter, &world.catalogue, english)), letter.forgotten);
+        Some(&letter.letter.body)
+    } else {
+        let exchange =
+            case.desk_requests().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
+        (told.request, told.forgotten) =
+            (Some(backend.kind_exchange(case, exchange, english)?), exchange.forgotten);
+        if let Some(((_, kind), fields)) =
+            world.catalogue.data_kind(&exchange.kind).zip(backend.sent_fields(exchange)?)
+        {
+            (told.asked, told.values) = (convert::told(kind, &fields, english), kind.written(&fields));
+            told.page = u32::try_from(fields.page()).unwrap_or(u32::MAX);
+        }
+        for (other, n) in exchange.others.iter().zip(1..) {
+            told.files.extend(backend.body_file("passed", &format!("message-{n}"), other)?);
+        }
+        exchange.answer.as_ref()
+    };
+    if let Some(body) = body {
+        match backend.read_answer(&context, body).await? {
+            Some(answer) => {
+                // Of a request that has left, the channel names first what left.
+                if let Some(left) = told.files.first_mut().filter(|_| !answer.message_id.is_empty()) {
+                    (left.role, left.name) = ("sent".to_owned(), left.name.replace("message-1", "request"));
+                }
+                told.files.extend(convert::files(&answer));
+                told.answer = Some(convert::answer(answer));
+            }
+            None => told.files.extend(backend.body_file("received", "answer", body)?),
+        }
+    }
+    Ok(told)
+}

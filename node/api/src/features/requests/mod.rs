@@ -1,0 +1,290 @@
+//! `okno.v1.DeskService`: requests to authorities as an officer makes and reads them (R-C5, R-I3; `docs/administrator/requests.md`).
+//!
+//! The node fills in and checks the fields, from the case as it has read it; the case decides whether the kind may be asked.
+//!
+//! - here: proposing and sending · `answers`: how requests stand, and what came · `payment`: the payment document (R-I7)
+
+pub(crate) mod answers;
+pub(crate) mod convert;
+pub(crate) mod payment;
+
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::{Failure, Language},
+    features::{cases::case_ref, exchanges::body_forgotten, forms::sheets},
+    middleware::CallContext,
+    rpc::Routes,
+};
+use okno_domain::{
+    case::{
+        Case, Command, Exchange, ExchangeState, Reply,
+        kinds::{DESK_ASK, KindsAsk},
+    },
+    catalogue::{AskOrder, Catalogue, process::REQUESTS_MAX},
+    directory::Directory,
+    entity::Refusal,
+    exchange::sha256,
+    kinds::{self, DataKind, Faults, Filling},
+    level,
+    refusal::{ASK_OPEN, CALL_TOO_LARGE, REQUEST_UNKNOWN, refuse},
+};
+use okno_proto::v1::{self};
+use serde_json::{Map, Value, json};
+use std::{collections::BTreeMap, sync::Arc};
+use tonic::{Request, Response, Status};
+
+fn english(context: &CallContext) -> bool {
+    context.language != Language::Russian
+}
+
+fn unknown(number: u32) -> Failure {
+    Failure::Refused(refuse(REQUEST_UNKNOWN).with("request", number.to_string()))
+}
+
+pub(crate) fn filling<'a>(
+    (context, officer_snils): (&'a CallContext, &'a str),
+    (case_id, case): (&'a str, &'a Case),
+    catalogue: &'a Catalogue,
+    directory: &'a Directory,
+) -> Filling<'a> {
+    let (officer, now_ms) = (&context.caller().id, crate::sessions::now_ms());
+    Filling { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory }
+}
+
+/// A request with only those attachments that its fields name. What an officer has signed goes with that one request and no other.
+fn unsigned(body: &[u8]) -> Option<Vec<u8>> {
+    let mut request: Map<String, Value> = serde_json::from_slice(body).ok()?;
+    let extras = request.remove(kinds::EXTRAS).unwrap_or_default();
+    let named = |file: &&Value| {
+        request
+            .values()
+            .filter_map(Value::as_array)
+            .flatten()
+            .any(|own| own.is_object() && own["file"] == file["file"])
+    };
+    let files: Vec<Value> =
+        extras["attachments"].as_array().into_iter().flatten().filter(named).cloned().collect();
+    if !files.is_empty() {
+        request.insert(kinds::EXTRAS.to_owned(), json!({ "attachments": files }));
+    }
+    serde_json::to_vec(&request).ok()
+}
+
+impl Backend {
+    /// The fields that a request of the case was sent with, without an officer's signature; `None`: they are kept no longer.
+    fn sent_fields(&self, exchange: &Exchange) -> Result<Option<kinds::Request>, Failure> {
+        Ok(self.body_bytes(&exchange.body)?.and_then(|body| kinds::Request::of(&unsigned(&body)?)))
+    }
+
+    /// Refuses a request while the same is unanswered, with a signature or without. The case itself knows only the very same bytes;
+    /// those are left to it where `bytes` names them, so that a call that is repeated gets its first answer.
+    pub(crate) fn expect_not_open(
+        &self,
+        case: &Case,
+        (kind, fields): (&DataKind, &kinds::Request),
+        bytes: Option<&[u8]>,
+    ) -> Result<(), Failure> {
+        let hash = bytes.map(sha256);
+        for one in case.desk_requests().filter(|one| one.kind == kind.code && Some(one.body.sha256) != hash) {
+            let open =
+                case.requests().any(|request| request.number == one.number && request.answered_ms.is_none());
+            match open.then(|| self.sent_fields(one)).transpose()? {
+                Some(Some(sent)) if kind.asks_the_same(&sent, fields) => {
+                    return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
+                }
+                // An office has only the bodies that it has made alone.
+                Some(None) if self.platform.office().is_some() => return Err(crate::platform::line_needed()),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// The kind that is meant, and its checked fields.
+    pub(crate) fn kind_request<'a>(
+        &self,
+        filling: Filling<'a>,
+        told: &v1::KindRequest,
+    ) -> Result<(&'a DataKind, Result<kinds::Request, Faults>), Failure> {
+        let Filling { case, catalogue, .. } = filling;
+        if told.again > 0 {
+            let earlier = case
+                .desk_requests()
+                .find(|one| one.number == told.again)
+                .ok_or_else(|| unknown(told.again))?;
+            let (_, kind) = case.askable(&earlier.kind, catalogue).map_err(Failure::Refused)?;
+            let fields = self.sent_fields(earlier)?.ok_or_else(|| self.platform.absent(body_forgotten()))?;
+            return match (told.next_page, kind.paged) {
+                (false, _) => Ok((kind, kind.again(fields, &filling))),
+                (true, true) => Ok((kind, kind.again(fields.next_page(), &filling))),
+                (true, false) => Err(Failure::field(
+                    "next_page",
+                    "у такого ответа нет страниц",
+                    "expected a kind that has pages",
+                )),
+            };
+        }
+        let (_, kind) = case.askable(told.kind.trim(), catalogue).map_err(Failure::Refused)?;
+        let suited = case.applicants().zip(1..).position(|(one, place)| {
+            (told.applicant == 0 || told.applicant == place)
+                && kind.scope.holds(&case.head().service, one.receiver_kind())
+        });
+        let applicant = suited.ok_or_else(|| {
+            Failure::field(
+                "applicant",
+                "о таком заявителе этот запрос не делается",
+                "expected an applicant whom the kind suits",
+            )
+        })?;
+        Ok((kind, kind.request(&told.values, &Filling { applicant, ..filling })))
+    }
+}
+
+async fn propose(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ProposeRequestsRequest,
+) -> Result<v1::ProposeRequestsResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let (case, world, english) = (&read.value, backend.query.world(), english(&context));
+    let meta = backend.read_meta_at(read.applied_index);
+    if !case.state().takes_documents() {
+        return Ok(v1::ProposeRequestsResponse { meta, ..Default::default() });
+    }
+    let snils = backend.own_snils(&context)?;
+    let filling = filling((&context, &snils), (&id, case), &world.catalogue, &world.directory);
+    let scanned =
+        case.documents().filter(|one| case.scan(one.number).is_some_and(|scan| !scan.files.is_empty()));
+    let documents: Vec<_> = scanned
+        .map(|one| v1::DataChoice {
+            value: one.number.to_string(),
+            label: sheets::document_name(&world.catalogue, case, one),
+        })
+        .collect();
+    let stands = |one: &&Exchange| match &one.state {
+        ExchangeState::Closed { outcome, .. } => outcome.is_answered(),
+        _ => case.requests().any(|request| request.number == one.number && request.answered_ms.is_none()),
+    };
+    let mut earlier = Vec::new();
+    for one in case.desk_requests().filter(stands) {
+        earlier.push((one, backend.sent_fields(one)?.unwrap_or_default()));
+    }
+    let offers = filling.offers();
+    let proposals = offers.iter().map(|offer| {
+        let (kind, filling) = (offer.kind, Filling { applicant: offer.applicant, ..filling });
+        let values = kind.filled(&filling);
+        // With several applicants, a request counts for the one whose details it has.
+        let theirs = |sent: &kinds::Request| {
+            let sent = kind.written(sent);
+            let mut own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));
+            own.all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
+        };
+        let alone = offers.iter().filter(|other| other.kind.code == kind.code).count() == 1;
+        let last = earlier.iter().rfind(|(one, sent)| one.kind == kind.code && (alone || theirs(sent)));
+        v1::RequestProposal {
+            kind: Some(convert::kind(offer.module, kind, &documents, english)),
+            applicant: u32::try_from(offer.applicant + 1).unwrap_or_default(),
+            applicant_name: case
+                .applicants()
+                .nth(offer.applicant)
+                .map(|one| one.display_name())
+                .unwrap_or_default(),
+            reason: offer.reason.map(|reason| reason.of(english).to_owned()).unwrap_or_default(),
+            ready: kind.request(&BTreeMap::new(), &filling).is_ok(),
+            asked: last.map_or(0, |(one, _)| one.number),
+            values,
+        }
+    });
+    let by_hand = kinds::ungiven(case, &world.catalogue, &offers).into_iter();
+    Ok(v1::ProposeRequestsResponse {
+        meta,
+        proposals: proposals.collect(),
+        by_hand: by_hand.map(|paper| paper.name.of(english).to_owned()).collect(),
+    })
+}
+
+async fn check(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::CheckRequestRequest,
+) -> Result<v1::CheckRequestResponse, Failure> {
+    let id = case_ref(&message.case_id)?.id;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &id)?;
+    let (world, english) = (backend.query.world(), english(&context));
+    let snils = backend.own_snils(&context)?;
+    let filling = filling((&context, &snils), (&id, &read.value), &world.catalogue, &world.directory);
+    let mut answer =
+        v1::CheckRequestResponse { meta: backend.read_meta_at(read.applied_index), ..Default::default() };
+    match backend.kind_request(filling, &message.request.unwrap_or_default())? {
+        (kind, Ok(fields)) => answer.fields = convert::told(kind, &fields, english),
+        (_, Err(Faults(faults))) => {
+            for (name, _, fault) in faults {
+                let words = if english { format!("expected {}", fault.en) } else { fault.ru };
+                answer.faults.entry(name).or_insert(words);
+            }
+        }
+    }
+    Ok(answer)
+}
+
+async fn ask(
+    backend: Arc<Backend>,
+    context: CallContext,
+    request: WriteRequest,
+    mut message: v1::AskKindsRequest,
+) -> Result<v1::AskKindsResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    if message.requests.len() > REQUESTS_MAX {
+        return Err(Failure::Refused(
+            refuse(CALL_TOO_LARGE).with("items", format!("at most {REQUESTS_MAX}")),
+        ));
+    }
+    backend.needs_level(&context, level::STATE).await?;
+    backend.read_point(&context, None).await?;
+    let (case, world) = (backend.readable_case(&context, &target.id)?.value, backend.query.world());
+    let snils = backend.own_snils(&context)?;
+    let filling = filling((&context, &snils), (&target.id, &case), &world.catalogue, &world.directory);
+    let order = if message.sequential { AskOrder::Sequential } else { AskOrder::Parallel };
+    let mut all = KindsAsk { kinds: Vec::new(), bodies: Vec::new(), order };
+    for told in &message.requests {
+        let (kind, fields) = backend.kind_request(filling, told)?;
+        let named = |refusal: Refusal| Failure::Refused(refusal.with("request.kind", kind.code.clone()));
+        let fields = fields.map_err(|faults| named(faults.refusal()))?;
+        let body = kind.body(&fields);
+        backend.expect_not_open(&case, (kind, &fields), Some(body.body.0.as_slice()))?;
+        all.bodies.push(body);
+        all.kinds.push(kind.code.clone());
+    }
+    let id = target.id.clone();
+    let (reply, meta) =
+        backend.command_to::<Case>(&context, request, target, Command::AskKinds(Box::new(all))).await?;
+    let Reply::Asked { asking, state } = reply else { return Err(wrong_reply()) };
+    backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let case = backend.query.case(&id).map_err(|error| backend.unreadable(error))?;
+    let made = case.iter().flat_map(|case| case.value.askings()).find(|one| one.number == asking);
+    let requests = made.map(|one| one.requests.clone()).unwrap_or_default();
+    Ok(v1::AskKindsResponse { meta, asking, requests, state: state.name().to_owned() })
+}
+
+async fn kinds(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListDataKindsRequest,
+) -> Result<v1::ListDataKindsResponse, Failure> {
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let kinds = world
+        .catalogue
+        .data_kinds()
+        .map(|(module, kind)| convert::kind(module, kind, &[], english(&context)));
+    Ok(v1::ListDataKindsResponse { meta, kinds: kinds.collect() })
+}
+
+/// Registers the handlers of `okno.v1.DeskService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().unary(kinds).unary(propose).unary(check).write(ask).unary(answers::list);
+    routes.online().unary(answers::get).write(payment::print);
+}

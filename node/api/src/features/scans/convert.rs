@@ -1,0 +1,130 @@
+//! Files and the scans of a case on the wire, and in a case's history.
+
+use crate::{
+    failure::{Failure, Language},
+    features::{
+        cases::history::{EventText, told},
+        signatures::convert::{check, check_words},
+    },
+    wire::{Converted, actor, timestamp},
+};
+use okno_domain::{
+    case::{
+        Case,
+        scans::{Done, Scan, Signature},
+    },
+    file::{FileId, FileRef},
+};
+use okno_proto::v1;
+
+pub fn file_id(path: &str, text: &str) -> Converted<FileId> {
+    FileId::parse(text).ok_or_else(|| {
+        Failure::field(
+            path,
+            "ожидается SHA-256 файла: 64 шестнадцатеричные цифры",
+            "expected the file's SHA-256: 64 hexadecimal digits",
+        )
+    })
+}
+
+pub fn file_ref(file: &FileRef) -> v1::FileRef {
+    v1::FileRef {
+        id: file.id.to_string(),
+        size: file.size,
+        media_type: file.media.name().to_owned(),
+        pages: file.pages,
+        name: file.name.clone(),
+    }
+}
+
+/// Degrees clockwise as quarters of a turn.
+pub fn turn_from(path: &str, degrees: u32) -> Converted<u8> {
+    if degrees.is_multiple_of(90) {
+        Ok((degrees / 90 % 4) as u8)
+    } else {
+        Err(Failure::field(path, "ожидается 0, 90, 180 или 270", "expected 0, 90, 180 or 270"))
+    }
+}
+
+fn signature(signature: &Signature, language: Language) -> v1::ScanSignature {
+    let (check, finding) = check(&signature.check, language);
+    let stamp = &signature.stamp;
+    v1::ScanSignature {
+        file: Some(file_ref(&signature.file)),
+        signs: signature.signs.to_string(),
+        check: check.into(),
+        finding,
+        by: actor(&stamp.by, &stamp.workstation, &stamp.window),
+        at: timestamp(stamp.at_ms),
+    }
+}
+
+pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
+    let page = |(file, page, turn): (FileId, u32, u8)| v1::ScanPage {
+        file: file.to_string(),
+        page,
+        turn: u32::from(turn) * 90,
+    };
+    v1::Scan {
+        document: scan.document,
+        revision: scan.revision,
+        files: scan.files.iter().map(file_ref).collect(),
+        pages: scan.shown().map(page).collect(),
+        whole: scan.whole().map(file_ref),
+        signatures: scan.signatures.iter().map(|one| signature(one, language)).collect(),
+        certified: scan.certified.as_ref().map(|one| signature(one, language)),
+        fixed: case.is_fixed(scan) || !case.state().takes_documents(),
+        changed_by: actor(&scan.changed.by, &scan.changed.workstation, &scan.changed.window),
+        changed_at: timestamp(scan.changed.at_ms),
+    }
+}
+
+/// With the digests by which an outsider can prove which bytes were meant.
+pub(crate) fn tell(what: Done, scan: &Scan, language: Language) -> EventText {
+    let (number, pages) = (scan.document, scan.pages.len());
+    let signature = match what {
+        Done::Pages | Done::Composed | Done::Checked => None,
+        Done::Signed => scan.signatures.last(),
+        Done::Certified => scan.certified.as_ref(),
+    };
+    let told_of = signature
+        .into_iter()
+        .chain(scan.signatures.iter().chain(&scan.certified).filter(|_| what == Done::Checked));
+    let (found_ru, found_en): (Vec<_>, Vec<_>) = told_of.map(|one| check_words(&one.check)).unzip();
+    let (found_ru, found_en) = (found_ru.join("; "), found_en.join("; "));
+    let (kind, russian, english) = match what {
+        Done::Checked => (
+            "signature_checked",
+            format!("Повторная проверка документа № {number}: {found_ru}"),
+            format!("document {number} checked again: {found_en}"),
+        ),
+        Done::Pages => (
+            "scanned",
+            format!("Скан документа № {number}: страниц — {pages}"),
+            format!("scan of document {number}: {pages} pages"),
+        ),
+        Done::Composed => (
+            "scan_composed",
+            format!("Страницы документа № {number} собраны в один файл"),
+            format!("the pages of document {number} are one file"),
+        ),
+        Done::Signed => (
+            "signature_attached",
+            format!("К документу № {number} приложена подпись ({found_ru})"),
+            format!("a signature lies beside document {number} ({found_en})"),
+        ),
+        Done::Certified => (
+            "scan_certified",
+            format!("Скан документа № {number} соответствует бумаге ({found_ru})"),
+            format!("the scan of document {number} matches the paper ({found_en})"),
+        ),
+    };
+    let files: Vec<_> = scan.files.iter().map(|file| file.id.to_string()).collect();
+    let details = [
+        ("document", number.to_string()),
+        ("files", files.join(" ")),
+        ("whole", scan.whole().map(|file| file.id.to_string()).unwrap_or_default()),
+        ("signature", signature.map(|signature| signature.file.id.to_string()).unwrap_or_default()),
+    ];
+    told(kind, language, russian, english, details)
+}

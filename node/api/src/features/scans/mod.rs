@@ -1,0 +1,262 @@
+//! `okno.v1.ScanService`: the files of a case's documents.
+
+pub(crate) mod convert;
+pub mod pictures;
+
+use self::convert::{file_id, file_ref, turn_from};
+use crate::{
+    backend::{Backend, WriteRequest, wrong_reply},
+    failure::Failure,
+    features::{
+        cases::{case_ref, case_unknown},
+        signatures::signer::{Against, Checked},
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+};
+use okno_domain::{
+    case::{
+        Case, Command, Reply,
+        scans::{Act, Change, Check, FILES_MAX, PAGES_MAX, Scan},
+    },
+    entity::EntityRef,
+    file::{FileId, FileRef},
+    refusal::{CASE_LIMIT, SCAN_CHANGED, SCAN_MISSING, refuse},
+};
+use okno_proto::v1::{self};
+use std::sync::Arc;
+use tonic::{Request, Response, Status};
+
+/// The document that a call is about, and the revision that its caller saw.
+struct Place {
+    case: EntityRef,
+    document: u32,
+    revision: Option<u32>,
+}
+
+impl Place {
+    fn of(case_id: &str, document: u32) -> Result<Self, Failure> {
+        Ok(Self { case: case_ref(case_id)?, document, revision: None })
+    }
+}
+
+/// Refuses a list before anything is looked up for it.
+fn at_most(field: &str, count: usize, most: usize) -> Result<(), Failure> {
+    if count > most {
+        return Err(Failure::Refused(
+            refuse(CASE_LIMIT).with(field, format!("at most {most} in a document")),
+        ));
+    }
+    Ok(())
+}
+
+impl Backend {
+    async fn files_named(
+        self: &Arc<Self>,
+        context: &CallContext,
+        files: &[v1::NamedFile],
+    ) -> Result<Vec<FileRef>, Failure> {
+        at_most("files", files.len(), FILES_MAX)?;
+        let mut named = Vec::with_capacity(files.len());
+        for file in files {
+            named.push(self.file_named(context, &file.id, &file.name).await?);
+        }
+        Ok(named)
+    }
+
+    pub(crate) async fn signature_named(
+        self: &Arc<Self>,
+        context: &CallContext,
+        file: Option<&v1::NamedFile>,
+    ) -> Result<FileRef, Failure> {
+        let file = file.ok_or_else(|| Failure::field("signature", "обязательное поле", "required"))?;
+        self.file_named(context, &file.id, &file.name).await
+    }
+
+    /// Answers with the revision after the act.
+    async fn change_scan(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        place: Place,
+        act: Act,
+    ) -> Result<(u32, Option<v1::WriteMeta>), Failure> {
+        self.change_checked(context, request, place, act, Check::Unchecked).await
+    }
+
+    /// Checks a signature and puts it beside its file; one that `certifies` must be the caller's own.
+    async fn bring_signature(
+        self: &Arc<Self>,
+        context: &CallContext,
+        request: WriteRequest,
+        place: Place,
+        (signs, signature): (FileId, Option<&v1::NamedFile>),
+        certifies: bool,
+    ) -> Result<(Option<v1::WriteMeta>, i32), Failure> {
+        let signature = self.signature_named(context, signature).await?;
+        let officer = certifies.then_some(request.principal.id.as_str());
+        let against = Against { content: Checked::File(signs), officer, at_ms: None };
+        let check = match self.check_brought(context, &signature, against).await {
+            // Whether it is a file of this document, the case says.
+            Err(failure) if failure.reason() == "FILE_UNKNOWN" => Check::Unchecked,
+            other => other?,
+        };
+        let (found, _) = crate::features::signatures::convert::check(&check, context.language);
+        let act = if certifies { Act::Certify { signs, signature } } else { Act::Sign { signs, signature } };
+        let (_, meta) = self.change_checked(context, request, place, act, check).await?;
+        Ok((meta, found.into()))
+    }
+
+    async fn change_checked(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        Place { case, document, revision }: Place,
+        act: Act,
+        check: Check,
+    ) -> Result<(u32, Option<v1::WriteMeta>), Failure> {
+        let case_bytes_max = self.files.settings.case_bytes_max.as_u64();
+        let command = Command::Scan(Box::new(Change { document, revision, case_bytes_max, act, check }));
+        match self.command_to::<Case>(context, request, case, command).await? {
+            (Reply::Scanned { revision }, meta) => Ok((revision, meta)),
+            _ => Err(wrong_reply()),
+        }
+    }
+
+    /// The scan as it is now, and the office of its case.
+    async fn scan_now(&self, context: &CallContext, place: &Place) -> Result<(Scan, String), Failure> {
+        self.read_point(context, None).await?;
+        let scope = self.scope(context)?;
+        let case = self.query.case(&place.case.id).map_err(|error| self.unreadable(error))?;
+        let case = case.ok_or_else(case_unknown)?.value;
+        let office = case.head().office.clone();
+        self.check_scope(context, &scope, &office)?;
+        let missing = || Failure::Refused(refuse(SCAN_MISSING).with("document", place.document.to_string()));
+        Ok((case.scan(place.document).ok_or_else(missing)?.clone(), office))
+    }
+
+    async fn compose(
+        self: &Arc<Self>,
+        context: &CallContext,
+        scan: &Scan,
+        office: &str,
+    ) -> Result<FileRef, Failure> {
+        if let Some(whole) = scan.whole() {
+            return Ok(whole.clone());
+        }
+        let with_file = |page: &okno_domain::case::scans::Page| {
+            Some((scan.files.get(usize::from(page.file))?.clone(), page.page, page.turn))
+        };
+        let pages: Vec<_> = scan.pages.iter().filter_map(with_file).collect();
+        self.compose_pages(context, office, &format!("документ-{}.pdf", scan.document), &pages).await
+    }
+}
+
+/// Registers the handlers of `okno.v1.ScanService`.
+pub fn routes(routes: &mut Routes) {
+    routes
+        .offline()
+        .unary(add_scan)
+        .unary(arrange_scan)
+        .unary(compose_scan)
+        .unary(attach_signature)
+        .unary(list_scans);
+    routes.online().unary(certify_scan);
+}
+
+async fn add_scan(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::AddScanRequest,
+) -> Result<v1::AddScanResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let place = Place::of(&message.case_id, message.document)?;
+    if message.files.is_empty() {
+        return Err(Failure::field("files", "обязательное поле", "required"));
+    }
+    let act = Act::Add(backend.files_named(&context, &message.files).await?);
+    let (revision, meta) = backend.change_scan(&context, request, place, act).await?;
+    Ok(v1::AddScanResponse { meta, revision })
+}
+
+async fn arrange_scan(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ArrangeScanRequest,
+) -> Result<v1::ArrangeScanResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let revision = Some(message.revision).filter(|revision| *revision != 0);
+    let place = Place { revision, ..Place::of(&message.case_id, message.document)? };
+    at_most("pages", message.pages.len(), PAGES_MAX)?;
+    at_most("without", message.without.len(), FILES_MAX)?;
+    let page = |(at, page): (usize, &v1::ScanPage)| {
+        let file = file_id(&format!("pages[{at}].file"), &page.file)?;
+        Ok((file, page.page, turn_from(&format!("pages[{at}].turn"), page.turn)?))
+    };
+    let act = Act::Arrange {
+        pages: message.pages.iter().enumerate().map(page).collect::<Result<_, Failure>>()?,
+        without: message.without.iter().map(|id| file_id("without", id)).collect::<Result<_, _>>()?,
+        more: backend.files_named(&context, &message.more).await?,
+    };
+    let (revision, meta) = backend.change_scan(&context, request, place, act).await?;
+    Ok(v1::ArrangeScanResponse { meta, revision })
+}
+
+async fn compose_scan(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::ComposeScanRequest,
+) -> Result<v1::ComposeScanResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let place = Place::of(&message.case_id, message.document)?;
+    let (scan, office) = backend.scan_now(&context, &place).await?;
+    let act = Act::Composed(backend.compose(&context, &scan, &office).await?);
+    let seen = Place { case: place.case.clone(), revision: Some(scan.revision), ..place };
+    let (revision, meta) = backend.change_scan(&context, request, seen, act).await?;
+    // Somebody else's may have come first, and the answer may be a remembered one.
+    let (scan, _) = backend.scan_now(&context, &place).await?;
+    let whole = scan.whole().filter(|_| scan.revision == revision);
+    let changed = || Failure::Refused(refuse(SCAN_CHANGED).with("revision", scan.revision.to_string()));
+    Ok(v1::ComposeScanResponse { meta, whole: Some(file_ref(whole.ok_or_else(changed)?)) })
+}
+
+async fn attach_signature(
+    backend: Arc<Backend>,
+    context: CallContext,
+    mut message: v1::AttachSignatureRequest,
+) -> Result<v1::AttachSignatureResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let place = Place::of(&message.case_id, message.document)?;
+    let signs = file_id("signs", &message.signs)?;
+    let (meta, check) =
+        backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), false).await?;
+    Ok(v1::AttachSignatureResponse { meta, check })
+}
+
+async fn certify_scan(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::CertifyScanRequest,
+) -> Result<v1::CertifyScanResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let place = Place::of(&message.case_id, message.document)?;
+    let signs = file_id("signs", &message.signs)?;
+    let (meta, check) =
+        backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), true).await?;
+    Ok(v1::CertifyScanResponse { meta, check })
+}
+
+async fn list_scans(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListScansRequest,
+) -> Result<v1::ListScansResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let case = backend.readable_case(&context, &target.id)?;
+    Ok(v1::ListScansResponse {
+        meta: backend.read_meta_at(case.applied_index),
+        scans: case.value.scans().map(|scan| convert::scan(&case.value, scan, context.language)).collect(),
+    })
+}

@@ -1,0 +1,416 @@
+//! `okno.v1.SignatureService`.
+//!
+//! Order of signing: make the text anew, ask the signer, put the text on a quorum, record both files in the case.
+
+pub(crate) mod convert;
+pub mod signer;
+
+use self::{
+    convert::{Named, subject_from},
+    signer::{Against, Checked},
+};
+use crate::{
+    backend::{Backend, WriteRequest, not_applied, wrong_reply},
+    failure::Failure,
+    features::{cases::case_ref, requests::filling, scans::convert::file_id},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::{actor, timestamp},
+};
+use okno_client::state::{EXTRAS, Enclosure, Extras};
+use okno_domain::{
+    case::{
+        Case, Command, Reply,
+        kinds::KindsAsk,
+        signatures::{Check, Fault, Found, SignedAsk, Signing, Subject},
+    },
+    catalogue::AskOrder,
+    directory::Role,
+    entity::{EntityRef, Kind},
+    exchange::sha256,
+    file::{FileId, Media},
+    level,
+    refusal::{ACCESS_DENIED, SIGNATURE_UNKNOWN, STATEMENT_CHANGED, refuse},
+    registry::AnyCommand,
+    signatory::{self, Signatory},
+    validators::expect_code,
+};
+use okno_infra::identity::Kind as Caller;
+use okno_proto::v1::{self};
+use okno_runtime::call::CallResult;
+use std::{sync::Arc, time::Instant};
+use tonic::{Request, Response, Status};
+
+fn unknown(subject: Subject) -> Failure {
+    let (kind, number) = subject.parts();
+    Failure::Refused(refuse(SIGNATURE_UNKNOWN).with(kind, number.to_string()))
+}
+
+fn file_name(subject: Subject) -> String {
+    format!(
+        "{}-{}.txt",
+        if matches!(subject, Subject::Request(_)) { "запрос" } else { "решение" },
+        subject.parts().1
+    )
+}
+
+/// The name under which the statement of a request goes with it.
+const UNSENT_NAME: &str = "запрос.txt";
+
+fn person_id(typed: &str) -> Result<String, Failure> {
+    expect_code("person_id", typed.trim(), 64).map_err(Failure::Refused)?;
+    Ok(typed.trim().to_owned())
+}
+
+impl Backend {
+    fn named<T>(&self, case: &Case, tell: impl FnOnce(Named<'_>) -> T) -> T {
+        let world = self.query.world();
+        tell(Named { case, catalogue: &world.catalogue, directory: &world.directory })
+    }
+
+    fn statement(&self, case: &Case, subject: Subject) -> Result<String, Failure> {
+        let exchange = case.exchanges().find(|exchange| subject == Subject::Request(exchange.number));
+        let body = exchange.map(|exchange| self.body_bytes(&exchange.body)).transpose()?.flatten();
+        self.named(case, |named| named.statement(subject, body.as_deref())).ok_or_else(|| unknown(subject))
+    }
+
+    /// A request as it would be sent, and its statement.
+    fn unsent(
+        &self,
+        context: &CallContext,
+        case: &Case,
+        told: &v1::KindRequest,
+    ) -> Result<(KindsAsk, String), Failure> {
+        let world = self.query.world();
+        let snils = self.own_snils(context)?;
+        let (kind, fields) = self.kind_request(
+            filling((context, &snils), (case.id(), case), &world.catalogue, &world.directory),
+            told,
+        )?;
+        let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
+        self.expect_not_open(case, (kind, &fields), None)?;
+        let (rows, body) =
+            (crate::features::requests::convert::told(kind, &fields, false), kind.body(&fields));
+        let text = self.named(case, |named| named.unsent(kind, &rows, &body.body.0, &context.caller().id));
+        Ok((KindsAsk { kinds: vec![kind.code.clone()], bodies: vec![body], order: AskOrder::Parallel }, text))
+    }
+
+    /// The caller's СНИЛС as an administrator has entered it; empty: none is, or the caller is no person.
+    pub(crate) fn own_snils(&self, context: &CallContext) -> Result<String, Failure> {
+        match self.role_of_caller(context) {
+            Some(_) => self.signatory(&context.caller().id),
+            None => Ok(String::new()),
+        }
+    }
+
+    /// The caller's role, if they are a person of the directory.
+    fn role_of_caller(&self, context: &CallContext) -> Option<Role> {
+        let caller = context.caller();
+        self.query
+            .world()
+            .directory
+            .person(&caller.id)
+            .filter(|_| caller.kind == Caller::Operator)
+            .map(|person| person.role)
+    }
+
+    fn denied(&self, context: &CallContext) -> Failure {
+        self.record_denial(context, ACCESS_DENIED.code);
+        Failure::Refused(refuse(ACCESS_DENIED))
+    }
+}
+
+async fn list(
+    backend: Arc<Backend>,
+    context: CallContext,
+    message: v1::ListSignaturesRequest,
+) -> Result<v1::ListSignaturesResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &target.id)?;
+    let (case, language, me) = (&read.value, context.language, context.caller().id.to_string());
+    let role = backend.role_of_caller(&context).filter(|role| matches!(role, Role::Officer | Role::Head));
+    let all = case.signatures();
+    let signed = |subject| {
+        all.iter().any(|(one, stamp)| {
+            one.subject == subject && stamp.by.id == me && matches!(one.check, Check::Valid(_))
+        })
+    };
+    Ok(backend.named(case, |named| {
+        let signable = |subject, at_ms, may: bool| v1::Signable {
+            subject: convert::subject(subject),
+            title: named.title(subject, language),
+            at: timestamp(at_ms),
+            open: role.is_some() && may && !signed(subject),
+            ..Default::default()
+        };
+        let decisions = case.steps().filter(|record| record.is_decision()).map(|record| {
+            let stamp = &record.stamp;
+            v1::Signable {
+                by: actor(&stamp.by, &stamp.workstation, &stamp.window),
+                by_name: named.person(stamp),
+                ..signable(
+                    Subject::Decision(record.number),
+                    stamp.at_ms,
+                    stamp.by.id == me || role == Some(Role::Head),
+                )
+            }
+        });
+        let requests =
+            case.requests().map(|request| signable(Subject::Request(request.number), request.sent_ms, true));
+        v1::ListSignaturesResponse {
+            meta: backend.read_meta_at(read.applied_index),
+            signatures: all
+                .iter()
+                .map(|(signing, stamp)| named.signature(signing, stamp, language))
+                .collect(),
+            signable: decisions.chain(requests).collect(),
+            utc_offset_minutes: named
+                .directory
+                .office(&case.head().office)
+                .map_or(0, |office| office.utc_offset_minutes),
+        }
+    }))
+}
+
+async fn sign(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::SignStatementRequest,
+) -> Result<v1::SignStatementResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
+    let signs = file_id("signs", &message.signs)?;
+    backend.needs_level(&context, level::STATE).await?;
+    backend.read_point(&context, None).await?;
+    let case = backend.readable_case(&context, &target.id)?.value;
+    backend.expect_officer(&context, &case)?;
+    let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
+    // An attempt that got through stands, whatever has changed since.
+    let earlier = case.signatures().into_iter().find(|(one, stamp)| {
+        (one.subject, one.content.id, one.signature.id, &stamp.by)
+            == (subject, signs, signature.id, &request.principal)
+    });
+    let signing = match earlier {
+        Some((signing, _)) => signing,
+        None => {
+            let text = backend.statement(&case, subject)?;
+            if sha256(text.as_bytes()) != signs.0 {
+                return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
+            }
+            let against = Against {
+                content: Checked::Text(text.clone()),
+                officer: Some(&request.principal.id),
+                at_ms: None,
+            };
+            let check = backend.check_brought(&context, &signature, against).await?;
+            check.expect_not_bad().map_err(Failure::Refused)?;
+            let content = backend
+                .keep_file(
+                    &context,
+                    &case.head().office,
+                    &file_name(subject),
+                    Media::Other,
+                    text.into_bytes(),
+                )
+                .await?;
+            Signing { subject, content, signature, check }
+        }
+    };
+    let (check, _) = convert::check(&signing.check, context.language);
+    let (_, meta) = backend
+        .command_to::<Case>(&context, request, target, Command::SignStatement(Box::new(signing)))
+        .await?;
+    Ok(v1::SignStatementResponse { meta, check: check.into() })
+}
+
+async fn statement(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetStatementRequest,
+) -> Result<v1::GetStatementResponse, Failure> {
+    let target = case_ref(&message.case_id)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let read = backend.readable_case(&context, &target.id)?;
+    let case = &read.value;
+    let (text, name, title) = match &message.unsent {
+        Some(told) => {
+            let (ask, text) = backend.unsent(&context, case, told)?;
+            (text, UNSENT_NAME.to_owned(), ask.bodies.into_iter().map(|body| body.subject).collect())
+        }
+        None => {
+            let subject = subject_from(message.subject.as_ref())?;
+            (
+                backend.statement(case, subject)?,
+                file_name(subject),
+                backend.named(case, |named| named.title(subject, context.language)),
+            )
+        }
+    };
+    let id = FileId(sha256(text.as_bytes())).to_string();
+    Ok(v1::GetStatementResponse { meta: backend.read_meta_at(read.applied_index), text, id, name, title })
+}
+
+/// A request's body with one more attachment.
+fn enclosed(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<u8>> {
+    let mut fields: serde_json::Map<_, _> = serde_json::from_slice(body)?;
+    let mut extras: Extras =
+        fields.remove(EXTRAS).map(serde_json::from_value).transpose()?.unwrap_or_default();
+    extras.attachments.push(enclosure);
+    fields.insert(EXTRAS.to_owned(), serde_json::to_value(extras)?);
+    serde_json::to_vec(&fields)
+}
+
+async fn ask(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::AskSignedRequest,
+) -> Result<v1::AskSignedResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let (target, signs) = (case_ref(&message.case_id)?, file_id("signs", &message.signs)?);
+    backend.needs_level(&context, level::STATE).await?;
+    backend.read_point(&context, None).await?;
+    let case = backend.readable_case(&context, &target.id)?.value;
+    backend.expect_officer(&context, &case)?;
+    let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
+    // One signature sends one request. An attempt that got through stands, even if the signer has gone since.
+    let sent = |case: &Case| {
+        let mut all = case.signatures().into_iter();
+        let found = all.find(|(one, _)| (one.content.id, one.signature.id) == (signs, signature.id));
+        found.map(|(one, _)| one.subject.parts().1)
+    };
+    if let Some(number) = sent(&case) {
+        return Ok(v1::AskSignedResponse {
+            meta: backend.write_meta(backend.query.applied().0),
+            request: number,
+        });
+    }
+    let (mut ask, text) = backend.unsent(&context, &case, &message.request.unwrap_or_default())?;
+    if sha256(text.as_bytes()) != signs.0 {
+        return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
+    }
+    let against =
+        Against { content: Checked::Text(text.clone()), officer: Some(&request.principal.id), at_ms: None };
+    let check = backend.check_signature(&context, &signature, against).await?;
+    check.expect_not_bad().map_err(Failure::Refused)?;
+    let Check::Valid(holder) = check else { return Err(wrong_reply()) };
+    let content = backend
+        .keep_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes())
+        .await?;
+    for body in &mut ask.bodies {
+        let enclosure = Enclosure {
+            file: content.id.to_string(),
+            name: content.name.clone(),
+            signature: signature.id.to_string(),
+        };
+        body.body.0 = enclosed(&body.body.0, enclosure)
+            .map_err(|error| Failure::Internal { detail: error.to_string() })?;
+    }
+    let command = Command::AskSigned(Box::new(SignedAsk {
+        ask,
+        content,
+        signature: signature.clone(),
+        holder: *holder,
+    }));
+    let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
+    let Reply::Asked { asking, .. } = reply else { return Err(wrong_reply()) };
+    backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let after = backend.query.case(&target.id).map_err(|error| backend.unreadable(error))?;
+    let made = after.iter().flat_map(|case| case.value.askings()).find(|one| one.number == asking);
+    Ok(v1::AskSignedResponse {
+        meta,
+        request: made.and_then(|one| one.requests.first().copied()).unwrap_or_default(),
+    })
+}
+
+async fn check(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::CheckSignatureRequest,
+) -> Result<v1::CheckSignatureResponse, Failure> {
+    let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
+    let (content, signature) =
+        (file_id("content", &message.content)?, file_id("signature", &message.signature)?);
+    backend.needs_level(&context, level::STATE).await?;
+    backend.read_point(&context, None).await?;
+    let case = backend.readable_case(&context, &target.id)?.value;
+    let meant = |(one, _): &(Signing, _)| {
+        (one.subject, one.content.id, one.signature.id) == (subject, content, signature)
+    };
+    let mut answer = None;
+    // Two officers may have brought the same file; it is the own of one at most.
+    for (mut signing, stamp) in case.signatures().into_iter().filter(meant) {
+        // Whose it is was settled when it was first found good: the officer may have left since.
+        let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_)))
+            .then_some(stamp.by.id.as_str());
+        let against = Against { content: Checked::File(content), officer, at_ms: Some(stamp.at_ms) };
+        let check = backend.check_signature(&context, &signing.signature, against).await?;
+        if check == Check::Invalid(Fault::NoSignatory) {
+            // That is no fault of the signature.
+            check.expect_not_bad().map_err(Failure::Refused)?;
+        }
+        if check != signing.check {
+            let found = Found { subject, content, signature, stamp: stamp.clone(), check: check.clone() };
+            let command = AnyCommand::Case(Command::NoteCheck(Box::new(found)));
+            let within = context.deadline.saturating_duration_since(Instant::now());
+            match backend.own_command(target.clone(), command, "", within).await {
+                CallResult::Done { .. } => {}
+                CallResult::Refused(refusal) => return Err(Failure::Refused(refusal)),
+                CallResult::NotApplied { reason, retry_after_ms } => {
+                    return Err(not_applied(reason, retry_after_ms));
+                }
+                // Checking twice does no harm.
+                CallResult::Unknown { .. } => return Err(not_applied("NO_LEADER".to_owned(), 200)),
+            }
+        }
+        signing.check = check;
+        answer =
+            answer.or(Some(backend.named(&case, |named| named.signature(&signing, stamp, context.language))));
+    }
+    Ok(v1::CheckSignatureResponse {
+        meta: backend.read_meta(),
+        signature: Some(answer.ok_or_else(|| unknown(subject))?),
+    })
+}
+
+/// Registers the handlers of `okno.v1.SignatureService`.
+pub fn routes(routes: &mut Routes) {
+    routes.offline().unary(list);
+    routes
+        .online()
+        .unary(statement)
+        .unary(ask)
+        .unary(sign)
+        .unary(check)
+        .unary(put_signatory)
+        .unary(get_signatory);
+}
+
+async fn put_signatory(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    mut message: v1::PutSignatoryRequest,
+) -> Result<v1::PutSignatoryResponse, Failure> {
+    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    let target = EntityRef { kind: Kind::Signatory, id: person_id(&message.person_id)? };
+    let command = signatory::Command::Put { snils: message.snils };
+    let ((), meta) = backend.command_to::<Signatory>(&context, request, target, command).await?;
+    Ok(v1::PutSignatoryResponse { meta })
+}
+
+async fn get_signatory(
+    backend: Arc<NodeBackend>,
+    context: CallContext,
+    message: v1::GetSignatoryRequest,
+) -> Result<v1::GetSignatoryResponse, Failure> {
+    let (person, caller) = (person_id(&message.person_id)?, context.caller());
+    backend.read_point(&context, message.read.as_ref()).await?;
+    let keeps = matches!(backend.role_of_caller(&context), Some(Role::Administrator | Role::Auditor));
+    if caller.kind == Caller::Operator && !keeps && *caller.id != *person {
+        return Err(backend.denied(&context));
+    }
+    context.audit.access_granted();
+    backend.record_read(&context, &format!("signatory/{person}"))?;
+    Ok(v1::GetSignatoryResponse { meta: backend.read_meta(), snils: backend.signatory(&person)? })
+}

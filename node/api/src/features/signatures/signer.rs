@@ -1,0 +1,193 @@
+//! The node's way to its signer (docs/operator/signer.md): it asks whether a signature is good, and holds no key.
+
+use crate::{backend::Backend, failure::Failure, features::files::store::Content, middleware::CallContext};
+use okno_domain::{
+    case::signatures::{Check, Fault, Holder},
+    entity::RefusalClass,
+    file::{FileId, FileRef, Media},
+    level,
+    signatory::Signatory,
+};
+use okno_settings::section;
+use okno_signing::{Error, Reason, Signer, Verified, contract::MAX_SIGNATURE};
+use std::{
+    path::PathBuf,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::io::AsyncWriteExt;
+
+/// Characters of a certificate's texts that a case keeps.
+const TEXT_MAX: usize = 200;
+/// What a check leaves of a call's time for the command, unless that is more than half.
+const FOR_THE_COMMAND: Duration = Duration::from_secs(2);
+
+section! {
+    /// The process that signs and checks signatures, on this node's machine (docs/operator/signer.md).
+    pub struct SignerSection {
+        /// Its socket; as packaged, `/run/okno-signer/signer.sock`. If not set, signatures are kept as unchecked.
+        socket: Option<PathBuf> = None;
+    }
+}
+
+/// What a signature is held against.
+pub struct Against<'a> {
+    pub content: Checked,
+    /// The person whose own the certificate must be.
+    pub officer: Option<&'a str>,
+    /// The moment for which it is judged; `None`: now.
+    pub at_ms: Option<i64>,
+}
+
+/// The bytes that are said to be signed.
+pub enum Checked {
+    File(FileId),
+    Text(String),
+}
+
+fn away(russian: &str, english: &str) -> Failure {
+    Failure::refused(RefusalClass::FailedPrecondition, "SIGNER_AWAY", russian, english)
+}
+
+fn fault(reason: Reason) -> Option<Fault> {
+    Some(match reason {
+        Reason::Malformed | Reason::TooLarge => Fault::Malformed,
+        Reason::UnsupportedAlgorithm => Fault::UnsupportedAlgorithm,
+        Reason::Mismatch => Fault::Mismatch,
+        Reason::Untrusted => Fault::Untrusted,
+        Reason::NotYetValid => Fault::NotYetValid,
+        Reason::Expired => Fault::Expired,
+        Reason::WrongUsage => Fault::WrongUsage,
+        Reason::Revoked => Fault::Revoked,
+        Reason::BadRequest
+        | Reason::Busy
+        | Reason::UnknownKey
+        | Reason::RevocationUnknown
+        | Reason::Failure => return None,
+    })
+}
+
+fn holder(verified: &Verified) -> Holder {
+    let line = |text: &str| text.chars().filter(|sign| !sign.is_control()).take(TEXT_MAX).collect();
+    let ms = |seconds: i64| seconds.saturating_mul(1_000);
+    Holder {
+        name: line(&verified.name),
+        issuer: line(&verified.issuer),
+        serial: line(&verified.serial),
+        from_ms: ms(verified.not_before),
+        until_ms: ms(verified.not_after),
+        revocation_checked: verified.revocation_checked,
+        revoked_ms: verified.revoked_later.map(ms),
+    }
+}
+
+impl Backend {
+    /// `None`: the settings name none.
+    pub fn signer(&self) -> Option<&Signer> {
+        self.signer.as_ref()
+    }
+
+    /// The СНИЛС in a person's own certificates; empty: none is entered.
+    pub fn signatory(&self, person: &str) -> Result<String, Failure> {
+        let found = self.query.snapshot().and_then(|view| view.entity::<Signatory>(person));
+        Ok(found
+            .map_err(|error| self.unreadable(error))?
+            .map(|read| read.value.snils().to_owned())
+            .unwrap_or_default())
+    }
+
+    /// For a signature that is being brought. Work at the desk does not stop for the signer: without its answer, it is unchecked.
+    pub async fn check_brought(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signature: &FileRef,
+        against: Against<'_>,
+    ) -> Result<Check, Failure> {
+        // What is no signature, the case refuses in better words.
+        if self.signer.is_none()
+            || signature.media != Media::Signature
+            || !level::allows(self.platform.level(), level::STATE)
+        {
+            return Ok(Check::Unchecked);
+        }
+        match self.check_signature(context, signature, against).await {
+            Err(failure) if failure.reason() == "SIGNER_AWAY" => Ok(Check::Unchecked),
+            other => other,
+        }
+    }
+
+    /// Valid or invalid; refused as `SIGNER_AWAY` when nothing is known. The caller must be one who may read both files.
+    pub async fn check_signature(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signature: &FileRef,
+        against: Against<'_>,
+    ) -> Result<Check, Failure> {
+        let signer = self.signer().ok_or_else(|| {
+            away(
+                "На этом сервере не настроена проверка подписей: сообщите администратору",
+                "this node's settings name no signer",
+            )
+        })?;
+        // Base64 in lines is a third longer.
+        if signature.size > 2 * MAX_SIGNATURE as u64 {
+            return Ok(Check::Invalid(Fault::Malformed));
+        }
+        let (_, file) = self.read_file_bytes(context, signature.id).await?;
+        let Some(der) = okno_signing::signature_der(&file) else {
+            return Ok(Check::Invalid(Fault::Malformed));
+        };
+        let left = context.deadline.saturating_duration_since(Instant::now());
+        let asked = self.verify(context, signer, &der, &against);
+        let answer = tokio::time::timeout(left - FOR_THE_COMMAND.min(left / 2), asked).await;
+        let verified = match answer
+            .unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))?
+        {
+            Ok(verified) => verified,
+            Err(error) => {
+                return error.reason().and_then(fault).map(Check::Invalid).ok_or_else(|| {
+                    tracing::warn!(%error, "a signature cannot be checked");
+                    away(
+                        "Проверка подписей сейчас не работает. Попробуйте позже; если не поможет, сообщите администратору",
+                        "the signer gives no answer, or has no revocation list in force; the node's log says which",
+                    )
+                });
+            }
+        };
+        Ok(match against.officer.map(|person| self.signatory(person)).transpose()? {
+            Some(own) if own.is_empty() => Check::Invalid(Fault::NoSignatory),
+            Some(own) if verified.snils.as_ref() != Some(&own) => Check::Invalid(Fault::NotOwn),
+            _ => Check::Valid(Box::new(holder(&verified))),
+        })
+    }
+
+    /// A file goes to the signer piece by piece.
+    async fn verify(
+        self: &Arc<Self>,
+        context: &CallContext,
+        signer: &Signer,
+        der: &[u8],
+        against: &Against<'_>,
+    ) -> Result<Result<Verified, Error>, Failure> {
+        let at = against.at_ms.map(|ms| ms.div_euclid(1_000));
+        let id = match &against.content {
+            Checked::Text(text) => {
+                return Ok(signer.verify_cms_from(text.as_bytes(), text.len() as u64, der, at).await);
+            }
+            Checked::File(id) => *id,
+        };
+        let known = self.file_readable(context, id).await?;
+        let (size, (mut to, from)) = (known.file.size, tokio::io::duplex(256 * 1024));
+        let mut content = Content::new(self.clone(), known, 0, 0)?;
+        let pour = async move {
+            while let Some(piece) = content.next().await? {
+                if to.write_all(&piece).await.is_err() {
+                    break;
+                }
+            }
+            Ok::<_, Failure>(())
+        };
+        let (poured, answer) = tokio::join!(pour, signer.verify_cms_from(from, size, der, at));
+        poured.map(|()| answer)
+    }
+}

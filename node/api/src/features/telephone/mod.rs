@@ -1,0 +1,193 @@
+//! `okno.v1.TelephoneService`: what a call centre tells a caller who keys in the digits of a receipt (R-I13).
+//!
+//! All calls come from one exchange, so wrong tries count against whoever telephones, never against the certificate or its
+//! address; and apart from those of the applicant's page, which no caller can close.
+
+use crate::{
+    attempts::Tries,
+    backend::Backend,
+    failure::Failure,
+    features::{
+        applicants::{exhausted, wrong},
+        cases,
+    },
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+};
+use okno_domain::{
+    case::{Case, State},
+    ids::receipt_code,
+    number::CaseNumber,
+    typed,
+};
+use okno_proto::v1::{self};
+use okno_runtime::CaseFilter;
+use std::{cmp::Reverse, sync::Arc, time::Instant};
+use tonic::{Request, Response, Status};
+
+/// Wrong receipts of one caller in an hour and node.
+const TRIES_OF_CALLER: u32 = 5;
+/// Wrong codes for one case in an hour and node, of all callers together: more than one of them has, so that nobody closes a
+/// case alone. The applicant's own telephone is never closed out by them.
+const TRIES_OF_NUMBER: u32 = TRIES_OF_CALLER + 1;
+/// Digits of a number with its area code; a shorter one is no proof of anything.
+const PHONE_DIGITS: usize = 10;
+/// Bytes of what an exchange says of a caller.
+const CALLER_MAX: usize = 64;
+/// One for each key.
+const LISTED_MAX: usize = 9;
+/// The newest cases of one telephone number that are looked at in one office, and in all: an agent may have thousands.
+const LOOKED_AT_MAX: (usize, usize) = (50, 200);
+
+struct Guard {
+    callers: Tries,
+    numbers: Tries,
+}
+
+struct Caller {
+    /// As cases are listed by it; `None`: hidden.
+    phone: Option<String>,
+    /// What wrong tries count against.
+    key: String,
+}
+
+impl Caller {
+    fn of(caller: Option<v1::TelephoneCaller>) -> Result<Self, Failure> {
+        let v1::TelephoneCaller { phone, call } = caller.unwrap_or_default();
+        let bounded = phone.len() <= CALLER_MAX && call.len() <= CALLER_MAX;
+        match typed::phone_key(&phone).filter(|key| key.len() >= PHONE_DIGITS) {
+            Some(phone) if bounded => Ok(Self { key: phone.clone(), phone: Some(phone) }),
+            None if bounded && !call.is_empty() => Ok(Self { key: format!("call {call}"), phone: None }),
+            _ => Err(Failure::field(
+                "caller",
+                "нужен номер звонящего или идентификатор звонка, не длиннее 64 знаков",
+                "expected the calling number or the id of the call, at most 64 bytes each",
+            )),
+        }
+    }
+
+    fn owns(&self, case: &Case) -> bool {
+        self.phone.as_ref().is_some_and(|phone| case.applicants().any(|one| one.phone_keys().contains(phone)))
+    }
+}
+
+impl Guard {
+    /// Before anything is read: who guesses costs the cluster nothing.
+    fn admit(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Result<(), Failure> {
+        self.callers.check(&caller.key, Instant::now()).map_err(|wait| exhausted(backend, context, wait))
+    }
+
+    fn missed(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Failure {
+        self.callers.failed(&caller.key, Instant::now());
+        backend.record_denial(context, "RECEIPT_UNKNOWN");
+        wrong()
+    }
+}
+
+fn told(backend: &Backend, context: &CallContext, case: &Case) -> Result<v1::TelephoneCase, Failure> {
+    backend.record_read(context, case.id())?;
+    let world = backend.query.world();
+    let shown = cases::convert::case(case, &world.catalogue, context.language);
+    let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
+    Ok(v1::TelephoneCase {
+        number: case.head().shown_number().map(|number| number.to_string()).unwrap_or_default(),
+        state: shown.state,
+        outcome: shown.outcome,
+        deadline: shown.deadline,
+        suspended_until: shown.suspension.map(|suspension| suspension.until).unwrap_or_default(),
+        keep_until: shown.keep_until,
+        service: shown.service,
+        office: shown.office,
+        service_name: shown.service_name,
+        office_name: office.name,
+        office_address: office.address,
+    })
+}
+
+/// The accepted cases whose applicants have this telephone, in all offices, the newest first.
+fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
+    let world = backend.query.world();
+    let mut cases = Vec::new();
+    backend.long_read(|| {
+        let snapshot = backend.query.snapshot()?;
+        for office in world.directory.offices() {
+            let filter = CaseFilter::Phone { office: office.code.clone(), phone: phone.to_owned() };
+            let limit = LOOKED_AT_MAX.0.min(LOOKED_AT_MAX.1 - cases.len());
+            if limit > 0 {
+                cases.extend(
+                    snapshot.list_cases(&filter, None, limit)?.cases.into_iter().map(|read| read.value),
+                );
+            }
+        }
+        Ok(())
+    })?;
+    cases.retain(|case| case.head().shown_number().is_some());
+    cases.sort_by_key(|case| Reverse(case.head().due.as_ref().map(|due| due.accepted_ms)));
+    Ok(cases)
+}
+
+/// Registers the handlers of `okno.v1.TelephoneService`.
+pub fn routes(routes: &mut Routes) {
+    let guard = Guard { callers: Tries::new(TRIES_OF_CALLER), numbers: Tries::new(TRIES_OF_NUMBER) };
+    routes.online().with(Arc::new(guard)).unary(get_case_by_telephone).unary(list_caller_cases);
+}
+
+async fn get_case_by_telephone(
+    (backend, guard): (Arc<NodeBackend>, Arc<Guard>),
+    context: CallContext,
+    message: v1::GetCaseByTelephoneRequest,
+) -> Result<v1::GetCaseByTelephoneResponse, Failure> {
+    let caller = Caller::of(message.caller)?;
+    guard.admit(&backend, &context, &caller)?;
+    let receipt = message.receipt.unwrap_or_default();
+    let Ok(number) = receipt.number.parse::<CaseNumber>() else {
+        return Err(guard.missed(&backend, &context, &caller));
+    };
+    backend.read_point(&context, message.read.as_ref()).await?;
+    // Its other tries may have failed meanwhile.
+    guard.admit(&backend, &context, &caller)?;
+    let (meta, case) = (backend.read_meta(), backend.numbered_case(number)?);
+    let (key, now) = (number.to_string(), Instant::now());
+    if !case.as_ref().is_some_and(|case| caller.owns(case)) {
+        guard.numbers.check(&key, now).map_err(|wait| exhausted(&backend, &context, wait))?;
+    }
+    match case.filter(|case| receipt_code(case.id()) == typed::digits(&receipt.code)) {
+        Some(case) => {
+            context.audit.access_granted();
+            Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(told(&backend, &context, &case)?) })
+        }
+        None => {
+            // Also where there is no such case: the refusal does not tell which numbers are given out.
+            guard.numbers.failed(&key, now);
+            Err(guard.missed(&backend, &context, &caller))
+        }
+    }
+}
+
+async fn list_caller_cases(
+    (backend, guard): (Arc<NodeBackend>, Arc<Guard>),
+    context: CallContext,
+    message: v1::ListCallerCasesRequest,
+) -> Result<v1::ListCallerCasesResponse, Failure> {
+    let caller = Caller::of(message.caller)?;
+    let Some(phone) = &caller.phone else {
+        return Err(Failure::field("caller.phone", "номер звонящего скрыт", "expected the calling number"));
+    };
+    guard.admit(&backend, &context, &caller)?;
+    backend.read_point(&context, message.read.as_ref()).await?;
+    guard.admit(&backend, &context, &caller)?;
+    let (meta, mut cases) = (backend.read_meta(), cases_of(&backend, phone)?);
+    let code = typed::digits(&message.code);
+    if !cases.iter().any(|case| receipt_code(case.id()) == code) {
+        return Err(guard.missed(&backend, &context, &caller));
+    }
+    context.audit.access_granted();
+    cases.retain(|case| !matches!(case.state(), State::Issued | State::Withdrawn | State::Archived));
+    if cases.is_empty() {
+        context.audit.nothing_disclosed()?;
+    }
+    let listed = cases.iter().take(LISTED_MAX).map(|case| told(&backend, &context, case));
+    let listed = listed.collect::<Result<_, _>>()?;
+    Ok(v1::ListCallerCasesResponse { meta, cases: listed, more: cases.len() > LISTED_MAX })
+}

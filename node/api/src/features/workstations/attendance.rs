@@ -1,0 +1,337 @@
+//! Who attends the windows (R-R1): the leader listens to all nodes for the workstations attached to them, and tells an
+//! office's queue when one whose window works is lost, and when it is back.
+//!
+//! Every node keeps the leases of its own workstations ([`crate::services::workstations`]) and tells the leader of them,
+//! at once when one attaches and every [`TELL_EVERY`]. The leader's [`Ledger`] is in memory, on its monotonic clock. A new
+//! leader reads from the queues which windows had a workstation, and grants each a full lease; so does a leader that
+//! stood still itself. What follows is a command to the queue, with the node as its principal and the ledger's term. It is
+//! repeated until it is settled: giving it twice does no harm, and one of another term is refused. The ledger itself is
+//! pure ([`okno_runtime::attendance`]).
+
+use crate::backend::Backend;
+use crate::platform::Platform;
+use bytes::Bytes;
+use futures::{StreamExt, future::OptionFuture, stream::FuturesUnordered};
+use okno_cluster::api::{Proposer, Role};
+use okno_domain::{
+    entity::{EntityRef, Kind},
+    queue::{Command, Share},
+    registry::AnyCommand,
+};
+use okno_proto::peer::v1 as pb;
+use okno_runtime::{
+    attendance::{Ledger, is_final},
+    call::CallResult,
+    codec::WIRE_FORM_ATTENDANCE,
+};
+use parking_lot::Mutex;
+use prost::Message;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::{sync::Notify, time::Instant};
+
+/// How often a node tells the leader of its workstations, unless one attaches or detaches.
+const TELL_EVERY: Duration = Duration::from_secs(2);
+/// Shortest pause between two reports, so that a workstation that attaches in a loop does not cause more of them.
+const TELL_PAUSE: Duration = Duration::from_millis(200);
+/// How often the leader looks for workstations that were not heard of.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// Workstations in one report: some 64 KiB.
+const TOLD_AT_ONCE_MAX: usize = 1_000;
+/// Commands under way at a time. A node that is lost with all its workstations takes several rounds.
+const COMMANDS_MAX: usize = 64;
+/// Commands under way to one queue, so that one that does not answer leaves room for the others.
+const COMMANDS_OF_OFFICE_MAX: usize = 4;
+/// How long one command may take before it is repeated.
+const COMMAND_WITHIN: Duration = Duration::from_secs(5);
+/// Pause before it is repeated.
+const AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// How long a report to the leader may take.
+const TELL_WITHIN: Duration = Duration::from_secs(2);
+
+/// The leader's ledger, and a signal when it has something to do.
+#[derive(Debug)]
+pub struct Attendance {
+    ledger: Mutex<Ledger>,
+    news: Notify,
+    /// The ledger's time is counted from here.
+    began: Instant,
+}
+
+impl Default for Attendance {
+    fn default() -> Self {
+        Self { ledger: Mutex::default(), news: Notify::new(), began: Instant::now() }
+    }
+}
+
+impl Attendance {
+    /// Takes in another node's report of its workstations.
+    pub fn hear(&self, from: u64, told: &[u8]) {
+        match pb::Attendance::decode(told) {
+            Ok(told) => {
+                self.take(told.attached.into_iter().map(|attached| {
+                    (attached.workstation, Duration::from_millis(u64::from(attached.left_ms)))
+                }))
+            }
+            Err(error) => {
+                tracing::warn!(from, %error, "what a node tells of its workstations cannot be read")
+            }
+        }
+    }
+
+    /// Workstations the leader listens for, and news it has not passed on yet; 0 on other nodes.
+    pub fn figures(&self) -> Vec<(&'static str, f64)> {
+        let ledger = self.ledger.lock();
+        vec![("workstations", ledger.heard() as f64), ("untold", ledger.wanted().len() as f64)]
+    }
+
+    fn now_ms(&self) -> u64 {
+        millis(self.began.elapsed())
+    }
+
+    fn take(&self, standing: impl IntoIterator<Item = (String, Duration)>) {
+        let mut ledger = self.ledger.lock();
+        let before = ledger.wanted().len();
+        ledger.hear(standing.into_iter().map(|(name, left)| (name, millis(left))), self.now_ms());
+        if ledger.wanted().len() != before {
+            self.news.notify_one();
+        }
+    }
+}
+
+/// Tells the leader of this node's workstations until the node stops.
+pub async fn tell(backend: Arc<Backend>, attendance: Arc<Attendance>) {
+    let mut roles = match &backend.platform {
+        Platform::Node(member) => Some(member.cluster.roles()),
+        Platform::Office(_) => None,
+    };
+    loop {
+        tell_once(&backend, &attendance).await;
+        tokio::select! {
+            () = backend.stop.cancelled() => return,
+            () = tokio::time::sleep(TELL_EVERY) => continue,
+            () = backend.leases.changed() => {}
+            // There is a new leader to report to.
+            Some(changed) = OptionFuture::from(roles.as_mut().map(|roles| roles.changed())) => if changed.is_err() { return },
+        }
+        tokio::time::sleep(TELL_PAUSE).await;
+    }
+}
+
+async fn tell_once(backend: &Backend, attendance: &Attendance) {
+    let world = backend.query.world();
+    let standing: Vec<(String, Duration)> = backend
+        .leases
+        .standing(Instant::now())
+        .into_iter()
+        .filter(|(name, _)| world.directory.window_of(name).is_some())
+        .collect();
+    let cluster = match &backend.platform {
+        Platform::Node(member) => &member.cluster,
+        Platform::Office(office) => {
+            // While it is alone it is its own leader.
+            if office.is_alone() {
+                attendance.take(standing);
+            }
+            return;
+        }
+    };
+    match cluster.role().role {
+        Role::Leader { .. } => attendance.take(standing),
+        Role::Follower { leader: Some(leader) } => {
+            for some in standing.chunks(TOLD_AT_ONCE_MAX) {
+                let attached = some.iter().map(|(name, left)| pb::AttachedWorkstation {
+                    workstation: name.clone(),
+                    left_ms: u32::try_from(left.as_millis()).unwrap_or(u32::MAX),
+                });
+                let mut payload = vec![WIRE_FORM_ATTENDANCE];
+                payload.extend(pb::Attendance { attached: attached.collect() }.encode_to_vec());
+                let deadline = std::time::Instant::now() + TELL_WITHIN;
+                // The next report follows soon, to whoever leads then.
+                if let Err(error) = cluster.forward(leader, Bytes::from(payload), deadline).await {
+                    tracing::debug!(leader, ?error, "the leader was not told of the workstations here");
+                    return;
+                }
+            }
+        }
+        Role::Follower { leader: None } | Role::Candidate => {}
+    }
+}
+
+/// A command that is under way: one at a time for a workstation, so that its queue hears them in their order.
+#[derive(Debug, Clone)]
+struct Word {
+    term: u64,
+    workstation: String,
+    office: String,
+    window: String,
+    there: bool,
+}
+
+/// Keeps the ledger while this node leads, and tells queues what follows from it, until the node stops.
+pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
+    let mut under_way = FuturesUnordered::new();
+    let mut telling: BTreeMap<String, Word> = BTreeMap::new();
+    // Workstations whose queue was not reached or refused, and until when they wait.
+    let mut waiting: BTreeMap<String, Instant> = BTreeMap::new();
+    loop {
+        match backend.platform.deciding_term() {
+            None => {
+                *attendance.ledger.lock() = Ledger::default();
+                waiting.clear();
+            }
+            Some(term) if attendance.ledger.lock().term() != Some(term) => {
+                let expected = tokio::task::block_in_place(|| expected(&backend));
+                let lease_ms = millis(backend.leases.lease());
+                attendance.ledger.lock().begin(term, expected, lease_ms, attendance.now_ms());
+                // Take in the workstations attached here at once.
+                tell_once(&backend, &attendance).await;
+            }
+            Some(term) => {
+                let wanted = {
+                    let mut ledger = attendance.ledger.lock();
+                    ledger.look(attendance.now_ms());
+                    ledger.wanted().clone()
+                };
+                waiting.retain(|name, _| wanted.contains_key(name));
+                for word in next_words(&backend, &attendance, term, wanted, &telling, &waiting) {
+                    telling.insert(word.workstation.clone(), word.clone());
+                    let backend = &backend;
+                    under_way.push(async move {
+                        let told = command(backend, &word).await;
+                        (word, told)
+                    });
+                }
+            }
+        }
+        tokio::select! {
+            () = backend.stop.cancelled() => return,
+            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = attendance.news.notified() => {}
+            Some((word, told)) = under_way.next(), if !under_way.is_empty() => {
+                telling.remove(&word.workstation);
+                hear_answer(&attendance, &word, told, &mut waiting);
+            }
+        }
+    }
+}
+
+/// The commands to give now: one at a time for a workstation, and a bounded number for one queue.
+fn next_words(
+    backend: &Backend,
+    attendance: &Attendance,
+    term: u64,
+    wanted: BTreeMap<String, bool>,
+    telling: &BTreeMap<String, Word>,
+    waiting: &BTreeMap<String, Instant>,
+) -> Vec<Word> {
+    let now = Instant::now();
+    let world = backend.query.world();
+    let mut of_office: BTreeMap<String, usize> = BTreeMap::new();
+    telling.values().for_each(|word| *of_office.entry(word.office.clone()).or_default() += 1);
+    let mut words = Vec::new();
+    for (workstation, there) in wanted {
+        if telling.len() + words.len() >= COMMANDS_MAX {
+            break;
+        }
+        if telling.contains_key(&workstation) || waiting.get(&workstation).is_some_and(|until| *until > now) {
+            continue;
+        }
+        let Some(window) = world.directory.window_of(&workstation) else {
+            // The workstation no longer stands at a window, so nobody needs to know.
+            attendance.ledger.lock().settled(term, &workstation, there);
+            continue;
+        };
+        let under_way = of_office.entry(window.office.clone()).or_default();
+        if *under_way < COMMANDS_OF_OFFICE_MAX {
+            *under_way += 1;
+            let (office, window) = (window.office.clone(), window.number.clone());
+            words.push(Word { term, workstation, office, window, there });
+        }
+    }
+    words
+}
+
+/// Takes in a queue's answer. The command is settled if the queue has carried it out, or has no such window.
+fn hear_answer(
+    attendance: &Attendance,
+    word: &Word,
+    answer: CallResult,
+    waiting: &mut BTreeMap<String, Instant>,
+) {
+    let Word { term, workstation, office, window, there } = word;
+    match answer {
+        CallResult::Done { .. } => {
+            tracing::info!(workstation, office, window, there, "a window's workstation");
+        }
+        // The window or its office was removed from the directory.
+        CallResult::Refused(refusal) if is_final(&refusal.reason) => {
+            tracing::warn!(
+                workstation,
+                office,
+                window,
+                reason = refusal.reason,
+                "a workstation without a window"
+            );
+        }
+        CallResult::Refused(refusal) => {
+            // Try again later: a quarantined queue may be released, and after a change of term the next ledger takes
+            // over.
+            if waiting.insert(workstation.clone(), Instant::now() + AGAIN_AFTER).is_none() {
+                let reason = refusal.reason;
+                tracing::warn!(
+                    workstation,
+                    office,
+                    window,
+                    reason,
+                    "a queue refuses to hear of a workstation"
+                );
+            }
+            return;
+        }
+        CallResult::NotApplied { .. } | CallResult::Unknown { .. } => {
+            waiting.insert(workstation.clone(), Instant::now() + AGAIN_AFTER);
+            return;
+        }
+    }
+    attendance.ledger.lock().settled(*term, workstation, *there);
+}
+
+/// Milliseconds of a span; every span here fits.
+fn millis(span: Duration) -> u64 {
+    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// The workstations whose windows say that they had a lease. A queue that cannot be read is passed over: its
+/// workstations are taken in when they are heard of, and the next client that reads the queue learns what is wrong.
+fn expected(backend: &Backend) -> BTreeSet<String> {
+    let world = backend.query.world();
+    let mut expected = BTreeSet::new();
+    for office in world.directory.offices() {
+        let queue = match backend.query.queue(&office.code, Share::Windows) {
+            Ok(Some(queue)) => queue,
+            Ok(None) => continue,
+            Err(error) => {
+                let (office, error) = (&office.code, okno_infra::chain(&error));
+                tracing::error!(office, error, "the workstations of an office's windows cannot be read");
+                continue;
+            }
+        };
+        let leased = queue.value.desks().filter(|backend| backend.leased);
+        let windows = leased.filter_map(|backend| world.directory.window(&office.code, &backend.window));
+        expected.extend(windows.map(|window| window.workstation.clone()).filter(|name| !name.is_empty()));
+    }
+    expected
+}
+
+/// Tells a window's queue whether somebody attends it.
+async fn command(backend: &Backend, word: &Word) -> CallResult {
+    let (window, term) = (word.window.clone(), word.term);
+    let command =
+        if word.there { Command::Attended { window, term } } else { Command::Unattended { window, term } };
+    let target = EntityRef { kind: Kind::Queue, id: word.office.clone() };
+    backend.own_command(target, AnyCommand::Queue(command), &word.workstation, COMMAND_WITHIN).await
+}

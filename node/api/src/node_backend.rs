@@ -1,0 +1,95 @@
+//! The backend of handlers that need the cluster. Only a node has one, so an office server cannot run such a handler.
+
+use crate::{
+    backend::{Backend, WriteRequest, not_applied, unknown},
+    failure::Failure,
+    features::{connectors::dispatch::Traffic, reports::facts::Figures},
+    middleware::CallContext,
+    platform::Platform,
+};
+use okno_cluster::ClusterHandle;
+use okno_proto::v1;
+use okno_runtime::{
+    call::{SystemCall, SystemResult},
+    gateway::Gateway,
+};
+use okno_storage::commit::SystemOp;
+use std::{ops::Deref, sync::Arc};
+
+/// The parts that only a member of the cluster has.
+#[derive(Clone)]
+pub struct Member {
+    pub cluster: Arc<ClusterHandle>,
+    pub gateway: Gateway,
+    /// The channel messages that pass through this node.
+    pub traffic: Arc<Traffic>,
+    /// The facts from which reports are computed.
+    pub reports: Arc<Figures>,
+}
+
+/// A [`Backend`] that is known to belong to a node, with the parts of its [`Member`]. It dereferences to the `Backend`.
+pub struct NodeBackend {
+    shared: Arc<Backend>,
+    pub cluster: Arc<ClusterHandle>,
+    pub gateway: Gateway,
+    pub traffic: Arc<Traffic>,
+    pub reports: Arc<Figures>,
+}
+
+impl Deref for NodeBackend {
+    type Target = Arc<Backend>;
+
+    fn deref(&self) -> &Arc<Backend> {
+        &self.shared
+    }
+}
+
+impl NodeBackend {
+    /// Creates a node's backend. `build` receives the platform that the shared part must use.
+    pub fn new(member: Member, build: impl FnOnce(Platform) -> Backend) -> Arc<Self> {
+        Self::join(Arc::new(build(Platform::Node(member.clone()))), member)
+    }
+
+    /// Returns the node's view of `backend`, or `None` in an office server.
+    pub fn of(backend: &Arc<Backend>) -> Option<Arc<Self>> {
+        match &backend.platform {
+            Platform::Node(member) => Some(Self::join(backend.clone(), member.clone())),
+            Platform::Office(_) => None,
+        }
+    }
+
+    fn join(shared: Arc<Backend>, Member { cluster, gateway, traffic, reports }: Member) -> Arc<Self> {
+        Arc::new(Self { shared, cluster, gateway, traffic, reports })
+    }
+
+    /// Returns the part that nodes and office servers have in common.
+    pub fn shared(&self) -> Arc<Backend> {
+        self.shared.clone()
+    }
+
+    /// An administrator's command to one of the cluster's own entities.
+    pub async fn system(
+        &self,
+        context: &CallContext,
+        request: WriteRequest,
+        op: SystemOp,
+    ) -> Result<Option<v1::WriteMeta>, Failure> {
+        let request_id = request.request_id;
+        let call = SystemCall {
+            principal: request.principal,
+            workstation: request.workstation,
+            request_id,
+            attempt: request.attempt,
+            hash: request.hash,
+            op,
+            deadline: context.deadline,
+            trace: context.trace(),
+        };
+        match self.gateway.system(call).await {
+            SystemResult::Done { index } => Ok(self.write_meta(index)),
+            SystemResult::Refused(refusal) => Err(Failure::Refused(refusal)),
+            SystemResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
+            SystemResult::Unknown { reason } => Err(unknown(context, request_id, reason)),
+        }
+    }
+}

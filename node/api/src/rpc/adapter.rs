@@ -1,0 +1,238 @@
+//! Adapters between tonic and handlers. Every handler's result passes through [`Call::finish`].
+
+use super::{
+    codec::{AnyMessage, ErasedCodec},
+    methods::{Duplex, Rpc, ServerStream, Unary},
+};
+use crate::{
+    access::{Rule, audit::Audit},
+    backend::case_not_here,
+    failure::{Failure, Language},
+    middleware::CallContext,
+};
+use bytes::Bytes;
+use futures::{FutureExt, Stream, future::BoxFuture};
+use std::sync::Arc;
+use tonic::{Request, Response, Status, Streaming, body::Body, server::Grpc};
+use tonic_prost::ProstCodec;
+use tower::service_fn;
+
+/// A page of 200 ordinary cases stays far below this size, so a larger response indicates a bug.
+const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
+
+/// A handler with its adapter: it takes an HTTP request and returns the gRPC response.
+pub type Endpoint =
+    Box<dyn Fn(http::Request<Body>) -> BoxFuture<'static, http::Response<Body>> + Send + Sync>;
+
+type Outcome = BoxFuture<'static, Result<Response<Box<dyn AnyMessage>>, Failure>>;
+type ErasedHandler = dyn Fn(CallContext, Bytes) -> Result<Outcome, prost::DecodeError> + Send + Sync;
+
+/// The settings that an adapter applies to each call of its method.
+#[derive(Clone, Copy)]
+pub struct Adapter {
+    pub request_bytes_max: usize,
+    /// True in an office server, whose replica holds only the office's open cases.
+    pub in_office: bool,
+}
+
+/// The parts of a call's context that are needed after the handler has consumed it.
+struct Call {
+    rule: &'static Rule,
+    language: Language,
+    audit: Audit,
+    in_office: bool,
+}
+
+impl Call {
+    /// Converts a handler's result into a gRPC result in the caller's language.
+    ///
+    /// A method marked `personal` fails here unless its handler completed the [`Audit`], so a handler that omits the
+    /// access check or the audit record cannot disclose data.
+    fn finish<R>(&self, result: Result<R, Failure>) -> Result<R, Status> {
+        let method = self.rule.method;
+        let failure = match result {
+            Ok(response) if self.audit.is_complete() => return Ok(response),
+            Ok(_) => {
+                tracing::error!(method, "a handler returned personal data without an audit record");
+                Failure::Internal { detail: "the read was not audited".into() }
+            }
+            // The case may exist in the cluster, whether a query or the case entity reported it as unknown.
+            Err(failure) if self.in_office && failure.reason() == "CASE_UNKNOWN" => case_not_here(),
+            Err(failure) => failure,
+        };
+        let (class, reason) = (failure.class(), failure.reason());
+        tracing::debug!(target: "okno::request", method, class, reason, "no result");
+        Err(failure.status(self.language))
+    }
+}
+
+impl Adapter {
+    /// Takes the context that the middleware attached to the request.
+    fn begin<M>(self, request: Request<M>) -> Result<(Call, CallContext, M), Status> {
+        let (_, mut extensions, message) = request.into_parts();
+        let Some(context) = extensions.remove::<CallContext>() else {
+            return Err(Status::internal("the call did not pass the middleware"));
+        };
+        let (rule, language) = (context.rule, context.language);
+        Ok((
+            Call { rule, language, audit: context.audit.clone(), in_office: self.in_office },
+            context,
+            message,
+        ))
+    }
+
+    fn grpc<C: tonic::codec::Codec>(self, codec: C) -> Grpc<C> {
+        Grpc::new(codec).apply_max_message_size_config(Some(self.request_bytes_max), Some(RESPONSE_BYTES_MAX))
+    }
+
+    pub fn unary<M, R, F>(self, handler: impl Fn(CallContext, M) -> F + Send + Sync + 'static) -> Endpoint
+    where
+        M: Unary,
+        R: Into<Response<M::Response>>,
+        F: Future<Output = Result<R, Failure>> + Send + 'static,
+    {
+        let erase = |response: R| response.into().map(|message| Box::new(message) as Box<dyn AnyMessage>);
+        self.erased_unary(Arc::new(move |context, bytes| {
+            Ok(handler(context, M::decode(bytes)?).map(move |result| result.map(erase)).boxed())
+        }))
+    }
+
+    fn erased_unary(self, handler: Arc<ErasedHandler>) -> Endpoint {
+        Box::new(move |request| {
+            let handler = handler.clone();
+            let service = service_fn(move |request: Request<Bytes>| {
+                let started = self.begin(request).and_then(|(call, context, bytes)| {
+                    // tonic's own codec reports a malformed message in this way, and the middleware recognizes it.
+                    let outcome =
+                        handler(context, bytes).map_err(|error| Status::internal(error.to_string()));
+                    Ok((call, outcome?))
+                });
+                async move {
+                    let (call, outcome) = started?;
+                    call.finish(outcome.await)
+                }
+            });
+            async move { self.grpc(ErasedCodec).unary(service, request).await }.boxed()
+        })
+    }
+
+    pub fn server_stream<M, S, F>(
+        self,
+        handler: impl Fn(CallContext, M) -> F + Clone + Send + Sync + 'static,
+    ) -> Endpoint
+    where
+        M: ServerStream,
+        S: Stream<Item = Result<M::Response, Status>> + Send + 'static,
+        F: Future<Output = Result<S, Failure>> + Send + 'static,
+    {
+        Box::new(move |request| {
+            let handler = handler.clone();
+            let service = service_fn(move |request| self.open_stream(request, &handler));
+            async move { self.grpc(codec::<M>()).server_streaming(service, request).await }.boxed()
+        })
+    }
+
+    pub fn duplex<M, S, F>(
+        self,
+        handler: impl Fn(CallContext, Streaming<M>) -> F + Clone + Send + Sync + 'static,
+    ) -> Endpoint
+    where
+        M: Duplex,
+        S: Stream<Item = Result<M::Response, Status>> + Send + 'static,
+        F: Future<Output = Result<S, Failure>> + Send + 'static,
+    {
+        Box::new(move |request| {
+            let handler = handler.clone();
+            let service = service_fn(move |request| self.open_stream(request, &handler));
+            async move { self.grpc(codec::<M>()).streaming(service, request).await }.boxed()
+        })
+    }
+
+    fn open_stream<M, S: 'static, F>(
+        self,
+        request: Request<M>,
+        handler: &impl Fn(CallContext, M) -> F,
+    ) -> BoxFuture<'static, Result<Response<S>, Status>>
+    where
+        F: Future<Output = Result<S, Failure>> + Send + 'static,
+    {
+        let started = self.begin(request).map(|(call, context, message)| (call, handler(context, message)));
+        async move {
+            let (call, opened) = started?;
+            call.finish(opened.await).map(Response::new)
+        }
+        .boxed()
+    }
+}
+
+fn codec<M: Rpc>() -> ProstCodec<M::Response, M> {
+    ProstCodec::default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use http_body_util::{BodyExt, Full};
+    use okno_infra::{identity::IdentityError, tls::ConnectionInfo};
+    use okno_proto::v1;
+    use prost::Message;
+    use std::time::Instant;
+    use tonic::Code;
+
+    const ADAPTER: Adapter = Adapter { request_bytes_max: 64, in_office: false };
+
+    /// Sends `message` to the endpoint of `M`, and returns the status code and the response body.
+    async fn call<M: Rpc>(endpoint: &Endpoint, message: &[u8]) -> (Code, Bytes) {
+        let connection =
+            ConnectionInfo { remote: ([127, 0, 0, 1], 0).into(), caller: Err(IdentityError::Missing) };
+        let rule = &crate::access::RULES[crate::access::find(M::PATH).unwrap()];
+        let context = CallContext {
+            connection: Arc::new(connection),
+            rule,
+            deadline: Instant::now(),
+            language: Language::English,
+            traceparent: None,
+            session: None,
+            audit: Audit::for_rule(rule),
+        };
+        let frame = [&[0], &u32::try_from(message.len()).unwrap().to_be_bytes()[..], message].concat();
+        let request =
+            http::Request::builder().extension(context).body(Body::new(Full::new(Bytes::from(frame))));
+        let response = endpoint(request.unwrap()).await;
+        let code = Status::from_header_map(response.headers()).map_or(Code::Ok, |status| status.code());
+        (code, response.into_body().collect().await.unwrap().to_bytes())
+    }
+
+    fn get_case(audited: bool) -> Endpoint {
+        ADAPTER.unary(move |context: CallContext, _: v1::GetCaseRequest| async move {
+            if audited {
+                context.audit.access_granted();
+                context.audit.nothing_disclosed()?;
+            }
+            Ok(v1::GetCaseResponse { meta: None, case: Some(v1::Case::default()) })
+        })
+    }
+
+    #[tokio::test]
+    async fn a_personal_method_answers_only_with_an_audit_record() {
+        assert_eq!(call::<v1::GetCaseRequest>(&get_case(false), &[]).await, (Code::Internal, Bytes::new()));
+        let (code, body) = call::<v1::GetCaseRequest>(&get_case(true), &[]).await;
+        assert_eq!(code, Code::Ok);
+        assert!(v1::GetCaseResponse::decode(&body[5..]).unwrap().case.is_some());
+    }
+
+    #[tokio::test]
+    async fn a_personal_stream_opens_only_with_an_audit_record() {
+        let endpoint = ADAPTER.server_stream(|_, _: v1::WatchCasesRequest| async {
+            Ok(futures::stream::iter([Ok(v1::WatchCasesResponse::default())]))
+        });
+        assert_eq!(call::<v1::WatchCasesRequest>(&endpoint, &[]).await, (Code::Internal, Bytes::new()));
+    }
+
+    #[tokio::test]
+    async fn an_oversized_or_malformed_request_does_not_reach_the_handler() {
+        let endpoint = get_case(true);
+        assert_eq!(call::<v1::GetCaseRequest>(&endpoint, &[0; 65]).await.0, Code::OutOfRange);
+        assert_eq!(call::<v1::GetCaseRequest>(&endpoint, &[0xff]).await.0, Code::Internal);
+    }
+}

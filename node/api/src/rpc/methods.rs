@@ -1,0 +1,28 @@
+//! The methods of `okno.v1` as types. `build.rs` generates the implementations from the contract, so a handler's request type
+//! determines its path, its response type and its streaming mode.
+
+use okno_proto::v1;
+
+/// A gRPC method, identified by its request message.
+pub trait Rpc: prost::Message + Default + 'static {
+    /// The HTTP/2 path, such as `/okno.v1.CaseService/GetCase`.
+    const PATH: &'static str;
+    type Response: prost::Message + 'static;
+}
+
+/// A method with one request and one response.
+pub trait Unary: Rpc {}
+
+/// A method with one request and a stream of responses.
+pub trait ServerStream: Rpc {}
+
+/// A method with a stream in each direction.
+pub trait Duplex: Rpc {}
+
+/// A unary method that changes state. Its request carries the request id that makes retries safe.
+pub trait Write: Unary {
+    /// Removes the metadata from the request. The request hash covers the rest, which is equal in all attempts.
+    fn take_meta(&mut self) -> Option<v1::RequestMeta>;
+}
+
+include!(concat!(env!("OUT_DIR"), "/methods.rs"));

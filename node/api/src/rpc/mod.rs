@@ -1,0 +1,201 @@
+//! Routes gRPC calls to handlers.
+//!
+//! A handler is a plain `async fn`. Its request type selects the method (see [`methods`]), and its first parameter decides
+//! where it can run:
+//!
+//! - A handler that takes `Arc<Backend>` is registered with [`Routes::offline`]. Nodes serve it, and so does an office server
+//!   that works offline.
+//! - A handler that takes `Arc<NodeBackend>` is registered with [`Routes::online`]. Only nodes serve it, because an office
+//!   server has no `NodeBackend`.
+
+mod adapter;
+mod codec;
+pub mod methods;
+
+use self::{
+    adapter::{Adapter, Endpoint},
+    methods::{Duplex, PATHS, Rpc, ServerStream, Unary, Write},
+};
+use crate::{
+    backend::{Backend, WriteRequest},
+    failure::Failure,
+    middleware::CallContext,
+    node_backend::NodeBackend,
+};
+use futures::{
+    FutureExt, Stream,
+    future::{self, BoxFuture, Either},
+};
+use std::{
+    collections::{BTreeSet, HashMap},
+    convert::Infallible,
+    sync::Arc,
+    task::{Context, Poll},
+};
+use tonic::{Response, Status, Streaming, body::Body};
+
+type Endpoints = HashMap<&'static str, Endpoint>;
+
+/// Collects the handlers of a node or an office server, and builds its [`Router`].
+pub struct Routes {
+    backend: Arc<Backend>,
+    adapter: Adapter,
+    endpoints: Endpoints,
+}
+
+impl Routes {
+    /// Requests larger than `request_bytes_max` are refused.
+    pub fn new(backend: Arc<Backend>, request_bytes_max: usize) -> Self {
+        let adapter = Adapter { request_bytes_max, in_office: backend.platform.office().is_some() };
+        Self { backend, adapter, endpoints: Endpoints::new() }
+    }
+
+    /// Starts a group of handlers that nodes and offline office servers both serve.
+    pub fn offline(&mut self) -> Group<'_, Arc<Backend>> {
+        Group { state: Some(self.backend.clone()), adapter: self.adapter, endpoints: &mut self.endpoints }
+    }
+
+    /// Starts a group of handlers that need the cluster. An office server skips them.
+    pub fn online(&mut self) -> Group<'_, Arc<NodeBackend>> {
+        Group { state: NodeBackend::of(&self.backend), adapter: self.adapter, endpoints: &mut self.endpoints }
+    }
+
+    /// Returns the methods of the contract that have no handler. A node must have none.
+    pub fn missing(&self) -> Vec<&'static str> {
+        PATHS.iter().copied().filter(|path| !self.endpoints.contains_key(path)).collect()
+    }
+
+    /// Builds the router. `fallback` receives the calls that have no handler, such as health checks and reflection.
+    pub fn finish(self, fallback: tonic::service::Routes) -> Router {
+        Router { endpoints: Arc::new(self.endpoints), fallback: fallback.prepare() }
+    }
+}
+
+/// Registers handlers whose first parameter has the type `S`.
+pub struct Group<'a, S> {
+    /// `None` if this program does not serve the group.
+    state: Option<S>,
+    adapter: Adapter,
+    endpoints: &'a mut Endpoints,
+}
+
+impl<'a, S: Clone + Send + Sync + 'static> Group<'a, S> {
+    /// Adds a feature's own state: the handlers' first parameter becomes a pair of the backend and `extra`.
+    pub fn with<T>(self, extra: T) -> Group<'a, (S, T)> {
+        Group {
+            state: self.state.map(|state| (state, extra)),
+            adapter: self.adapter,
+            endpoints: self.endpoints,
+        }
+    }
+
+    /// Replaces the request size limit for the handlers that follow.
+    pub fn request_bytes_max(self, request_bytes_max: usize) -> Self {
+        Self { adapter: Adapter { request_bytes_max, ..self.adapter }, ..self }
+    }
+
+    fn add<M: Rpc>(self, endpoint: impl FnOnce(Adapter, S) -> Endpoint) -> Self {
+        if let Some(state) = &self.state {
+            let replaced = self.endpoints.insert(M::PATH, endpoint(self.adapter, state.clone()));
+            assert!(replaced.is_none(), "{} has two handlers", M::PATH);
+        }
+        self
+    }
+
+    /// Registers a unary handler. It returns the response message, or a [`Response`] if it sets metadata.
+    pub fn unary<M, R, F>(self, handler: impl Fn(S, CallContext, M) -> F + Send + Sync + 'static) -> Self
+    where
+        M: Unary,
+        R: Into<Response<M::Response>>,
+        F: Future<Output = Result<R, Failure>> + Send + 'static,
+    {
+        self.add::<M>(|adapter, state| {
+            adapter.unary(move |context, message| handler(state.clone(), context, message))
+        })
+    }
+
+    /// Registers a handler that changes state. It receives the validated request id and hash as a [`WriteRequest`].
+    pub fn write<M, F>(
+        self,
+        handler: impl Fn(S, CallContext, WriteRequest, M) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        M: Write,
+        F: Future<Output = Result<M::Response, Failure>> + Send + 'static,
+    {
+        self.unary(move |state, context, mut message: M| {
+            let meta = message.take_meta();
+            match WriteRequest::of(&context, meta, &message) {
+                Ok(request) => Either::Left(handler(state, context, request, message)),
+                Err(failure) => Either::Right(future::err(failure)),
+            }
+        })
+    }
+
+    /// Registers a handler that returns a stream of responses.
+    pub fn stream<M, T, F>(
+        self,
+        handler: impl Fn(S, CallContext, M) -> F + Clone + Send + Sync + 'static,
+    ) -> Self
+    where
+        M: ServerStream,
+        T: Stream<Item = Result<M::Response, Status>> + Send + 'static,
+        F: Future<Output = Result<T, Failure>> + Send + 'static,
+    {
+        self.add::<M>(|adapter, state| {
+            adapter.server_stream(move |context, message| handler(state.clone(), context, message))
+        })
+    }
+
+    /// Registers a handler with a stream in each direction.
+    pub fn duplex<M, T, F>(
+        self,
+        handler: impl Fn(S, CallContext, Streaming<M>) -> F + Clone + Send + Sync + 'static,
+    ) -> Self
+    where
+        M: Duplex,
+        T: Stream<Item = Result<M::Response, Status>> + Send + 'static,
+        F: Future<Output = Result<T, Failure>> + Send + 'static,
+    {
+        self.add::<M>(|adapter, state| {
+            adapter.duplex(move |context, requests| handler(state.clone(), context, requests))
+        })
+    }
+}
+
+/// Dispatches a call to its handler by path. It expects the middleware in front of it, and is cheap to clone.
+#[derive(Clone)]
+pub struct Router {
+    endpoints: Arc<Endpoints>,
+    fallback: tonic::service::Routes,
+}
+
+impl Router {
+    /// Returns whether the method at `path`, such as `/okno.v1.CaseService/GetCase`, has a handler here.
+    pub fn serves(&self, path: &str) -> bool {
+        self.endpoints.contains_key(path)
+    }
+}
+
+impl tower::Service<http::Request<Body>> for Router {
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<http::Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        // The listener and the runtime limit the load, so the router is always ready.
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        match self.endpoints.get(request.uri().path()) {
+            Some(endpoint) => endpoint(request).map(Ok).boxed(),
+            None => self.fallback.call(request).boxed(),
+        }
+    }
+}
+
+/// Returns the full names of the services of `okno.v1`, for health checks and reflection.
+pub fn service_names() -> impl Iterator<Item = &'static str> {
+    PATHS.iter().filter_map(|path| path.split('/').nth(1)).collect::<BTreeSet<_>>().into_iter()
+}

@@ -1,0 +1,41 @@
+//! The settings of the browser pages and the checks of the files that they name. Nodes and office servers both serve pages.
+
+pub mod settings;
+
+use self::settings::WebSection;
+use okno_infra::tls::Finding;
+use okno_pki::{Role, now, remarks};
+
+/// What can be said of the files before the node starts.
+pub fn check_files(web: &WebSection) -> Vec<Finding> {
+    let esia = crate::features::accounts::esia::protocol::certificates(&web.esia).err().map(Finding::fault);
+    esia.into_iter().chain(check_certificate(web)).collect()
+}
+
+fn check_certificate(web: &WebSection) -> Vec<Finding> {
+    let Some(files) = of_web(web).tls else { return Vec::new() };
+    let chain = match files.chain() {
+        Ok(chain) => chain,
+        Err(detail) => return vec![Finding::fault(format!("web.certificate: {detail}"))],
+    };
+    let remarks = |hosts: &[String]| remarks(&chain, Role::Server { hosts }, now());
+    let found = remarks(&[]);
+    // The addresses are those of all nodes: the certificate has to be for one of them.
+    let hosts: Vec<String> = web.hosts().map(str::to_owned).collect();
+    let own = hosts.iter().any(|host| remarks(std::slice::from_ref(host)).len() == found.len());
+    let found = if own { found } else { remarks(&hosts) };
+    found.into_iter().map(|remark| Finding::of("web.certificate", &web.certificate, remark)).collect()
+}
+
+/// What a server of pages is told of the section.
+pub fn of_web(web: &WebSection) -> okno_web::Settings {
+    let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
+    okno_web::Settings {
+        addresses: web.addresses.clone(),
+        domain: web.domain.clone(),
+        proxies: web.proxy_addresses(),
+        esia: web.esia.is_on(),
+        office: None,
+        tls: (!web.certificate.as_os_str().is_empty()).then(files),
+    }
+}

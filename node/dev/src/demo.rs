@@ -1,0 +1,73 @@
+//! What somebody needs to try the pages of a development cluster: three people who can sign in, and devices to enrol.
+
+use crate::{cluster::DevCluster, fixtures, terminal::Terminal};
+use anyhow::{Context, Result};
+use okno_client::{Client, OnBehalf, v1 as proto};
+use proto::AccountKind;
+
+/// Of all three. A development cluster listens on this machine only.
+const PASSWORD: &str = "okno-okno-okno";
+
+/// Opens the accounts, and tells how to get in.
+pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
+    let admin = cluster.desk("admin", "dev")?.into_client();
+    let pages = cluster.desk("web", "pages")?.into_client();
+    let home = &cluster.file.nodes.first().context("no nodes")?.pages;
+    let people = [
+        (fixtures::STORY_OFFICER, "специалист"),
+        (fixtures::HEAD, "руководитель"),
+        (fixtures::ADMINISTRATOR, "администратор"),
+    ];
+    for (id, _) in people {
+        ready(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
+    }
+    crate::books::fill(&admin).await.context("putting in examples of registers and guides")?;
+    terminal.plain("");
+    terminal.plain(&format!("Страницы: {home} — пароль у всех {PASSWORD}"));
+    for (id, role) in people {
+        terminal.plain(&format!("  {id:<10} {role}"));
+    }
+    terminal.plain(&format!("Открытые реестры, без входа: {home}/open"));
+    terminal.plain("Устройства, каждое в своём окне браузера (ссылка действует один раз):");
+    let devices = [
+        (AccountKind::Workstation, "workstation", "ws-tikhaya-1", "рабочее место у окна 1, для специалиста"),
+        (AccountKind::Kiosk, "kiosk", fixtures::STORY_KIOSK, "терминал выдачи талонов"),
+        (AccountKind::Board, "board", "board-tikhaya", "табло"),
+    ];
+    for (kind, name, id, words) in devices {
+        let code = okno_client::new_code(12);
+        put(&admin, kind, id, &code).await?;
+        terminal.plain(&format!("  {home}/device?kind={name}&name={id}&code={code}  {words}"));
+    }
+    Ok(())
+}
+
+async fn put(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Result<()> {
+    let request = proto::PutAccountRequest {
+        kind: kind.into(),
+        id: id.to_owned(),
+        password: password.to_owned(),
+        ..Default::default()
+    };
+    admin.call(request).await?;
+    Ok(())
+}
+
+/// Gives a person an account whose password is no longer the administrator's.
+async fn ready(admin: &Client, pages: &Client, id: &str) -> Result<()> {
+    let first = uuid::Uuid::new_v4().simple().to_string();
+    put(admin, AccountKind::Operator, id, &first).await?;
+    let secret = [uuid::Uuid::new_v4(), uuid::Uuid::new_v4()].map(|half| half.simple().to_string()).concat();
+    let sign_in =
+        proto::SignInRequest { id: id.to_owned(), password: first.clone(), secret, ..Default::default() };
+    let session = pages.call(sign_in).await?.response.session;
+    let own = pages.on_behalf(OnBehalf { session, ..OnBehalf::default() });
+    let change = proto::SetPasswordRequest {
+        old_password: first,
+        new_password: PASSWORD.to_owned(),
+        ..Default::default()
+    };
+    own.call(change).await?;
+    own.call(proto::SignOutRequest::default()).await?;
+    Ok(())
+}

@@ -1,0 +1,88 @@
+//! The picture of the day with which the story ends: today's reports and signs of trouble, as the cluster gives them to a head.
+
+use crate::{
+    cluster::DevCluster,
+    fixtures,
+    terminal::{Terminal, decimal},
+};
+use anyhow::{Context, Result};
+use okno_client::v1::{self as proto, ReportUnit};
+
+/// Characters of the longest bar, and of what stands before it.
+const BAR: f64 = 32.0;
+const NAME: usize = 28;
+/// Reports, and the columns of each that are drawn.
+const DRAWN: [(&str, &[&str]); 2] = [("cases", &["accepted", "issued"]), ("waits", &["served"])];
+/// Of the report of waits, for all offices together.
+const TOLD: [&str; 2] = ["wait_average", "wait_in_norm_share"];
+
+/// Asks as the region does, for all offices.
+pub async fn show(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
+    let region = cluster.desk("admin", "dev")?;
+    let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
+    let today = okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), offset);
+    let mut reports = Vec::new();
+    for (report, drawn) in DRAWN {
+        let query = proto::ReportQuery {
+            report: report.to_owned(),
+            from: today.to_string(),
+            to: today.to_string(),
+            group: vec!["office".to_owned()],
+            filters: Vec::new(),
+        };
+        let found = region.read(proto::GetReportRequest { read: None, query: Some(query) }).await;
+        let mut found = found.with_context(|| format!("reading the report {report}"))?;
+        reports.push((found.report.take().unwrap_or_default().columns, found, drawn));
+    }
+    terminal.plain(&format!("\nКартина дня, {}", today.strftime("%d.%m.%Y")));
+    let value = |row: &proto::ReportRow, place: usize| row.cells.get(place).and_then(|cell| cell.value);
+    let mut told = Vec::new();
+    for (columns, found, drawn) in &reports {
+        let total = found.total.clone().unwrap_or_default();
+        for (place, column) in columns.iter().enumerate() {
+            let all = figure(column, value(&total, place));
+            if TOLD.contains(&column.code.as_str()) {
+                told.push(format!("  {}: {all}", column.title));
+            } else if drawn.contains(&column.code.as_str()) {
+                terminal.plain(&format!("  {}: {all}", column.title));
+                let top = found.rows.iter().filter_map(|row| value(row, place)).fold(1.0, f64::max);
+                for row in &found.rows {
+                    let (name, own) = (row.keys.first().map_or("", |key| &key.label), value(row, place));
+                    terminal.plain(&format!(
+                        "    {name:<NAME$.NAME$} {:>5} {}",
+                        figure(column, own),
+                        bar(own.unwrap_or(0.0) / top)
+                    ));
+                }
+            }
+        }
+    }
+    told.iter().for_each(|line| terminal.plain(line));
+    let signs = region.read(proto::ListSignsRequest { fresh: true, ..Default::default() }).await;
+    let signs = signs.context("reading the signs of trouble")?.signs;
+    if signs.is_empty() {
+        terminal.plain("  Признаков проблем нет");
+    }
+    for sign in signs {
+        terminal.plain(&format!("  ! {} {}\n    {}", sign.title, sign.office_name, sign.grounds));
+    }
+    let home = &cluster.file.nodes.first().context("no nodes")?.pages;
+    terminal.plain(&format!(
+        "Графики и таблицы, пока узлы работают: {home}/head/reports (вход: {})\n",
+        fixtures::HEAD
+    ));
+    Ok(())
+}
+
+fn figure(column: &proto::ReportColumn, value: Option<f64>) -> String {
+    value.map_or_else(
+        || "—".to_owned(),
+        |value| decimal(value, usize::from(column.unit() != ReportUnit::Count)),
+    )
+}
+
+/// `share` is 0 to 1. In eighths of a character, so that one case beside hundreds is still seen.
+fn bar(share: f64) -> String {
+    let eighths = (share * BAR * 8.0).ceil() as usize;
+    "█".repeat(eighths / 8) + ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]
+}

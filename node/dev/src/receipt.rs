@@ -1,0 +1,46 @@
+//! The story's receipt: printed from its template, kept with the case, shown, and left as a file for a browser.
+
+use crate::{desk::Desk, terminal::Terminal};
+use anyhow::{Context, Result, ensure};
+use okno_client::v1 as proto;
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
+
+pub const FILE: &str = "receipt.html";
+/// The leader may just have been killed; until there is another, a receipt is given without being kept.
+const KEPT_WITHIN: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(100);
+
+pub async fn print(terminal: &Terminal, officer: &Desk, case: &str, folder: &Path) -> Result<()> {
+    let until = Instant::now() + KEPT_WITHIN;
+    let request = proto::PrintCaseFormRequest {
+        case_id: case.to_owned(),
+        form: "receipt".to_owned(),
+        once: true,
+        ..Default::default()
+    };
+    let (sheet, file) = loop {
+        let why = match officer.read(request.clone()).await {
+            Ok(proto::PrintCaseFormResponse { sheet, print: Some(print), .. }) => {
+                break (sheet, print.file.unwrap_or_default().id);
+            }
+            Ok(made) => made.not_kept,
+            Err(error) if error.problem().reason == "FORM_NOT_DUE" => error.to_string(),
+            Err(error) => return Err(error).context("printing the receipt"),
+        };
+        ensure!(Instant::now() < until, "the receipt of case {case} is not kept: {why}");
+        tokio::time::sleep(POLL).await;
+    };
+    let again =
+        officer.read(proto::GetSheetRequest { file, read: None }).await.context("reading the receipt")?;
+    ensure!(again.sheet == sheet, "the receipt of case {case} is not kept as it was printed");
+    let path = folder.join(FILE);
+    std::fs::write(&path, &sheet).with_context(|| format!("writing {}", path.display()))?;
+    terminal.say(&format!("Расписка напечатана и сохранена в деле: {}", path.display()));
+    for line in okno_templates::text_of(&sheet).lines() {
+        terminal.plain(&format!("          │ {line}"));
+    }
+    Ok(())
+}

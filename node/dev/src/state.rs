@@ -1,0 +1,228 @@
+//! A state of its own for a development cluster (R-I3, R-I7): the signer with a trial authority, the emulator, and the connector to it.
+//! The story shows one request travel. Where a program or the GOST engine is missing, the cluster runs without them.
+
+use crate::{
+    channel::Channel,
+    cluster::DevCluster,
+    prepare::DevFile,
+    processes::NodeProcess,
+    terminal::{Terminal, decimal},
+};
+use anyhow::{Context, Result, bail, ensure};
+use okno_client::v1 as proto;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// The channel of the shipped modules, and the id of its connector's certificate.
+const CHANNEL: &str = "smev";
+/// The emulator has an unpaid charge under it.
+const UIN: &str = "18810000000000000001";
+/// Where the modules are: in the source tree of this build, or as packaged.
+const MODULES: [&str; 2] =
+    [concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/modules"), "/usr/share/okno/modules"];
+const READY_WITHIN: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(20);
+
+pub struct State {
+    /// Keys, settings and logs of all three.
+    folder: PathBuf,
+    modules: PathBuf,
+    /// Address of the emulator's SOAP, ESIA and control endpoint.
+    http: String,
+    /// Connector, emulator, signer.
+    programs: [NodeProcess; 3],
+}
+
+impl State {
+    /// Starts signer and emulator, and names the signer in the settings of the nodes, which must not run yet. The error tells a
+    /// newcomer what is missing.
+    pub async fn start(file: &DevFile) -> Result<Self> {
+        let own = std::env::current_exe().context("finding this program's own file")?;
+        let folder = file.directory.join("state");
+        let program = |name: &str, arguments: Vec<OsString>| {
+            let binary = own.with_file_name(name);
+            ensure!(binary.is_file(), "рядом с okno нет программы {name} (её собирает make build)");
+            Ok(NodeProcess::program(&binary, arguments, &folder.join(format!("{name}.log"))))
+        };
+        let (ready, socket) = (folder.join("state.json"), folder.join("signer.sock"));
+        let config = |name: &str| vec!["--config".into(), folder.join(name).into()];
+        let mut signer = program("okno-signer", config("signer.toml"))?;
+        let flags = [
+            "--listen".into(),
+            "127.0.0.1:0".into(),
+            "--keys".into(),
+            folder.clone(),
+            "--ready".into(),
+            ready.clone(),
+        ];
+        let mut emulator = program("okno-state", flags.map(OsString::from).into())?;
+        let connector = program("okno-smev", config("smev.toml"))?;
+        let modules = MODULES.iter().find_map(|place| Path::new(place).canonicalize().ok());
+        let modules = modules.context("нет каталога модулей ops/modules")?;
+
+        let mut trial = tokio::process::Command::new(own.with_file_name("okno-signer"));
+        let made =
+            trial.args(["trial", "--dir"]).arg(&folder).output().await.context("starting okno-signer")?;
+        ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr).trim());
+        // That of an earlier run would be taken for this one's.
+        std::fs::write(&ready, "").with_context(|| format!("writing {}", ready.display()))?;
+        started(&mut signer, || std::os::unix::net::UnixStream::connect(&socket).ok()).await?;
+        let (http, ftp) = started(&mut emulator, || {
+            let line: serde_json::Value = serde_json::from_slice(&std::fs::read(&ready).ok()?).ok()?;
+            Some((line["http"].as_str()?.to_owned(), line["ftp"].as_str()?.to_owned()))
+        })
+        .await?;
+        std::fs::write(folder.join("smev.toml"), settings(file, &modules, &http, &ftp)?)
+            .context("writing the connector's file")?;
+        for node in &file.nodes {
+            name_signer(&node.settings, &socket)
+                .with_context(|| format!("in {}", node.settings.display()))?;
+        }
+        Ok(Self { folder, modules, http, programs: [connector, emulator, signer] })
+    }
+
+    /// Installs the modules, starts the connector, and has a case ask for a charge.
+    pub async fn tell(&mut self, cluster: &DevCluster, story: &Channel<'_>) -> Result<()> {
+        let say = |text: String| story.terminal.say(&text);
+        let modules = self.install(cluster).await?;
+        self.programs[0].start()?;
+        say(format!("Учебная СМЭВ работает на {}; установлены модули: {}", self.http, modules.join(", ")));
+        let case = story.accepted_case("state").await?;
+        let values = [("uin".to_owned(), UIN.to_owned())].into();
+        let request = proto::KindRequest { kind: "gmp.charges-by-uin".into(), values, ..Default::default() };
+        let ask =
+            proto::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
+        let asked = Instant::now();
+        let number = *story.officer.read(ask).await?.requests.first().context("an ask has a request")?;
+        say(format!(
+            "Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ"
+        ));
+        let answer = story.until("the state's answer", || async {
+            let request = proto::GetAnswerRequest { case_id: case.clone(), number, ..Default::default() };
+            let read = story.officer.read(request).await?;
+            let request = read.request.unwrap_or_default();
+            match request.state.as_str() {
+                "planned" | "sent" => Ok(None),
+                "answered" => read.answer.context("an answer that cannot be read").map(Some),
+                other => bail!("it ended as {other}: {}", request.summary),
+            }
+        });
+        let answer =
+            answer.await.with_context(|| format!("okno-smev said: {}", self.programs[0].log_tail(5)))?;
+        let charge = answer.charges.first().context("the answer has no charge")?;
+        say(format!(
+            "Ответ ГИС ГМП через {} с: «{}», к оплате {},{:02} ₽; подпись проверена: {}",
+            decimal(asked.elapsed().as_secs_f64(), 1),
+            charge.purpose,
+            charge.to_pay / 100,
+            charge.to_pay % 100,
+            answer.signed_by,
+        ));
+        story.enter(&case).await
+    }
+
+    /// The channel, then every module; gives their names.
+    async fn install(&self, cluster: &DevCluster) -> Result<Vec<String>> {
+        let entries = std::fs::read_dir(&self.modules).context("reading the modules")?.flatten();
+        let folders = entries.filter(|entry| entry.path().join("module.toml").is_file());
+        let mut names: Vec<String> =
+            folders.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+        names.sort();
+        let files = names.iter().map(|name| format!("{name}/module.toml"));
+        for file in [format!("{CHANNEL}.toml")].into_iter().chain(files) {
+            let text = std::fs::read_to_string(self.modules.join(&file))
+                .with_context(|| format!("reading {file}"))?;
+            cluster
+                .admin()
+                .install_module(&file, text)
+                .await
+                .with_context(|| format!("installing {file}"))?;
+        }
+        Ok(names)
+    }
+
+    pub fn how_to_talk(&self, terminal: &Terminal) {
+        terminal.plain(&format!(
+            "Учебная СМЭВ (docs/client-developer/emulator.md): http://{}/control",
+            self.http
+        ));
+        terminal.plain(&format!("  её ключи и журналы: {}", self.folder.display()));
+    }
+
+    /// The connector first: it settles what it has while the others are there.
+    pub async fn stop(&mut self) {
+        for program in &mut self.programs {
+            // One that cannot be stopped is killed when it is dropped.
+            let _ended = program.stop().await;
+        }
+    }
+}
+
+/// Starts a program and waits for its sign of life.
+async fn started<T>(program: &mut NodeProcess, sign: impl Fn() -> Option<T>) -> Result<T> {
+    program.start()?;
+    let until = Instant::now() + READY_WITHIN;
+    loop {
+        if let Some(sign) = sign() {
+            return Ok(sign);
+        }
+        if program.ended()?.is_some() || Instant::now() > until {
+            bail!("{}: {}", program.log_path().display(), program.log_tail(1));
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+fn name_signer(settings: &Path, socket: &Path) -> Result<()> {
+    let text = std::fs::read_to_string(settings)?;
+    let mut table: toml::Table = text.parse()?;
+    let section = toml::Table::from_iter([("socket".to_owned(), socket.display().to_string().into())]);
+    table.insert("signer".into(), section.into());
+    let heading: String =
+        text.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();
+    Ok(std::fs::write(settings, heading + &toml::to_string(&table)?)?)
+}
+
+/// The connector's file.
+fn settings(file: &DevFile, modules: &Path, http: &str, ftp: &str) -> Result<String> {
+    let pair = file.identity("connector", CHANNEL)?;
+    let endpoints: Vec<String> = file.nodes.iter().map(|node| node.clients.to_string()).collect();
+    let [ca, cert, key, modules] =
+        [&file.clients_authority()?.certificate, &pair.certificate, &pair.key, modules]
+            .map(|path: &Path| toml::Value::from(path.display().to_string()));
+    let cluster = &file.cluster;
+    Ok(format!(
+        r#"# The connector of a development cluster, as `okno dev` writes it at every start.
+format = 1
+
+[okno]
+endpoints = {endpoints:?}
+cluster = "{cluster}"
+ca = {ca}
+cert = {cert}
+key = {key}
+
+[connector]
+channel = "{CHANNEL}"
+instance = "okno-dev"
+
+[signer]
+socket = "signer.sock"
+key = "system"
+
+[kinds]
+modules = {modules}
+without_schemas = true
+
+[smev]
+url = "http://{http}/smev/v1.3/ws"
+certificates = ["smev.pem"]
+poll_ms = 300
+lease_ms = 5000
+
+[ftp]
+address = "{ftp}"
+"#
+    ))
+}

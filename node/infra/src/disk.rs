@@ -1,0 +1,21 @@
+//! The size and free space of a file system.
+
+use std::{ffi::CString, io, os::unix::ffi::OsStrExt, path::Path};
+
+/// Returns the bytes that may still be written to the file system of `directory`.
+pub fn free_bytes(directory: &Path) -> io::Result<u64> {
+    free_and_total_bytes(directory).map(|(free, _)| free)
+}
+
+/// Returns the free space and the size of the file system of `directory`.
+#[allow(unsafe_code)]
+pub fn free_and_total_bytes(directory: &Path) -> io::Result<(u64, u64)> {
+    let path = CString::new(directory.as_os_str().as_bytes()).map_err(io::Error::other)?;
+    // SAFETY: an all-zero statvfs is a valid value of that plain C structure.
+    let mut found: libc::statvfs = unsafe { std::mem::zeroed() };
+    // SAFETY: `path` ends with a NUL and `found` is a statvfs; both live beyond the call.
+    if unsafe { libc::statvfs(path.as_ptr(), &raw mut found) } != 0 {
+        return Err(io::Error::last_os_error());
+    }
+    Ok((found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize))
+}

@@ -1,0 +1,29 @@
+//! Infrastructure that the node and the office server share: certificate identities and TLS listeners, settings files, logs,
+//! metrics, traces, alarms and the security log. It knows nothing about cases or gRPC methods.
+
+pub mod alarms;
+pub mod disk;
+pub mod identity;
+pub mod logs;
+pub mod metrics;
+pub mod panics;
+pub mod rate_limit;
+pub mod security_log;
+pub mod settings;
+pub mod systemd;
+pub mod tls;
+pub mod traces;
+
+use std::error::Error;
+
+/// An error with its causes, for logs: `Display` of our errors never repeats its source.
+pub fn chain(error: &dyn Error) -> String {
+    let mut text = error.to_string();
+    let mut cause = error.source();
+    while let Some(inner) = cause {
+        text.push_str(": ");
+        text.push_str(&inner.to_string());
+        cause = inner.source();
+    }
+    text
+}

@@ -1,0 +1,132 @@
+//! The security log's full files: they leave for an archive, and those that stay are bounded.
+//!
+//! A thread of its own, because an archive may be slow or away, and records must not wait for it. Nothing leaves before its
+//! copy is on the archive's disk. Without an archive the oldest are removed beyond the bound, but not before an alarm has
+//! stood for [`WARNED_FOR`]: [`WARNED`] says since when, over restarts.
+
+use super::{SecurityLogError, SecuritySection, chain::closed_files};
+use crate::chain as words;
+use parking_lot::Mutex;
+use std::{
+    fs::{self, File, OpenOptions},
+    io,
+    os::unix::fs::OpenOptionsExt,
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        mpsc::{Receiver, RecvTimeoutError},
+    },
+    time::Duration,
+};
+
+/// An archive that was away is tried again after this.
+const RETRY: Duration = Duration::from_secs(60);
+/// How long people have to take files away before any is removed.
+pub(super) const WARNED_FOR: Duration = Duration::from_secs(14 * 24 * 3_600);
+/// Was made when the alarm began to stand.
+pub(super) const WARNED: &str = "security.warned";
+
+/// What an operator should know of the full files; `None`: all is well.
+pub(super) type Concern = Arc<Mutex<Option<String>>>;
+
+pub(super) struct Closed {
+    pub directory: PathBuf,
+    /// `None`: they stay where they are.
+    pub archive: Option<PathBuf>,
+    /// Bytes that may stay; `None`: any number.
+    pub bytes_max: Option<u64>,
+    pub concern: Concern,
+}
+
+impl Closed {
+    pub fn new(directory: &Path, node: u64, settings: &SecuritySection, concern: Concern) -> Self {
+        let bytes_max = Some(settings.closed_max.as_u64()).filter(|most| *most > 0);
+        Self { directory: directory.to_owned(), archive: settings.archive_of(node), bytes_max, concern }
+    }
+
+    /// Looks after them until the log ends; told of each file that is closed.
+    pub fn run(self, closed: &Receiver<()>) {
+        loop {
+            let concern = self.tidy().unwrap_or_else(|error| Some(words(&error)));
+            *self.concern.lock() = concern;
+            if closed.recv_timeout(RETRY) == Err(RecvTimeoutError::Disconnected) {
+                return;
+            }
+        }
+    }
+
+    /// Takes to the archive what can be taken; without one, removes the oldest beyond the bound.
+    pub fn tidy(&self) -> Result<Option<String>, SecurityLogError> {
+        let files = closed_files(&self.directory)?;
+        if let Some(archive) = &self.archive {
+            for path in &files {
+                if let Err(error) = take(path, archive) {
+                    let (path, archive) = (path.display(), archive.display());
+                    return Ok(Some(format!("{path} cannot be taken to {archive}: {error}")));
+                }
+            }
+            return Ok(None);
+        }
+        let Some(most) = self.bytes_max else { return Ok(None) };
+        let io = |path: &Path| {
+            let path = path.to_owned();
+            move |source| SecurityLogError::Io { path, source }
+        };
+        let mut sizes = Vec::new();
+        for path in &files {
+            sizes.push(fs::metadata(path).map_err(io(path))?.len());
+        }
+        let mut held: u64 = sizes.iter().sum();
+        let warned = self.directory.join(WARNED);
+        if held <= most / 4 * 3 {
+            return match fs::remove_file(&warned) {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => Err(io(&warned)(error)),
+                _ => Ok(None),
+            };
+        }
+        if !warned.exists() {
+            File::create(&warned).map_err(io(&warned))?;
+        }
+        let since = fs::metadata(&warned).and_then(|file| file.modified()).map_err(io(&warned))?;
+        let long_ago = since.elapsed().is_ok_and(|stood| stood >= WARNED_FOR);
+        for (path, size) in files.iter().zip(sizes).filter(|_| long_ago) {
+            if held <= most {
+                break;
+            }
+            fs::remove_file(path).map_err(io(path))?;
+            held -= size;
+            tracing::warn!(file = %path.display(), "a full file of the security log was removed: security.closed_max");
+        }
+        let days = WARNED_FOR.as_secs() / 86_400;
+        Ok(Some(format!(
+            "full files take {held} of {most} bytes; beyond that the oldest are removed once this alarm has stood for {days} days: \
+             set security.archive, or take them away"
+        )))
+    }
+}
+
+/// Moves a file to a directory that may be on another medium. The node's own folder is made there; what holds it must be
+/// there, or nothing is mounted.
+fn take(path: &Path, archive: &Path) -> io::Result<()> {
+    match fs::create_dir(archive) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+        _ => {}
+    }
+    let name = path.file_name().unwrap_or_default();
+    let (there, unfinished) = (archive.join(name), archive.join(format!("{}.part", name.to_string_lossy())));
+    if there.exists() {
+        // A crash came between the copy and the removal.
+        if fs::read(&there)? != fs::read(path)? {
+            let detail = "there is another file of this name, perhaps of another cluster";
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, detail));
+        }
+    } else {
+        let mut copy =
+            OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&unfinished)?;
+        io::copy(&mut File::open(path)?, &mut copy)?;
+        copy.sync_all()?;
+        fs::rename(&unfinished, &there)?;
+        File::open(archive)?.sync_all()?;
+    }
+    fs::remove_file(path)
+}

@@ -1,0 +1,179 @@
+//! The accept loop: TCP → TLS handshake (bounded in time and number) → identity → the stream tonic serves.
+
+use super::{
+    connection::{ConnectionInfo, TlsIo},
+    presented::noting,
+    side::Side,
+};
+use crate::{identity::Caller, rate_limit::Seldom};
+use futures::Stream;
+use std::{
+    collections::VecDeque,
+    io,
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
+};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::{TcpListener, TcpStream},
+    sync::{Semaphore, mpsc},
+};
+use tokio_rustls::TlsAcceptor;
+use tokio_stream::wrappers::ReceiverStream;
+use tokio_util::sync::CancellationToken;
+
+/// Connections that wait for the server after their handshake. It takes them at once, so a small number does.
+const READY_MAX: usize = 32;
+/// Pause after an accept error such as too few descriptors, so that the loop does not spin until some are freed.
+const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
+/// How long a refused caller may take to read why, and how many bytes it may still send.
+const PARTING: Duration = Duration::from_secs(1);
+const PARTING_BYTES: u64 = 64 * 1024;
+
+#[derive(Debug, Clone, Copy)]
+pub struct ListenerBounds {
+    pub connections_max: usize,
+    pub handshakes_max: usize,
+    pub handshake_timeout: Duration,
+}
+
+/// Counters for metrics.
+#[derive(Debug, Default)]
+pub struct ListenerFigures {
+    pub accepted: AtomicU64,
+    pub handshakes_failed: AtomicU64,
+    pub turned_away: AtomicU64,
+}
+
+/// Accepts until `stop`.
+pub fn accept(
+    listener: TcpListener,
+    side: Arc<Side>,
+    bounds: ListenerBounds,
+    figures: Arc<ListenerFigures>,
+    stop: CancellationToken,
+) -> impl Stream<Item = io::Result<TlsIo>> {
+    let (ready, stream) = mpsc::channel(READY_MAX);
+    tokio::spawn(async move {
+        let connections = Arc::new(Semaphore::new(bounds.connections_max));
+        let mut handshakes = Handshakes::default();
+        let failures = Arc::new(Seldom::default());
+        loop {
+            let (tcp, remote) = tokio::select! {
+                () = stop.cancelled() => break,
+                accepted = listener.accept() => match accepted {
+                    Ok(accepted) => accepted,
+                    Err(error) => {
+                        tracing::warn!(side = side.name, %error, "accept failed");
+                        tokio::time::sleep(ACCEPT_ERROR_PAUSE).await;
+                        continue;
+                    }
+                },
+            };
+            figures.accepted.fetch_add(1, Ordering::Relaxed);
+            let (side, figures, ready, connections) =
+                (side.clone(), figures.clone(), ready.clone(), connections.clone());
+            let (handshake, failures) = (handshakes.begin(bounds.handshakes_max), failures.clone());
+            tokio::spawn(async move {
+                let judged_by = side.in_force();
+                let shaking = tokio::time::timeout(
+                    bounds.handshake_timeout,
+                    handshake_of(judged_by.server.clone(), tcp),
+                );
+                let (shaken, refused) = noting(async {
+                    tokio::select! {
+                        shaken = shaking => Some(shaken),
+                        () = handshake.cancelled() => None,
+                    }
+                })
+                .await;
+                drop(handshake);
+                let error = match shaken {
+                    Some(Ok(Ok(stream))) => {
+                        let Some(leaf) = stream.get_ref().1.peer_certificates().and_then(<[_]>::first) else {
+                            return;
+                        };
+                        let caller = Caller::of_certificate(leaf, &side.cluster);
+                        if let Ok(caller) = &caller {
+                            side.callers.meet(&caller.principal, leaf, okno_pki::now());
+                        }
+                        // Counted only after the handshake: a silent connection holds no place.
+                        let Ok(permit) = connections.try_acquire_owned() else {
+                            figures.turned_away.fetch_add(1, Ordering::Relaxed);
+                            return;
+                        };
+                        let info = ConnectionInfo { remote, caller };
+                        let io = TlsIo::new(stream, info, side.connections.clone(), permit);
+                        // From here on a reload checks this connection. One during the handshake did not, and may have
+                        // revoked the certificate: the client has to connect again, under the new files.
+                        if !Arc::ptr_eq(&judged_by, &side.in_force()) {
+                            return;
+                        }
+                        // The server is gone only when the node stops.
+                        let _ = ready.send(Ok(io)).await;
+                        return;
+                    }
+                    Some(Ok(Err(error))) => error.to_string(),
+                    Some(Err(_)) => "timed out".to_owned(),
+                    None => "gave way to newer ones".to_owned(),
+                };
+                figures.handshakes_failed.fetch_add(1, Ordering::Relaxed);
+                // Who is turned away comes again at once, and for as long as nobody looks after it.
+                if let Some(held_back) = failures.due(format!("{} {error}", remote.ip()), Instant::now()) {
+                    // Whoever it was could put anything into the certificate: it is quoted.
+                    let (side, certificate) = (side.name, refused.as_deref());
+                    tracing::info!(target: "okno::tls", side, %remote, error, certificate, held_back, "handshake failed");
+                }
+            });
+        }
+    });
+    ReceiverStream::new(stream)
+}
+
+/// Handshakes in progress, oldest first. At the limit the oldest gives way. An honest handshake takes milliseconds, so
+/// connections that say nothing keep nobody out.
+#[derive(Default)]
+struct Handshakes(VecDeque<Weak<CancellationToken>>);
+
+impl Handshakes {
+    /// Begins a handshake, which counts until the returned value is dropped.
+    fn begin(&mut self, max: usize) -> Arc<CancellationToken> {
+        self.0.retain(|handshake| handshake.strong_count() > 0);
+        while self.0.len() >= max.max(1) {
+            if let Some(oldest) = self.0.pop_front().and_then(|handshake| handshake.upgrade()) {
+                oldest.cancel();
+            }
+        }
+        let begun = Arc::new(CancellationToken::new());
+        self.0.push_back(Arc::downgrade(&begun));
+        begun
+    }
+}
+
+async fn handshake_of(
+    config: Arc<rustls::ServerConfig>,
+    tcp: TcpStream,
+) -> io::Result<tokio_rustls::server::TlsStream<TcpStream>> {
+    // Small answers must not wait for more data (Nagle): commits are answered one by one.
+    tcp.set_nodelay(true)?;
+    match TlsAcceptor::from(config).accept(tcp).into_fallible().await {
+        Ok(stream) => Ok(stream),
+        Err((error, tcp)) => {
+            part(tcp).await;
+            Err(error)
+        }
+    }
+}
+
+/// Ends a refused connection so that the caller learns why: a socket closed with unread bytes in it takes back what was sent.
+async fn part(mut tcp: TcpStream) {
+    let parting = async {
+        tcp.shutdown().await?;
+        tokio::io::copy(&mut tcp.take(PARTING_BYTES), &mut tokio::io::sink()).await
+    };
+    // However it ends, the caller was refused.
+    let _ = tokio::time::timeout(PARTING, parting).await;
+}

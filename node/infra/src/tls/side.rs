@@ -1,0 +1,190 @@
+//! What one side (clients or peers) has in force, and how new files are taken over.
+
+use super::{
+    TlsSection,
+    callers::Callers,
+    connection::Connections,
+    material::{Material, TlsError},
+};
+use crate::alarms::{Alarms, kinds};
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use rustls::{ServerConfig, pki_types::UnixTime};
+use std::{
+    path::PathBuf,
+    sync::{Arc, OnceLock},
+};
+
+/// The certificates in force.
+pub struct InForce {
+    pub material: Arc<Material>,
+    pub server: Arc<ServerConfig>,
+}
+
+/// The result of a reload.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Reload {
+    Unchanged,
+    /// The new files are in force. This many connections no longer passed and were closed.
+    Replaced {
+        closed: usize,
+    },
+    /// The files cannot be used: the old ones stay in force and an alarm stands.
+    Refused {
+        reason: String,
+    },
+}
+
+/// One side of the node's TLS. Invariant: what is in force was checked as a whole.
+pub struct Side {
+    /// `clients` or `peers`; names alarms and metrics.
+    pub name: &'static str,
+    /// The cluster certificates must name.
+    pub cluster: Arc<str>,
+    section: TlsSection,
+    in_force: ArcSwap<InForce>,
+    pub connections: Arc<Connections>,
+    /// Whose connections were accepted here.
+    pub callers: Arc<Callers>,
+    alarms: Arc<Alarms>,
+    /// A check for each new certificate of our own: see [`Side::require_own`].
+    own_check: OnceLock<OwnCheck>,
+    /// Why the present files are not used. Logged once, although they are read again and again.
+    refused: Mutex<Option<String>>,
+}
+
+/// Says what is wrong with a certificate that this node would present.
+pub type OwnCheck = Box<dyn Fn(&Material) -> Result<(), String> + Send + Sync>;
+
+impl Side {
+    pub fn load(
+        name: &'static str,
+        cluster: &str,
+        section: TlsSection,
+        alarms: Arc<Alarms>,
+    ) -> Result<Arc<Self>, TlsError> {
+        let material = Arc::new(Material::load(name, &section)?);
+        let server = Arc::new(material.server_config());
+        let side = Self {
+            name,
+            cluster: cluster.into(),
+            section,
+            in_force: ArcSwap::from_pointee(InForce { material, server }),
+            connections: Arc::new(Connections::default()),
+            callers: Arc::default(),
+            alarms,
+            own_check: OnceLock::new(),
+            refused: Mutex::default(),
+        };
+        side.watch_expiry(UnixTime::now());
+        Ok(Arc::new(side))
+    }
+
+    /// Adds a check for our own certificate, for now and for every reload.
+    pub fn require_own(&self, check: OwnCheck) -> Result<(), TlsError> {
+        let material = &self.in_force.load().material;
+        check(material).map_err(|detail| material.bad_certificate(detail))?;
+        // A second check would be a mistake of the caller; the first one stays.
+        let _ = self.own_check.set(check);
+        Ok(())
+    }
+
+    pub fn in_force(&self) -> Arc<InForce> {
+        self.in_force.load_full()
+    }
+
+    /// Files whose change matters.
+    pub fn files(&self) -> Vec<PathBuf> {
+        let section = &self.section;
+        let mut files = vec![section.ca.clone(), section.certificate.clone(), section.key.clone()];
+        files.extend(section.revocation_lists.iter().cloned());
+        files
+    }
+
+    /// Reads the files again. Reads disks and checks signatures: call it off the network threads.
+    pub fn reload(&self) -> Reload {
+        let now = UnixTime::now();
+        let alarm = if self.name == "clients" { kinds::TLS_CLIENTS_FILES } else { kinds::TLS_PEERS_FILES };
+        let loaded = Material::load(self.name, &self.section).and_then(|material| {
+            let old = self.in_force.load();
+            if material.digest() == old.material.digest() {
+                return Ok(None);
+            }
+            material.check_follows(&old.material, okno_pki::now())?;
+            if let Some(check) = self.own_check.get() {
+                check(&material).map_err(|detail| material.bad_certificate(detail))?;
+            }
+            let server = Arc::new(material.server_config());
+            let verifier = material.client_verifier();
+            Ok(Some((InForce { material: Arc::new(material), server }, verifier)))
+        });
+        let outcome = match loaded {
+            Ok(None) => {
+                self.alarms.clear(alarm);
+                Reload::Unchanged
+            }
+            Ok(Some((in_force, verifier))) => {
+                self.in_force.store(Arc::new(in_force));
+                self.alarms.clear(alarm);
+                let closed = self.connections.recheck(verifier.as_ref(), now);
+                tracing::info!(side = self.name, closed, "certificates taken over");
+                Reload::Replaced { closed }
+            }
+            Err(error) => {
+                let reason = crate::chain(&error);
+                if self.refused.lock().replace(reason.clone()).as_ref() != Some(&reason) {
+                    tracing::warn!(
+                        side = self.name,
+                        reason,
+                        "new certificate files refused, the old ones stay in force"
+                    );
+                }
+                if !error.is_for_want_of_descriptors() {
+                    self.alarms.raise((alarm, reason.clone()));
+                }
+                Reload::Refused { reason }
+            }
+        };
+        if !matches!(outcome, Reload::Refused { .. }) {
+            self.refused.lock().take();
+        }
+        self.watch_expiry(now);
+        outcome
+    }
+
+    /// Raises or clears the alarms that depend on time alone.
+    fn watch_expiry(&self, now: UnixTime) {
+        const NOTICE_SECONDS: i64 = 14 * 24 * 3600;
+        let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        let material = self.in_force.load().material.clone();
+        let (lists, ends, own) = match self.name {
+            "clients" => (
+                kinds::TLS_CLIENTS_REVOCATION_LISTS,
+                kinds::TLS_CLIENTS_REVOCATION_ENDS,
+                kinds::TLS_CLIENTS_CERTIFICATE,
+            ),
+            _ => (
+                kinds::TLS_PEERS_REVOCATION_LISTS,
+                kinds::TLS_PEERS_REVOCATION_ENDS,
+                kinds::TLS_PEERS_CERTIFICATE,
+            ),
+        };
+        let in_force = material.trust().lists();
+        let expired = in_force.iter().find(|list| list.is_over(now)).map(|list| {
+            format!("{} has passed its next update: new connections are refused", list.path.display())
+        });
+        self.alarms.set(lists, expired);
+        let ending = in_force.iter().find_map(|list| {
+            let left = list.ends_soon(now)? / 3_600;
+            Some(format!("{} ends in {left} h: nobody is let in then", list.path.display()))
+        });
+        self.alarms.set(ends, ending);
+        if self.name == "clients" {
+            self.alarms.set(kinds::TLS_CLIENTS_CALLERS, self.callers.ending(now));
+        }
+        let left = material.not_after() - now;
+        let near = left < NOTICE_SECONDS;
+        self.alarms
+            .set(own, near.then(|| format!("our certificate ends in {} days", left.div_euclid(24 * 3600))));
+    }
+}

@@ -1,0 +1,17 @@
+//! The gRPC services of an office server (ADR 0021): the middleware, sessions and handlers of `okno-api` over the office's replica.
+//!
+//! Invariants:
+//!
+//! - Data that the replica lacks is reported as `LINE_NEEDED`, never as not found.
+//! - No plain text is written outside the encrypted store.
+//! - A file stays on disk until the cluster has committed it.
+
+mod methods;
+mod passing;
+mod security_log;
+mod serve;
+mod upload;
+
+pub use methods::reads_the_world;
+pub use passing::Passage;
+pub use serve::{Parts, Services, not_here};

@@ -1,0 +1,292 @@
+//! Carries what an office has made alone and its journal does not hold: the bytes of files, and the security log.
+//!
+//! It works only when the cluster has every entry. One small piece is under way at a time, so that
+//! whatever clerks send meanwhile waits behind a quarter of a second at most. The cluster says how far an upload is; nothing
+//! of that is kept here.
+
+use super::Services;
+use bytes::Bytes;
+use okno_api::offline::{SHEET_NAME, STATUS_HEADER};
+use okno_api::{
+    failure::Failure,
+    offline::{handle::sure, pass::pass_header},
+};
+use okno_client::Class;
+use okno_domain::{
+    file::{FileId, FileRef, Media},
+    outpost::Pass,
+};
+use okno_proto::{
+    metadata,
+    v1::{self, file_service_client::FileServiceClient, office_line_service_client::OfficeLineServiceClient},
+};
+use okno_runtime::office::Route;
+use okno_storage::{engine::Sync, files::FileError};
+use std::{
+    io::{Read, Seek, SeekFrom},
+    time::Duration,
+};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Request, Status, metadata::MetadataMap, transport::Channel};
+
+/// Space and key of the note of where applicants ask about their cases.
+pub(super) const STATUS_ADDRESS: (u8, &[u8]) = (4, b"status");
+/// Bytes of a piece.
+const PIECE_MIN: u64 = 4 * 1024;
+const PIECE_MAX: u64 = 256 * 1024;
+/// What a piece may take beyond a round trip.
+const PIECE_TIME: Duration = Duration::from_millis(250);
+const CALL_WITHIN: Duration = Duration::from_secs(15);
+/// Pause when there is nothing to do, or the cluster does not answer.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// The same while the machine is fenced: each try is a denial in a node's log.
+const FENCED_EVERY: Duration = Duration::from_secs(10);
+/// Pause of a file that the cluster has refused or that cannot be read.
+const REFUSED_FOR: Duration = Duration::from_secs(600);
+/// How often the cluster is asked what it prints, if no events are carried.
+const ASK_EVERY: Duration = Duration::from_secs(600);
+
+/// The office decides nothing.
+const fn is_told(route: Route) -> bool {
+    matches!(route, Route::Cluster | Route::Fenced)
+}
+
+/// Why a step brought nothing.
+enum Halt {
+    /// Of the line or the cluster: the same is tried again.
+    Later(String),
+    /// Of this file.
+    Refused(String),
+}
+
+impl From<Status> for Halt {
+    fn from(status: Status) -> Self {
+        let error = okno_client::read_error(&status);
+        // Another node has none of the pieces; a fenced machine may be admitted.
+        let passes = matches!(error.reason(), "UPLOAD_INCOMPLETE" | "OFFICE_MACHINE_FENCED");
+        if error.class() == Class::Refused && !passes {
+            Self::Refused(error.to_string())
+        } else {
+            Self::Later(error.to_string())
+        }
+    }
+}
+
+impl From<Failure> for Halt {
+    fn from(failure: Failure) -> Self {
+        Self::Refused(format!("it cannot be read: {failure:?}"))
+    }
+}
+
+/// Finds the size of piece that the line takes in [`PIECE_TIME`].
+#[derive(Debug)]
+struct Pace {
+    bytes: u64,
+    /// The quickest answer so far.
+    round_trip: Duration,
+}
+
+impl Pace {
+    const fn new() -> Self {
+        Self { bytes: PIECE_MIN, round_trip: Duration::MAX }
+    }
+
+    fn took(&mut self, bytes: u64, time: Duration) {
+        self.round_trip = self.round_trip.min(time);
+        let sending = time - self.round_trip;
+        if sending > PIECE_TIME {
+            self.bytes = (self.bytes / 2).max(PIECE_MIN);
+        } else if bytes == self.bytes && sending < PIECE_TIME * 3 / 4 {
+            self.bytes = (self.bytes + self.bytes / 4).min(PIECE_MAX);
+        }
+    }
+}
+
+struct Carrier<'a> {
+    services: &'a Services,
+    channel: Channel,
+    headers: MetadataMap,
+    pace: Pace,
+    /// The file under way, and the bytes of it that the cluster has.
+    under_way: Option<(FileRef, u64)>,
+    asked: Option<Instant>,
+}
+
+impl Services {
+    /// Carries files and the security log until the program stops; see the module. `channel` goes to a node, with the
+    /// office's certificate. The future may be dropped and begun anew at any point; only one may run at a time.
+    pub async fn carry(&self, channel: Channel, pass: Pass) {
+        let mut headers = http::HeaderMap::new();
+        headers.insert(metadata::PASS, pass_header(&pass));
+        let headers = MetadataMap::from_headers(headers);
+        let mut carrier =
+            Carrier { services: self, channel, headers, pace: Pace::new(), under_way: None, asked: None };
+        self.backend.stop.run_until_cancelled(carrier.run()).await;
+    }
+}
+
+impl Carrier<'_> {
+    async fn run(&mut self) {
+        let mut changes = self.services.shared.changes();
+        while changes.wait_for(|route| is_told(*route)).await.is_ok() {
+            let fenced = self.services.shared.route() == Route::Fenced;
+            if fenced && !self.is_left_to_carry().await {
+                sleep(FENCED_EVERY).await;
+                continue;
+            }
+            let stepped = timeout(CALL_WITHIN * 2, self.step()).await;
+            match stepped.unwrap_or_else(|_| Err(Halt::Later("no answer".to_owned()))) {
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(Halt::Later(why) | Halt::Refused(why)) => {
+                    tracing::debug!(why, "files and records wait");
+                    self.pace = Pace::new();
+                }
+            }
+            sleep(if fenced { FENCED_EVERY } else { LOOK_EVERY }).await;
+        }
+    }
+
+    /// A machine that was given up may be admitted to tell what it has: its journal first.
+    async fn is_left_to_carry(&self) -> bool {
+        let Services { shared, papers, records, .. } = self.services;
+        (papers.count() > 0 || !records.is_empty())
+            && shared.look(|office, now| Ok(office.status(now)?.untold == 0)).await
+    }
+
+    /// One call; false: there was nothing to carry.
+    async fn step(&mut self) -> Result<bool, Halt> {
+        let next = self.services.papers.next();
+        let due = !self.services.records.is_empty() || self.asked.is_none_or(|at| at.elapsed() >= ASK_EVERY);
+        // A log that no node takes must not hold up the files.
+        let recorded =
+            if due && !next.is_some_and(|(_, wanted)| wanted) { self.record().await } else { Ok(false) };
+        let Some((id, _)) = next else { return recorded };
+        match self.send(id).await {
+            Err(Halt::Refused(why)) => {
+                tracing::error!(file = %id, why, "a file does not get to the cluster; it stays, and is tried again");
+                self.services.papers.rest(id, Instant::now() + REFUSED_FOR);
+                self.under_way = None;
+                Ok(true)
+            }
+            other => other.map(|()| true),
+        }
+    }
+
+    fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::from_parts(self.headers.clone(), Default::default(), message);
+        request.set_timeout(CALL_WITHIN);
+        request
+    }
+
+    async fn record(&mut self) -> Result<bool, Halt> {
+        let (backend, records) = (&self.services.backend, self.services.records.clone());
+        let reading = records.clone();
+        let oldest = backend.files.blocking(move || reading.oldest()).await?;
+        let request = self.request(v1::RecordOfficeEventsRequest { events: oldest.events });
+        let answer = OfficeLineServiceClient::new(self.channel.clone()).record_office_events(request).await?;
+        self.asked = Some(Instant::now());
+        let told = answer.metadata().get_bin(STATUS_HEADER).and_then(|address| address.to_bytes().ok());
+        let address = String::from_utf8_lossy(&told.unwrap_or_default()).into_owned();
+        let some = !oldest.notes.is_empty();
+        let (notes, (space, key)) = (self.services.shared.notes(), STATUS_ADDRESS);
+        let backend = backend.clone();
+        let note = move || {
+            records.carried(&oldest.notes);
+            if backend.press.status_address() != address {
+                sure(notes.put(space, key, Some(address.as_bytes()), Sync::Yes));
+                backend.press.set_status_address(address);
+            }
+        };
+        self.services.backend.files.blocking(note).await?;
+        Ok(some)
+    }
+
+    /// Sends the next piece of a file, or finishes it.
+    async fn send(&mut self, id: FileId) -> Result<(), Halt> {
+        let (shelf, mut client) =
+            (&self.services.backend.files, FileServiceClient::new(self.channel.clone()));
+        let (file, received) = match self.under_way.take().filter(|(file, _)| file.id == id) {
+            Some((file, received)) => (file, Some(received)),
+            None => {
+                let papers = self.services.papers.clone();
+                let Some(file) = shelf.blocking(move || papers.file(id)).await? else { return Ok(()) };
+                (file, None)
+            }
+        };
+        let upload = Some(v1::Upload {
+            id: id.to_string(),
+            office: self.services.shared.code().to_owned(),
+            size: file.size,
+            name: if file.media == Media::Html { SHEET_NAME.to_owned() } else { String::new() },
+        });
+        if received.is_some_and(|received| received >= file.size) {
+            let meta = v1::RequestMeta { request_id: uuid::Uuid::now_v7().to_string(), ..Default::default() };
+            let request = v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string() };
+            // A node that has the file whole has no pieces of it any more: after a lost answer it is asked this again.
+            self.under_way = Some((file.clone(), file.size));
+            if let Err(status) = client.finish_upload(self.request(request)).await {
+                self.under_way.take_if(|_| okno_client::read_error(&status).reason() == "UPLOAD_INCOMPLETE");
+                return Err(status.into());
+            }
+            self.under_way = None;
+            return Ok(self.forget(file).await?);
+        }
+        // An empty piece asks how far the upload is.
+        let (offset, most) = received.map_or((0, 0), |received| (received, self.pace.bytes));
+        let read = shelf.with_store(move |files| -> Result<Bytes, FileError> {
+            let (mut reader, mut piece) = (files.read(&id.0)?, Vec::new());
+            reader.seek(SeekFrom::Start(offset))?;
+            reader.take(most).read_to_end(&mut piece)?;
+            Ok(piece.into())
+        });
+        let data = read.await?;
+        let (bytes, began) = (data.len() as u64, Instant::now());
+        let answer =
+            client.upload_piece(self.request(v1::UploadPieceRequest { upload, offset, data })).await?;
+        self.pace.took(bytes, began.elapsed());
+        self.under_way = Some((file, answer.into_inner().received));
+        Ok(())
+    }
+
+    /// The cluster has it. If the office has gone alone again meanwhile, it keeps the file and carries it once more.
+    async fn forget(&self, file: FileRef) -> Result<(), Failure> {
+        let (shared, papers, id) = (self.services.shared.clone(), self.services.papers.clone(), file.id);
+        let forgotten = async move {
+            let forget = move |office: &mut okno_runtime::office::Office, now| {
+                let linked = is_told(office.route(now));
+                if linked {
+                    office.forget_file(&id.to_string())?;
+                    papers.carried(&file, office.time(now));
+                }
+                Ok(linked)
+            };
+            shared.with(forget).await
+        };
+        self.services.backend.files.remove_if(id.0, forgotten).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The sizes of the last of many pieces over a line of so many bytes a second.
+    fn settled(rate: u64) -> Vec<u64> {
+        let (mut pace, round_trip) = (Pace::new(), Duration::from_millis(120));
+        pace.took(0, round_trip);
+        let mut piece = || {
+            let bytes = pace.bytes;
+            pace.took(bytes, round_trip + Duration::from_millis(bytes * 1_000 / rate));
+            bytes
+        };
+        (0..100).map(|_| piece()).skip(50).collect()
+    }
+
+    #[test]
+    fn pieces_fill_a_wide_line_and_keep_the_queue_of_a_narrow_one_short() {
+        assert!(settled(32_000).iter().all(|bytes| (6_000..=8_000).contains(bytes)), "{:?}", settled(32_000));
+        assert!(settled(10_000_000).iter().all(|bytes| *bytes == PIECE_MAX));
+        assert!(settled(2_000).iter().all(|bytes| *bytes == PIECE_MIN));
+    }
+}

@@ -1,0 +1,113 @@
+//! Both sides of a node as its settings name them, and what can be said of their files before anybody connects.
+
+use crate::settings::Settings;
+use okno_infra::{
+    alarms::Alarms,
+    identity::Caller,
+    tls::{Finding, Side, TlsError, TlsSection},
+};
+use okno_pki::Remark;
+use std::{net::IpAddr, sync::Arc};
+
+/// Both sides' certificates.
+pub struct Sides {
+    pub clients: Arc<Side>,
+    pub peers: Arc<Side>,
+}
+
+impl Sides {
+    /// The error names the setting and the file; what is no reason not to start is logged.
+    pub fn load(settings: &Settings, alarms: &Arc<Alarms>) -> Result<Self, TlsError> {
+        let [clients, peers] =
+            sections(settings).map(|(name, section)| side(settings, name, section, alarms));
+        let sides = Self { clients: clients?, peers: peers? };
+        for finding in sides.both().iter().flat_map(|side| findings(settings, side)) {
+            tracing::warn!(fault = finding.fault, "{finding}");
+        }
+        Ok(sides)
+    }
+
+    pub fn both(&self) -> [Arc<Side>; 2] {
+        [self.clients.clone(), self.peers.clone()]
+    }
+}
+
+/// Everything that is wrong with the files of both sides, or soon will be.
+pub fn check(settings: &Settings) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut authorities = Vec::new();
+    for (name, section) in sections(settings) {
+        match side(settings, name, section, &Arc::default()) {
+            Ok(side) => {
+                found.extend(findings(settings, &side));
+                authorities.push(side.in_force().material.trust().authorities().to_vec());
+            }
+            Err(error) => found.push(Finding::fault(okno_infra::chain(&error))),
+        }
+    }
+    if let [clients, peers] = &authorities[..]
+        && clients.iter().any(|authority| peers.contains(authority))
+    {
+        let text = "is also among the nodes' authorities (peers.tls.ca): give clients and nodes one of their own each";
+        found.push(Finding::of("clients.tls.ca", &settings.clients.tls.ca, Remark::warning(text)));
+    }
+    found
+}
+
+fn sections(settings: &Settings) -> [(&'static str, &TlsSection); 2] {
+    [("clients", &settings.clients.tls), ("peers", &settings.peers.tls)]
+}
+
+fn side(
+    settings: &Settings,
+    name: &'static str,
+    section: &TlsSection,
+    alarms: &Arc<Alarms>,
+) -> Result<Arc<Side>, TlsError> {
+    let side = Side::load(name, &settings.cluster.name, section.clone(), alarms.clone())?;
+    // Members and clients know the node by these certificates. Without this check a wrong one would only show as refused
+    // handshakes on their side.
+    let (cluster, node) = (side.cluster.clone(), settings.node.id);
+    side.require_own(Box::new(move |material| Caller::check_own(material.leaf(), &cluster, node)))?;
+    Ok(side)
+}
+
+fn findings(settings: &Settings, side: &Side) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut hosts: Vec<String> = Vec::new();
+    if side.name == "clients" {
+        for (key, address) in told_addresses(settings) {
+            match okno_client::parse_endpoint(&address) {
+                Ok(address) => hosts.extend(host_of(&address)),
+                Err(_) => found.push(Finding::fault(format!(
+                    "{key}: {address:?} is not host:port, such as node1.example:7400: clients are told to dial it"
+                ))),
+            }
+        }
+        hosts.sort();
+        hosts.dedup();
+        if hosts.is_empty() && found.is_empty() {
+            let text = "clients.advertise: says nothing, so it is not known by which name clients dial this node, and whether \
+                        its certificate is for that name";
+            found.push(Finding { fault: false, text: text.to_owned() });
+        }
+    }
+    found.extend(side.in_force().material.findings(&hosts, okno_pki::now()));
+    found
+}
+
+/// Where clients are told to dial this node, with the settings that say so.
+fn told_addresses(settings: &Settings) -> Vec<(String, String)> {
+    let id = settings.node.id.to_string();
+    let listed = settings.cluster.client_addresses.get(&id).cloned();
+    let mut told = vec![("clients.advertise".to_owned(), settings.clients_advertised())];
+    told.extend(listed.map(|address| (format!("cluster.client_addresses.{id}"), address)));
+    told
+}
+
+/// To listen at all addresses is not to be dialled at one.
+fn host_of(address: &str) -> Option<String> {
+    let host = address.rsplit_once(':')?.0.trim_matches(['[', ']']);
+    let everywhere = host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified());
+    (!everywhere).then(|| host.to_owned())
+}

@@ -1,0 +1,184 @@
+//! `okno.v1.BackupService`: backups taken and listed through a running node (R-R6).
+
+pub mod restored_files;
+
+use self::restored_files::Returns;
+use crate::tasks::backups::Backups;
+use futures::Stream;
+use okno_api::{
+    backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
+    wire::timestamp,
+};
+use okno_domain::entity::RefusalClass;
+use okno_ops::backup::{BackupError, Phase, Watch, manifest::Manifest, retention::State};
+use okno_proto::v1::{self, create_backup_response::Update};
+use parking_lot::Mutex;
+use std::{
+    pin::Pin,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Request, Response, Status};
+
+/// Reports of progress that wait for the caller. A slow caller misses some.
+const QUEUE_MAX: usize = 16;
+/// What is said of a backup in which the last scrub found damaged files.
+const DAMAGED: &str = "DAMAGED: files do not match their SHA-256; the next backup writes what it shares anew";
+/// Shortest pause between two reports of progress.
+const TELL_EVERY: Duration = Duration::from_millis(250);
+
+fn message(manifest: &Manifest, state: State) -> v1::Backup {
+    v1::Backup {
+        id: manifest.id.clone(),
+        cluster: manifest.cluster.to_string(),
+        generation: manifest.generation,
+        node_id: manifest.node,
+        created: timestamp(manifest.created_ms),
+        index: manifest.index,
+        term: manifest.term,
+        cluster_time: timestamp(manifest.time_ms),
+        chain: manifest.chain.clone(),
+        digest: manifest.digest.clone(),
+        bytes: manifest.bytes(),
+        new_bytes: manifest.new_bytes,
+        files: u32::try_from(manifest.files().count()).unwrap_or(u32::MAX),
+        encrypted: manifest.sealed(),
+        complete: state == State::Complete,
+        problem: if state == State::Damaged { DAMAGED.to_owned() } else { String::new() },
+        seconds: manifest.seconds,
+    }
+}
+
+fn failure(error: &BackupError) -> Failure {
+    let text = error.to_string();
+    let pause = Duration::from_secs(5);
+    match error {
+        BackupError::Busy { .. } => Failure::not_applied("BACKUP_BUSY", pause, text),
+        BackupError::Stopped => Failure::not_applied("NODE_CLOSED", pause, text),
+        BackupError::Refused(_) => {
+            let russian = format!("Резервная копия не сделана: {text}");
+            Failure::refused(RefusalClass::FailedPrecondition, "BACKUP_REFUSED", &russian, &text)
+        }
+        BackupError::Io { .. }
+        | BackupError::Damaged { .. }
+        | BackupError::Newer { .. }
+        | BackupError::Storage(_) => Failure::not_applied("BACKUP_FAILED", pause, text),
+    }
+}
+
+/// Passes progress on, not more often than [`TELL_EVERY`].
+struct Telling {
+    served_by: u64,
+    down: mpsc::Sender<Result<v1::CreateBackupResponse, Status>>,
+    told: Mutex<Option<(Phase, Instant)>>,
+}
+
+impl Watch for Telling {
+    fn progress(&self, phase: Phase, done: u64, total: u64) {
+        let mut told = self.told.lock();
+        if told.is_some_and(|(before, at)| before == phase && at.elapsed() < TELL_EVERY) {
+            return;
+        }
+        *told = Some((phase, Instant::now()));
+        let progress = v1::BackupProgress { phase: phase.name().to_owned(), done, total };
+        let response =
+            v1::CreateBackupResponse { served_by: self.served_by, update: Some(Update::Progress(progress)) };
+        // The queue is full or the caller is gone. The next report says the same and more.
+        let _ = self.down.try_send(Ok(response));
+    }
+}
+
+/// Registers the handlers of `okno.v1.BackupService`.
+pub fn routes(routes: &mut Routes, backups: Option<Arc<Backups>>, message_bytes_max: usize) {
+    routes.online().with(backups).stream(create_backup).unary(list_backups);
+    routes
+        .online()
+        .with(Arc::new(Returns::new(message_bytes_max)))
+        .unary(list_missing_files)
+        .unary(return_file);
+}
+
+async fn create_backup(
+    (backend, keeper): (Arc<NodeBackend>, Option<Arc<Backups>>),
+    context: CallContext,
+    _: v1::CreateBackupRequest,
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::CreateBackupResponse, Status>> + Send>>, Failure> {
+    let keeper = keeper.ok_or_else(no_target)?;
+    let (down, received) = mpsc::channel(QUEUE_MAX);
+    let telling = Telling { served_by: backend.node_id, down: down.clone(), told: Mutex::default() };
+    let language = context.language;
+    let served_by = backend.node_id;
+    // A thread of its own, because the work blocks, has the lowest priority at disk and processor, and outlives
+    // the call.
+    let thread = std::thread::Builder::new().name("backup-call".into()).spawn(move || {
+        okno_ops::backup::pace::be_humble();
+        let last = match keeper.create(&telling) {
+            Ok(manifest) => {
+                let update = Some(Update::Backup(message(&manifest, State::Complete)));
+                Ok(v1::CreateBackupResponse { served_by, update })
+            }
+            Err(error) => Err(failure(&error).status(language)),
+        };
+        // The caller may have gone.
+        let _ = down.blocking_send(last);
+    });
+    match thread {
+        Ok(_) => Ok(Box::pin(ReceiverStream::new(received)) as Self::CreateBackupStream),
+        Err(error) => Err(Failure::exhausted("BACKUP_BUSY", error.to_string())),
+    }
+}
+
+async fn list_missing_files(
+    (backend, returns): (Arc<NodeBackend>, Arc<Returns>),
+    context: CallContext,
+    asked: v1::ListMissingFilesRequest,
+) -> Result<v1::ListMissingFilesResponse, Failure> {
+    backend.read_point(&context, None).await?;
+    let (shelf, view) = (backend.files.clone(), backend.cluster.state().view());
+    let page = backend.files.blocking(move || returns.missing(&shelf, &view, &asked.after)).await??;
+    Ok(v1::ListMissingFilesResponse { served_by: backend.node_id, ..page })
+}
+
+async fn return_file(
+    (backend, returns): (Arc<NodeBackend>, Arc<Returns>),
+    context: CallContext,
+    piece: v1::ReturnFileRequest,
+) -> Result<v1::ReturnFileResponse, Failure> {
+    if piece.offset == 0 {
+        // A node that lags would take the file for one that nothing names.
+        backend.read_point(&context, None).await?;
+    }
+    backend.files.room(true)?;
+    let (shelf, view) = (backend.files.clone(), backend.cluster.state().view());
+    let done = backend.files.blocking(move || returns.take(&shelf, &view, &piece)).await??;
+    Ok(v1::ReturnFileResponse { served_by: backend.node_id, done })
+}
+
+async fn list_backups(
+    (backend, keeper): (Arc<NodeBackend>, Option<Arc<Backups>>),
+    _: CallContext,
+    _: v1::ListBackupsRequest,
+) -> Result<v1::ListBackupsResponse, Failure> {
+    let keeper = keeper.ok_or_else(no_target)?;
+    let target = keeper.target().display().to_string();
+    let listed = tokio::task::spawn_blocking(move || keeper.list())
+        .await
+        .map_err(|error| Failure::Internal { detail: error.to_string() })?
+        .map_err(|error| failure(&error))?;
+    let backups = listed.into_iter().map(|(id, told)| match told {
+        Ok((manifest, state)) => message(&manifest, state),
+        Err(error) => v1::Backup { id, problem: error.to_string(), ..v1::Backup::default() },
+    });
+    Ok(v1::ListBackupsResponse { served_by: backend.node_id, target, backups: backups.collect() })
+}
+
+fn no_target() -> Failure {
+    Failure::refused(
+        RefusalClass::FailedPrecondition,
+        "BACKUP_NO_TARGET",
+        "На этом сервере не задано место для резервных копий (backup.target)",
+        "this node has no backup target (backup.target in its settings)",
+    )
+}

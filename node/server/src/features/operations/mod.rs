@@ -1,0 +1,249 @@
+//! `okno.v1.OperationsService`: how a node is doing (R-O1). It works without a leader, and while the node is
+//! quarantined.
+
+pub mod http;
+pub mod support;
+
+use self::http::{Checks, Ops};
+use futures::{Stream, stream};
+use okno_api::{
+    backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
+};
+use okno_cluster::MemberAlarms;
+use okno_infra::{
+    alarms::{Severity, kinds},
+    tls::Met,
+};
+use okno_proto::v1::{self};
+use okno_storage::snapshot::RocksHome;
+use std::{
+    pin::Pin,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+use tonic::{Request, Response, Status};
+
+/// Bytes of one piece of a part: well below a message's bound.
+const PIECE_BYTES: usize = 256 * 1024;
+/// A member that was not heard for this long counts as unheard: its alarms are unknown. Gossip comes with every
+/// heartbeat.
+const HEARD_MS_MAX: u64 = 10_000;
+
+/// The alarms of all members that were heard, and who was not.
+fn alarms_response(own: u64, members: &[u64], heard: &[MemberAlarms]) -> v1::ListAlarmsResponse {
+    let mut response = v1::ListAlarmsResponse { served_by: own, ..v1::ListAlarmsResponse::default() };
+    for member in heard {
+        for alarm in &member.alarms {
+            let severity = match Severity::of_number(alarm.severity) {
+                Severity::Warning => v1::Severity::Warning,
+                Severity::Alarm => v1::Severity::Alarm,
+            };
+            let since =
+                SystemTime::UNIX_EPOCH + Duration::from_millis(u64::try_from(alarm.since_ms).unwrap_or(0));
+            response.alarms.push(v1::Alarm {
+                node_id: member.node,
+                kind: alarm.kind.clone(),
+                severity: severity.into(),
+                since: Some(since.into()),
+                text_ru: alarm.text_ru.clone(),
+                reason: alarm.text_en.clone(),
+                runbook: kinds::find(&alarm.kind).map_or_else(String::new, |row| row.runbook.to_owned()),
+            });
+        }
+    }
+    response.alarms.sort_by(|a, b| (a.node_id, &a.kind).cmp(&(b.node_id, &b.kind)));
+    let fresh = |id: &u64| heard.iter().any(|one| one.node == *id && one.heard_ms_ago <= HEARD_MS_MAX);
+    response.unheard = members.iter().copied().filter(|id| *id != own && !fresh(id)).collect();
+    response
+}
+
+fn checks(checks: &Checks) -> Vec<v1::HealthCheck> {
+    let results = checks.run().into_iter();
+    results
+        .map(|(name, result)| v1::HealthCheck {
+            name: name.to_owned(),
+            ok: result.is_ok(),
+            reason: result.err().unwrap_or_default(),
+        })
+        .collect()
+}
+
+fn certificate(met: &Met) -> v1::CallerCertificate {
+    let moment = |seconds| Some(prost_types::Timestamp { seconds, nanos: 0 });
+    v1::CallerCertificate {
+        caller: met.caller.to_string(),
+        serial: met.serial.to_string(),
+        begins: moment(met.validity.begins),
+        ends: moment(met.validity.ends),
+        first_seen: moment(met.first_seen),
+        last_seen: moment(met.last_seen),
+    }
+}
+
+/// A part in pieces; an empty part is one empty piece.
+fn pieces(part: &'static str, data: Vec<u8>) -> Vec<v1::GetSupportDataResponse> {
+    if data.is_empty() {
+        return vec![v1::GetSupportDataResponse { part: part.to_owned(), data: bytes::Bytes::new() }];
+    }
+    let data = bytes::Bytes::from(data);
+    (0..data.len())
+        .step_by(PIECE_BYTES)
+        .map(|from| v1::GetSupportDataResponse {
+            part: part.to_owned(),
+            data: data.slice(from..(from + PIECE_BYTES).min(data.len())),
+        })
+        .collect()
+}
+
+/// The node's state, its database unless it is quarantined, and the permit for collecting a support bundle.
+type SupportSources = (Arc<Ops>, Option<Arc<RocksHome>>, Arc<tokio::sync::Semaphore>);
+
+/// Registers the handlers of `okno.v1.OperationsService`.
+pub fn routes(routes: &mut Routes, ops: &Arc<Ops>, home: Option<Arc<RocksHome>>) {
+    // Only one support bundle is collected at a time, because it reads files and database statistics.
+    let gathering = Arc::new(tokio::sync::Semaphore::new(1));
+    routes.online().unary(list_alarms);
+    routes.online().with((ops.clone(), home, gathering)).stream(get_support_data);
+    routes
+        .online()
+        .with(ops.clone())
+        .unary(get_health)
+        .unary(get_metrics)
+        .unary(get_log_filter)
+        .unary(set_log_filter)
+        .unary(list_callers);
+}
+
+async fn list_alarms(
+    backend: Arc<NodeBackend>,
+    _: CallContext,
+    _: v1::ListAlarmsRequest,
+) -> Result<v1::ListAlarmsResponse, Failure> {
+    let members: Vec<u64> = backend.cluster.status().members.iter().map(|one| one.id).collect();
+    Ok(alarms_response(backend.node_id, &members, &backend.cluster.alarms()))
+}
+
+async fn get_health(
+    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
+    _: CallContext,
+    _: v1::GetHealthRequest,
+) -> Result<v1::GetHealthResponse, Failure> {
+    let (live_checks, ready_checks) = (checks(&ops.live), checks(&ops.ready));
+    Ok(v1::GetHealthResponse {
+        served_by: backend.node_id,
+        live: live_checks.iter().all(|check| check.ok),
+        ready: ready_checks.iter().all(|check| check.ok),
+        live_checks,
+        ready_checks,
+    })
+}
+
+async fn get_metrics(
+    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
+    _: CallContext,
+    _: v1::GetMetricsRequest,
+) -> Result<v1::GetMetricsResponse, Failure> {
+    let text = tokio::task::spawn_blocking(move || ops.page()).await.map_err(|_| failed())?;
+    Ok(v1::GetMetricsResponse { served_by: backend.node_id, text })
+}
+
+async fn get_log_filter(
+    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
+    _: CallContext,
+    _: v1::GetLogFilterRequest,
+) -> Result<v1::GetLogFilterResponse, Failure> {
+    let found = ops.logs.filter();
+    Ok(v1::GetLogFilterResponse {
+        served_by: backend.node_id,
+        filter: found.filter,
+        configured: found.configured,
+        until: found.until.map(Into::into),
+    })
+}
+
+async fn set_log_filter(
+    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
+    context: CallContext,
+    message: v1::SetLogFilterRequest,
+) -> Result<v1::SetLogFilterResponse, Failure> {
+    let lasts =
+        message.lasts.map(Duration::try_from).transpose().map_err(|_| {
+            Failure::field("lasts", "ожидается время больше нуля", "expected a time above zero")
+        })?;
+    backend.record_operated(&context, &format!("log filter {:.200}", message.filter))?;
+    let found = ops.logs.set(&message.filter, lasts).map_err(|detail| {
+        Failure::field("filter", "не директивы журнала", &format!("not a log filter: {detail}"))
+    })?;
+    tracing::info!(filter = found.filter, principal = %context.caller().principal, "log filter changed");
+    Ok(v1::SetLogFilterResponse {
+        served_by: backend.node_id,
+        filter: found.filter,
+        until: found.until.map(Into::into),
+    })
+}
+
+async fn list_callers(
+    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
+    _: CallContext,
+    _: v1::ListCallersRequest,
+) -> Result<v1::ListCallersResponse, Failure> {
+    let mut certificates: Vec<_> = ops.callers.list().iter().map(certificate).collect();
+    certificates.sort_by_key(|one| one.ends.map(|ends| ends.seconds));
+    Ok(v1::ListCallersResponse { served_by: backend.node_id, certificates })
+}
+
+async fn get_support_data(
+    (backend, (ops, home, gathering)): (Arc<NodeBackend>, SupportSources),
+    context: CallContext,
+    _: v1::GetSupportDataRequest,
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::GetSupportDataResponse, Status>> + Send>>, Failure> {
+    let _one = gathering
+        .try_acquire_owned()
+        .map_err(|_| Failure::exhausted("OVERLOADED", "support data are being gathered for somebody else"))?;
+    backend.record_operated(&context, "support data")?;
+    let parts =
+        tokio::task::spawn_blocking(move || support::parts(&ops, home.map(|home| home.live()).as_ref()));
+    let parts = parts.await.map_err(|_| failed())?;
+    let all: Vec<_> = parts.into_iter().flat_map(|(part, data)| pieces(part, data)).map(Ok).collect();
+    Ok(Box::pin(stream::iter(all)) as Self::GetSupportDataStream)
+}
+
+/// Gathering panicked; the log says why.
+fn failed() -> Failure {
+    Failure::Internal { detail: "gathering failed".into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use okno_cluster::MemberAlarm;
+
+    #[test]
+    fn alarms_of_all_members_and_who_was_not_heard() {
+        let alarm = |kind: &str| MemberAlarm {
+            kind: kind.into(),
+            severity: 3,
+            since_ms: 1_000,
+            text_ru: "т".into(),
+            text_en: "t".into(),
+        };
+        let heard = [
+            MemberAlarms { node: 2, heard_ms_ago: HEARD_MS_MAX + 1, alarms: vec![alarm("MADE_UP")] },
+            MemberAlarms { node: 1, heard_ms_ago: 0, alarms: vec![alarm("DISK_FULL")] },
+        ];
+        let found = alarms_response(1, &[1, 2, 3], &heard);
+        let kinds: Vec<_> = found.alarms.iter().map(|one| (one.node_id, one.kind.as_str())).collect();
+        assert_eq!(kinds, [(1, "DISK_FULL"), (2, "MADE_UP")]);
+        assert_eq!((found.alarms[0].runbook.as_str(), found.alarms[1].runbook.as_str()), ("disk-space", ""));
+        assert_eq!(found.unheard, [2, 3]);
+    }
+
+    #[test]
+    fn parts_come_in_pieces_and_whole() {
+        let data: Vec<u8> = (0..PIECE_BYTES * 2 + 7).map(|n| (n % 251) as u8).collect();
+        let found = pieces("log.jsonl", data.clone());
+        assert_eq!(found.len(), 3);
+        assert_eq!(found.iter().flat_map(|piece| piece.data.to_vec()).collect::<Vec<_>>(), data);
+        assert_eq!(pieces("empty", Vec::new()).len(), 1);
+    }
+}

@@ -1,0 +1,87 @@
+//! Settings that a node starts with all the same, though something about them cannot work: releases before took them, and a
+//! machine that restarts by itself must come back. `okno check-config` refuses them, a start logs them.
+
+use super::Settings;
+use okno_infra::{logs, tls::Finding};
+use okno_proto::address::Address;
+use std::path::Path;
+
+/// Everything that is doubtful; each finding names its setting.
+pub fn doubts(settings: &Settings) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let mut fault = |key: &str, detail: String| found.push(Finding::fault(format!("{key}: {detail}")));
+    if let Some(detail) = logs::misspelt(&settings.log.filter) {
+        fault("log.filter", detail);
+    }
+    let advertise = Some(&settings.clients.advertise).filter(|address| !address.is_empty());
+    if let Some(Err(error)) = advertise.map(|address| address.parse::<Address>()) {
+        fault("clients.advertise", error.to_string());
+    }
+    for (node, address) in &settings.cluster.client_addresses {
+        if let Err(error) = address.parse::<Address>() {
+            fault(&format!("cluster.client_addresses.{node}"), error.to_string());
+        }
+    }
+    let there = |path: &Path| path.try_exists().unwrap_or(true);
+    for (name, connector) in &settings.connectors {
+        if let Some(program) = connector.command.first().filter(|program| !there(Path::new(program))) {
+            fault(&format!("connectors.{name}.command"), format!("there is no {program}"));
+        }
+    }
+    for (key, path) in
+        [("backup.target", &settings.backup.target), ("security.archive", &settings.security.archive)]
+    {
+        if !path.as_os_str().is_empty() && !path.is_dir() {
+            fault(key, format!("there is no directory {}, or the medium is not mounted", path.display()));
+        }
+    }
+    for path in settings.backup.more_files.iter().filter(|path| !there(path)) {
+        fault("backup.more_files", format!("there is no {}", path.display()));
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_cannot_work_is_named_and_keeps_no_node_from_starting() {
+        let text = r#"
+            connectors.egrn.command = ["/nonexistent/okno-https"]
+            log.filter = "infos"
+            [cluster]
+            name = "region"
+            id = "0198c0de-0000-7000-8000-000000000001"
+            client_addresses = { 2 = "node2.example" }
+            [node]
+            id = 1
+            [clients]
+            advertise = "node1.example"
+            tls = { ca = "ca", certificate = "cert", key = "key" }
+            [peers]
+            tls = { ca = "ca", certificate = "cert", key = "key" }
+            [backup]
+            target = "/nonexistent/backup"
+            more_files = ["/nonexistent/file"]
+            [security]
+            archive = "/nonexistent/archive"
+        "#;
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("okno.toml");
+        std::fs::write(&path, text).expect("written");
+        let settings = okno_infra::settings(Some(&path), &[]).expect("a node starts with it");
+        let found: Vec<String> = doubts(&settings).iter().map(|finding| finding.to_string()).collect();
+        let keys: Vec<&str> = found.iter().filter_map(|text| Some(text.split_once(": ")?.0)).collect();
+        let expected = [
+            "log.filter",
+            "clients.advertise",
+            "cluster.client_addresses.2",
+            "connectors.egrn.command",
+            "backup.target",
+            "security.archive",
+            "backup.more_files",
+        ];
+        assert_eq!(keys, expected, "{found:?}");
+    }
+}

@@ -1,0 +1,148 @@
+//! The leader follows the journal for each feed that is on, and gives it what it finds (`docs/administrator/feeds.md`). Nothing here is worth
+//! keeping: the cursor is the feed's, and another leader goes on from it.
+
+use okno_api::{backend::Backend, node_backend::NodeBackend};
+use okno_cluster::api::Proposer;
+use okno_domain::{
+    feed::{Batch, Command, Reply, Root, Source},
+    level,
+    registry::{AnyCommand, AnyReply},
+    time::HOUR_MS,
+};
+use okno_infra::{
+    alarms::{Alarms, kinds::FEED_BEHIND},
+    metrics::Sample,
+};
+use okno_runtime::{CallResult, query::Snapshot};
+use okno_storage::error::StorageError;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// Entries of the journal that are read in one go.
+const PAGE: usize = 1_024;
+/// Rests after a page, for each time that reading it took: a quarter of one core at most.
+const RESTS: u32 = 3;
+/// A cursor moves over entries without news only when they are so many, for moving it is an entry, too.
+const IDLE_ENTRIES: u64 = 10_000;
+const COMMAND_WITHIN: Duration = Duration::from_secs(5);
+/// The alarm stands when what happened so long ago has not been delivered, or the feed could not go on for so long.
+const BEHIND_MS: i64 = 4 * HOUR_MS;
+const STUCK_FOR: Duration = Duration::from_secs(600);
+
+struct Follower {
+    source: Source,
+    /// A cursor, and up to where the journal has nothing for the feed after it.
+    passed: (u64, u64),
+    stuck_since: Option<Instant>,
+    /// What the alarm says of it.
+    trouble: Option<String>,
+}
+
+/// Looks after all feeds while this node leads, until the node stops.
+pub async fn keep(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
+    let mut followers =
+        Source::ALL.map(|source| Follower { source, passed: (0, 0), stuck_since: None, trouble: None });
+    let mut pause = LOOK_EVERY;
+    loop {
+        tokio::select! {
+            () = backend.stop.cancelled() => return,
+            () = tokio::time::sleep(pause) => {}
+        }
+        pause = LOOK_EVERY;
+        let leads =
+            backend.platform.level() >= level::STATE && backend.cluster.role().leading_term().is_some();
+        for follower in &mut followers {
+            follower.trouble = None;
+            if !leads {
+                follower.stuck_since = None;
+                continue;
+            }
+            match follower.turn(&backend).await {
+                Ok(again) => {
+                    follower.stuck_since = None;
+                    pause = pause.min(again);
+                }
+                Err(why) => follower.stuck(&why),
+            }
+        }
+        let troubles: Vec<_> = followers.iter().filter_map(|follower| follower.trouble.as_deref()).collect();
+        alarms.set(FEED_BEHIND, (!troubles.is_empty()).then(|| troubles.join("; ")));
+    }
+}
+
+impl Follower {
+    /// Gives the feed one batch, and says when to come again.
+    async fn turn(&mut self, backend: &NodeBackend) -> Result<Duration, String> {
+        let began = Instant::now();
+        let read = tokio::task::block_in_place(|| self.read(backend));
+        let rest = began.elapsed() * RESTS;
+        let Some((batch, applied, stall)) = read.map_err(|error| okno_infra::chain(&error))? else {
+            return Ok(LOOK_EVERY);
+        };
+        let through = batch.through;
+        if batch.items.is_empty() && batch.visits.is_empty() && through - batch.after < IDLE_ENTRIES {
+            self.passed = (batch.after, through);
+        } else {
+            let take = AnyCommand::Feed(Command::Take(Box::new(batch)));
+            match backend.own_command(self.source.entity(), take, "", COMMAND_WITHIN).await {
+                CallResult::Done { reply: AnyReply::Feed(Reply::Taken(true)), .. } => {}
+                // The cursor says next time whether it was taken.
+                CallResult::Done { .. } => return Ok(LOOK_EVERY),
+                CallResult::Refused(refusal) => return Err(refusal.reason),
+                CallResult::NotApplied { reason, .. } | CallResult::Unknown { reason } => return Err(reason),
+            }
+        }
+        stall.map_or(Ok(if through < applied { rest } else { LOOK_EVERY }), Err)
+    }
+
+    /// The next batch, how far the journal goes, and why the batch ends early. `None`: the feed takes none now.
+    fn read(&mut self, backend: &NodeBackend) -> Result<Option<(Batch, u64, Option<String>)>, StorageError> {
+        // A directory that is newer than the entries does no harm.
+        let (snapshot, world) = (backend.query.snapshot()?, backend.query.world());
+        let Some(root) = snapshot.feed_head(self.source)? else { return Ok(None) };
+        let age_ms = age_ms(&root, &snapshot);
+        if age_ms > BEHIND_MS {
+            let (name, hours) = (self.source.name(), age_ms / HOUR_MS);
+            self.trouble = Some(format!("feed {name}: what happened {hours} hours ago is not delivered yet"));
+        }
+        if !root.takes() {
+            return Ok(None);
+        }
+        let passed = if self.passed.0 == root.cursor { self.passed.1 } else { root.cursor };
+        let (batch, stall) = snapshot.feed_batch((self.source, &root), &world.directory, passed, PAGE)?;
+        Ok(Some((batch, snapshot.applied_index, stall.map(|stall| stall.to_string()))))
+    }
+
+    fn stuck(&mut self, why: &str) {
+        if self.stuck_since.is_none() {
+            tracing::info!(feed = self.source.name(), why, "a feed waits");
+        }
+        if self.stuck_since.get_or_insert_with(Instant::now).elapsed() > STUCK_FOR {
+            self.trouble = Some(format!("feed {} cannot go on: {why}", self.source.name()));
+        }
+    }
+}
+
+fn age_ms(root: &Root, snapshot: &Snapshot) -> i64 {
+    root.oldest_ms.map_or(0, |at| snapshot.time_ms.saturating_sub(at).max(0))
+}
+
+/// The figures of the feeds that were ever on.
+pub fn samples(snapshot: &Snapshot) -> Result<Vec<Sample>, StorageError> {
+    let mut samples = Vec::new();
+    for source in Source::ALL {
+        let Some(root) = snapshot.feed_head(source)? else { continue };
+        let figures = [
+            ("okno_feed_messages", f64::from(root.held)),
+            ("okno_feed_oldest_seconds", age_ms(&root, snapshot) as f64 / 1e3),
+            ("okno_feed_delivered_total", root.delivered as f64),
+            ("okno_feed_given_up_total", root.given_up as f64),
+        ];
+        let label = format!("feed=\"{}\"", source.name());
+        samples.extend(figures.map(|(name, value)| Sample::labelled(name, label.clone(), value)));
+    }
+    Ok(samples)
+}
