@@ -184,7 +184,7 @@ mod tests {
     /// Sends `message` to the endpoint of `M`, and returns the status code and the response body.
     async fn call<M: Rpc>(endpoint: &Endpoint, message: &[u8]) -> (Code, Bytes) {
         let connection =
-            ConnectionInfo { remote: ([127, 0, 0, 1], 0).into(), caller: Err(IdentityError::Missing) };
+            ConnectionInfo { remote: ([127, 0, 0, 1], 0).into(), caller: Err(IdentityError::Unreadable) };
         let rule = &crate::access::RULES[crate::access::find(M::PATH).unwrap()];
         let context = CallContext {
             connection: Arc::new(connection),

@@ -5,6 +5,7 @@ mod admin;
 mod applicant;
 mod board;
 mod cases;
+mod complaints;
 pub mod desk;
 mod device;
 mod esia;
@@ -63,6 +64,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(office::routes())
         .merge(reception::routes())
         .merge(registers::routes())
+        .merge(complaints::routes())
         .merge(device::routes())
 }
 

@@ -529,10 +529,10 @@ fn show(case: &Case, served_by: u64) -> String {
                 r.number.to_string(),
                 r.authority.clone(),
                 r.subject.clone(),
-                format!("{} {}", moment(r.sent_at.as_ref()), super::complaints::way(r.sent_by.as_ref()))
+                format!("{} {}", moment(r.sent_at.as_ref()), super::correspondence::way(r.sent_by.as_ref()))
                     .trim_end()
                     .to_owned(),
-                format!("{answered} {}", super::complaints::way(r.answered_by.as_ref()))
+                format!("{answered} {}", super::correspondence::way(r.answered_by.as_ref()))
                     .trim_end()
                     .to_owned(),
             ]

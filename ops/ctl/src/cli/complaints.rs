@@ -1,5 +1,4 @@
-//! `oknoctl complaint` for out-of-court complaints, and `oknoctl request` for interagency requests sent
-//! outside the integration channels.
+//! `oknoctl complaint`: records, ends, lists and counts complaints (R-C16).
 
 use super::{Failure, Session, cases::by_id, output, registers::named};
 use clap::{Args, Subcommand};
@@ -79,66 +78,8 @@ pub struct Period {
     to: String,
 }
 
-#[derive(Debug, Subcommand)]
-pub enum RequestCommand {
-    /// Record a request sent by letter, telephone or other manual means
-    Send {
-        /// Case id, or the case number on the receipt
-        case: String,
-        #[arg(long)]
-        authority: String,
-        #[arg(long)]
-        subject: String,
-        #[command(flatten)]
-        way: Way,
-    },
-    /// Record the answer to a request
-    Answer {
-        /// Case id, or the case number on the receipt
-        case: String,
-        /// Number of the request within the case
-        request: u32,
-        #[arg(long)]
-        answer: String,
-        #[command(flatten)]
-        way: Way,
-    },
-    /// List an office's requests that are waiting for an answer
-    Waiting {
-        #[arg(long)]
-        office: String,
-    },
-}
-
-#[derive(Debug, Args)]
-pub struct Way {
-    /// Delivery method: letter, telephone, courier, email or fax
-    #[arg(long, value_parser = means)]
-    by: i32,
-    /// Outgoing number of a request, or incoming number of an answer; required for a letter
-    #[arg(long, default_value = "")]
-    number: String,
-    /// The person who spoke for the authority or signed; required for a telephone call
-    #[arg(long, default_value = "")]
-    person: String,
-    /// Telephone number; required for a telephone call
-    #[arg(long, default_value = "")]
-    phone: String,
-    /// Date on which it was sent or received; defaults to today
-    #[arg(long, default_value = "")]
-    day: String,
-}
-
-impl From<Way> for v1::RequestWay {
-    fn from(Way { by, number, person, phone, day }: Way) -> Self {
-        Self { means: by, number, person, phone, day }
-    }
-}
-
 const GROUND: &str = "COMPLAINT_GROUND_";
 const OUTCOME: &str = "COMPLAINT_OUTCOME_";
-const MEANS: &str = "REQUEST_MEANS_";
-
 fn ground(text: &str) -> Result<i32, String> {
     named(text, GROUND, |n| Some(ComplaintGround::try_from(n).ok()?.as_str_name()))
 }
@@ -147,11 +88,7 @@ fn outcome(text: &str) -> Result<i32, String> {
     named(text, OUTCOME, |n| Some(ComplaintOutcome::try_from(n).ok()?.as_str_name()))
 }
 
-fn means(text: &str) -> Result<i32, String> {
-    named(text, MEANS, |n| Some(RequestMeans::try_from(n).ok()?.as_str_name()))
-}
-
-fn due(deadline: Option<&v1::Deadline>) -> String {
+pub fn due(deadline: Option<&v1::Deadline>) -> String {
     deadline.map_or_else(
         || "no calendar".to_owned(),
         |last| format!("{}{}", last.date, if last.passed { " overdue" } else { "" }),
@@ -163,14 +100,6 @@ fn state(complaint: &v1::Complaint) -> String {
         ComplaintOutcome::Unspecified => "open".to_owned(),
         outcome => output::plain(outcome.as_str_name(), OUTCOME),
     }
-}
-
-/// Formats how a request or answer was delivered as one line. Returns an empty string for `None`.
-pub fn way(way: Option<&v1::RequestWay>) -> String {
-    let Some(way) = way else { return String::new() };
-    let means = output::plain(way.means().as_str_name(), MEANS);
-    let parts = [&means, &way.day, &way.number, &way.person, &way.phone].map(String::as_str);
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
 pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(), Failure> {
@@ -295,44 +224,6 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
                     )
                 },
             );
-        }
-    }
-    Ok(())
-}
-
-pub async fn request(session: &Session, command: RequestCommand) -> Result<(), Failure> {
-    let (format, meta, read) = (session.format, session.meta(), session.read());
-    match command {
-        RequestCommand::Send { case, authority, subject, way } => {
-            let (case_id, way) = (by_id(session, case).await?, Some(way.into()));
-            let response =
-                session.call(v1::RecordRequestRequest { meta, case_id, authority, subject, way }).await?;
-            output::print(format, &response, |r| format!("request {}", r.number));
-        }
-        RequestCommand::Answer { case, request: number, answer, way } => {
-            let (case_id, way) = (by_id(session, case).await?, Some(way.into()));
-            let response =
-                session.call(v1::RecordAnswerRequest { meta, case_id, number, answer, way }).await?;
-            output::print(format, &response, |_| format!("request {number} is answered"));
-        }
-        RequestCommand::Waiting { office } => {
-            let request =
-                v1::ListWaitingRequestsRequest { read, office, page_size: 200, page_token: String::new() };
-            output::print(format, &every_page!(session, request, requests), |r| {
-                let rows = r.requests.iter().map(|one| {
-                    let asked = one.request.clone().unwrap_or_default();
-                    let sent = way(asked.sent_by.as_ref());
-                    [
-                        one.case_number.clone(),
-                        asked.number.to_string(),
-                        asked.authority,
-                        asked.subject,
-                        sent,
-                        due(one.expected.as_ref()),
-                    ]
-                });
-                output::table(["CASE", "REQUEST", "AUTHORITY", "SUBJECT", "SENT", "EXPECTED"], rows)
-            });
         }
     }
     Ok(())

@@ -53,6 +53,7 @@ mod cluster;
 mod complaints;
 mod confirm;
 mod connection;
+mod correspondence;
 mod desk;
 mod directory;
 mod edit;
@@ -166,7 +167,7 @@ pub enum Command {
     Ask(desk::AskCommand),
     /// Record interagency requests and answers sent by letter or telephone
     #[command(subcommand)]
-    Request(complaints::RequestCommand),
+    Request(correspondence::RequestCommand),
     /// Record out-of-court complaints, and track their deadlines and outcomes
     #[command(subcommand)]
     Complaint(complaints::ComplaintCommand),
@@ -495,7 +496,7 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Form(command) => forms::run(session, command).await,
         Command::Queue(command) => queue::run(session, command).await,
         Command::Ask(command) => desk::run(session, command).await,
-        Command::Request(command) => complaints::request(session, command).await,
+        Command::Request(command) => correspondence::request(session, command).await,
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
         Command::Report(command) => reports::run(session, command).await,

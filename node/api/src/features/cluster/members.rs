@@ -95,7 +95,7 @@ pub async fn change(
                 Err(ForwardError::Unknown) => Err(Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() }),
             }
         }
-        _ => carry_out(backend.cluster, &by, change, dry_run).await,
+        _ => carry_out(&backend.cluster, &by, change, dry_run).await,
     }
 }
 

@@ -391,7 +391,7 @@ async fn watch_notices(
             let _ = down.send_timeout(Err(failure.status(context.language)), Duration::from_secs(1)).await;
         }
     });
-    Ok(Box::pin(ReceiverStream::new(received)) as Self::WatchNoticesStream)
+    Ok(Box::pin(ReceiverStream::new(received)))
 }
 
 fn own_events(entry: &OwnHistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {

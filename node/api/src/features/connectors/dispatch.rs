@@ -10,6 +10,7 @@
 //!   [`ATTACHES_MAX`] times a window;
 //! - what is kept for a channel is dropped when its last caller has gone.
 
+use okno_cluster::api::Proposer;
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,

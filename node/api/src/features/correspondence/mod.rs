@@ -61,7 +61,7 @@ impl Backend {
                 request: Some(convert::request(request)),
                 expected: world.catalogue.deadline(&ANSWER_TERM, left, region).ok().map(|last| {
                     let passed = last.date < today;
-                    registers::convert::deadline(last, passed)
+                    crate::wire::deadline(last, passed)
                 }),
             }
         };

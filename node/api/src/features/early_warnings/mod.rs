@@ -122,7 +122,7 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
 }
 
 async fn found(
-    backend: &Arc<Backend>,
+    backend: &Arc<NodeBackend>,
     kept: Arc<Mutex<Option<Arc<Found>>>>,
     fresh: bool,
 ) -> Result<Arc<Found>, Failure> {

@@ -125,7 +125,7 @@ async fn create_backup(
         let _ = down.blocking_send(last);
     });
     match thread {
-        Ok(_) => Ok(Box::pin(ReceiverStream::new(received)) as Self::CreateBackupStream),
+        Ok(_) => Ok(Box::pin(ReceiverStream::new(received))),
         Err(error) => Err(Failure::exhausted("BACKUP_BUSY", error.to_string())),
     }
 }

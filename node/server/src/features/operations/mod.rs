@@ -205,7 +205,7 @@ async fn get_support_data(
         tokio::task::spawn_blocking(move || support::parts(&ops, home.map(|home| home.live()).as_ref()));
     let parts = parts.await.map_err(|_| failed())?;
     let all: Vec<_> = parts.into_iter().flat_map(|(part, data)| pieces(part, data)).map(Ok).collect();
-    Ok(Box::pin(stream::iter(all)) as Self::GetSupportDataStream)
+    Ok(Box::pin(stream::iter(all)))
 }
 
 /// Gathering panicked; the log says why.

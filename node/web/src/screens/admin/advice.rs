@@ -154,7 +154,9 @@ mod tests {
     #[test]
     fn every_alarm_has_advice() {
         let reasons = include_str!("../../../../../docs/client-developer/reasons.md");
-        let runbooks = reasons.split("](../runbooks/").skip(1).filter_map(|rest| rest.split(".md").next());
+        let links = reasons.split("](../runbooks/").skip(1).filter_map(|rest| rest.split(".md").next());
+        let runbooks: Vec<&str> = links.filter(|name| *name != "README").collect();
+        assert!(runbooks.len() > 20, "only {} links to runbooks were found", runbooks.len());
         for runbook in runbooks {
             assert_eq!(of(runbook).runbook, runbook);
         }

@@ -80,7 +80,7 @@ fn minute(text: &str) -> Option<u32> {
         None => (text, "0"),
     };
     let (hours, minutes): (u32, u32) = (hours.parse().ok()?, minutes.parse().ok()?);
-    (minutes < 60 && hours * 60 + minutes <= 24 * 60).then_some(hours * 60 + minutes)
+    hours.checked_mul(60)?.checked_add(minutes).filter(|total| minutes < 60 && *total <= 24 * 60)
 }
 
 /// Renders a text input for a table cell. Its row and column headers label it visually, and `words` is its
@@ -409,6 +409,7 @@ mod tests {
             (minute("24:00"), minute("24:01"), minute("9:75"), minute("утро")),
             (Some(1_440), None, None, None)
         );
+        assert_eq!((minute("99999999:00"), minute("71582789:00")), (None, None));
         assert_eq!((clock(545), minute("")), ("9:05".to_owned(), None));
     }
 }

@@ -1,7 +1,6 @@
-//! A centre's records: registers (R-C12), complaints (R-C16), requests handled by letter or phone (R-C19),
+//! A centre's records: registers (R-C12), requests handled by letter or phone (R-C19),
 //! and guides to services (R-C15).
 
-mod complaints;
 mod define;
 mod entries;
 pub mod guides;
@@ -20,12 +19,11 @@ use okno_client::v1::{self, ColumnKind};
 use serde::Deserialize;
 use std::sync::Arc;
 
-const WORKERS: &[&str] = &["officer", "head"];
+pub(super) const WORKERS: &[&str] = &["officer", "head"];
 const KEEPERS: &[&str] = &["administrator"];
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .merge(complaints::routes())
         .merge(define::routes())
         .merge(entries::routes())
         .merge(guides::routes())
@@ -45,28 +43,28 @@ struct Ask {
 /// The names and values of a form whose fields are not known in advance, in form order.
 #[derive(Debug, Deserialize)]
 #[serde(transparent)]
-struct Sent(Vec<(String, String)>);
+pub(super) struct Sent(Vec<(String, String)>);
 
 impl Sent {
-    fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+    pub(super) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 
-    fn get(&self, name: &str) -> String {
+    pub(super) fn get(&self, name: &str) -> String {
         self.all(name).next().unwrap_or_default().to_owned()
     }
 
-    fn has(&self, name: &str) -> bool {
+    pub(super) fn has(&self, name: &str) -> bool {
         self.all(name).next().is_some()
     }
 
-    fn number<T: std::str::FromStr + Default>(&self, name: &str) -> T {
+    pub(super) fn number<T: std::str::FromStr + Default>(&self, name: &str) -> T {
         self.get(name).parse().unwrap_or_default()
     }
 }
 
 /// Attaches a validation refusal to the field that it names. These forms use the same field names as the API.
-fn beside(mut trouble: Trouble) -> Trouble {
+pub(super) fn beside(mut trouble: Trouble) -> Trouble {
     if trouble.is("FIELD_INVALID") || trouble.is("FIELD_TOO_LONG") {
         let field = trouble.details.keys().next().cloned().unwrap_or_default();
         let text = std::mem::take(&mut trouble.text);
@@ -77,7 +75,7 @@ fn beside(mut trouble: Trouble) -> Trouble {
 }
 
 /// Renders a required multi-line text field.
-fn area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
+pub(super) fn area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
     html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) rows=(rows) required { (value) } } }
 }
 
@@ -95,7 +93,7 @@ fn search(l: Language, action: &str, asked: &str, hint: &str) -> Markup {
 }
 
 /// Renders the link to a list's next page, if there is one.
-fn further(l: Language, path: &str, asks: &[(&str, &str)], token: &str) -> Markup {
+pub(super) fn further(l: Language, path: &str, asks: &[(&str, &str)], token: &str) -> Markup {
     let next = address(path, &[asks, &[("page", token)]].concat());
     html! { @if !token.is_empty() { p.onward { a.button.second #further href=(next) { (l.t("Дальше", "Further")) } } } }
 }

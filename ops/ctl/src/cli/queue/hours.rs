@@ -122,8 +122,19 @@ fn times(text: &str) -> Option<(u32, u32)> {
     let minutes = |text: &str| {
         let (hours, minutes) = text.trim().split_once([':', '.'])?;
         let (hours, minutes): (u32, u32) = (hours.parse().ok()?, minutes.parse().ok()?);
-        (hours <= 24 && minutes < 60).then_some(hours * 60 + minutes)
+        (hours <= 24 && minutes < 60).then(|| hours * 60 + minutes)
     };
     let (from, to) = text.split_once('-')?;
     Some((minutes(from)?, minutes(to)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hours_beyond_a_day_are_refused() {
+        assert_eq!(times("9:00–18.30"), Some((540, 1_110)));
+        assert_eq!(times("9:00-99999999:00"), None);
+    }
 }

@@ -1,7 +1,7 @@
 //! An office's complaints: the open ones, recording a new one, the head's decision, and the counts for a
 //! period.
 
-use super::{Sent, WORKERS, area, beside, further};
+use super::registers::{Sent, WORKERS, area, beside, further};
 use crate::{
     forms,
     screens::names,
