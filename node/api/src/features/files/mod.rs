@@ -1,4 +1,4 @@
-//! `okno.v1.FileService`; the work is in [`crate::files`].
+//! Handlers of `okno.v1.FileService`, which uploads and downloads files. The [`store`] module does the work.
 
 pub mod store;
 
@@ -19,9 +19,10 @@ use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-/// A caller hears something this often while its file is fetched from another node.
+/// The interval of keep-alive messages to a caller whose file is still being fetched from another node.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(5);
-/// A caller that takes nothing for this long loses its stream, and opens another behind what it has.
+/// A download is cut off if the caller reads nothing for this long. The caller can resume from its last
+/// offset.
 const TAKEN_WITHIN: Duration = Duration::from_secs(120);
 
 type Sent = Result<v1::GetFileContentResponse, Status>;
@@ -39,7 +40,7 @@ async fn known(
     }
 }
 
-/// `None`: the caller is gone or too slow.
+/// Streams the content to the caller. Returns `None` if the caller has disconnected or is too slow.
 async fn send(mut content: Content, to: &mpsc::Sender<Sent>, language: Language) -> Option<()> {
     loop {
         let offset = content.offset;
@@ -84,7 +85,7 @@ async fn finish_upload(
     context: CallContext,
     mut message: v1::FinishUploadRequest,
 ) -> Result<v1::FinishUploadResponse, Failure> {
-    // Keeping a file twice is keeping it once, so the request's id is not remembered.
+    // Storing a file is idempotent, so the request id is not recorded.
     let meta = message.meta.take();
     WriteRequest::of(&context, meta, &message)?;
     let (file, index) = backend.finish_upload(&context, message).await?;
@@ -114,7 +115,7 @@ async fn get_file_content(
     let (file, entity) = (Some(file_ref(&known.file)), known.file.id.entity());
     let content = Content::new(backend.clone(), known, message.offset, message.length)?;
     backend.record_read(&context, &entity.to_string())?;
-    // One place more than pieces take, so that the end of a stream that was cut can say why.
+    // One slot is reserved for the error that explains why a stream was cut off.
     let (to, stream) = mpsc::channel(3);
     let last = to.clone().try_reserve_owned().map_err(|_| crate::backend::wrong_reply())?;
     drop(to.try_send(Ok(v1::GetFileContentResponse { file, offset: message.offset, ..Default::default() })));

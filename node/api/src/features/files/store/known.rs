@@ -1,4 +1,5 @@
-//! What the state says about files, and who may read one. Knowing an id gives no right to the file, nor says that it is there.
+//! File metadata from the replicated state, and read access to files. Knowing a file's id neither grants
+//! access to the file nor reveals whether it exists.
 
 use crate::node_backend::NodeBackend;
 use crate::{
@@ -20,9 +21,9 @@ use okno_runtime::{
 use okno_storage::{error::StorageError, files::Id};
 use std::sync::Arc;
 
-/// A file that the cluster keeps.
+/// The metadata of a file that the cluster stores.
 pub struct Known {
-    /// Without a name.
+    /// The file's reference, with an empty name.
     pub file: FileRef,
     pub holders: Vec<u64>,
     pub until_ms: Option<i64>,
@@ -47,7 +48,7 @@ fn unknown() -> Failure {
     )
 }
 
-/// The reason for a file that an office has stored alone, and has not brought yet.
+/// The reason code for a file that an office stored offline and has not uploaded to the cluster yet.
 pub const ON_ITS_WAY: &str = "FILE_ON_ITS_WAY";
 
 pub fn on_its_way() -> Failure {
@@ -59,7 +60,7 @@ pub fn on_its_way() -> Failure {
     )
 }
 
-/// In an office, of a file whose bytes it does not have.
+/// Returns the error that an office server gives for a file whose content it does not have.
 pub(super) fn not_here() -> Failure {
     line_needed_for(
         "Этого файла нет на сервере офиса. Загрузите его заново или повторите, когда восстановится связь",
@@ -68,7 +69,8 @@ pub(super) fn not_here() -> Failure {
 }
 
 impl Backend {
-    /// Whether something holds the file for a reader that `fits`, and it was never stored: only an office makes it so.
+    /// Returns whether the file is referenced for a reader that matches `fits`, but has never been stored.
+    /// This happens only to files that an office accepted offline.
     fn file_awaited(&self, id: FileId, fits: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<File>(&id.to_string()));
         Ok(found.map_err(|error| self.unreadable(error))?.is_some_and(|file| {
@@ -94,7 +96,8 @@ impl Backend {
         self.query.snapshot()?.file_standing(FileId(*id))
     }
 
-    /// For whom a caller uploads: an officer for an office of their own, a portal or connector for itself.
+    /// Returns the owner of the caller's uploads: the office for its server or one of its officers, or the
+    /// calling portal or connector itself.
     pub(super) fn uploader(&self, context: &CallContext, office: &str) -> Result<Reader, Failure> {
         let caller = context.caller();
         if caller.kind == Kind::Office {
@@ -106,7 +109,7 @@ impl Backend {
         let office = self.office_typed(office);
         crate::wire::required("upload.office", &office)?;
         let scope = self.scope(context)?;
-        // Auditors read everything and bring nothing.
+        // Auditors may read everything, but may not upload.
         if scope.is_all() || !scope.covers(&office) {
             self.record_denial(context, "OFFICE_FOREIGN");
             return Err(Failure::refused(
@@ -120,7 +123,8 @@ impl Backend {
         Ok(Reader::Office(office))
     }
 
-    /// Bytes that somebody has uploaded since their last midnight; for portals and connectors that of UTC. Blocks.
+    /// Returns the number of bytes that `reader` has uploaded since its local midnight (UTC for portals and
+    /// connectors). Blocks.
     pub(super) fn brought_today(&self, reader: &Reader) -> Result<u64, StorageError> {
         let (world, snapshot) = (self.query.world(), self.query.snapshot()?);
         let offset = match reader {
@@ -142,9 +146,10 @@ impl Backend {
         Ok(scope.is_all() || known.readers.iter().any(covered))
     }
 
-    /// The file, if the caller may read it. Allows by what this node has applied, and refuses only after a ReadIndex.
+    /// Returns the file's metadata if the caller may read the file. Access can be granted from this node's
+    /// applied state, but is denied only after a ReadIndex.
     pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<Known, Failure> {
-        // Who may read no file at all hears so whether there is one or not.
+        // A caller who may not read any file is denied whether or not the file exists.
         let scope = self.scope(context)?;
         let look = || match self.file_known(&id.0).map_err(|error| self.unreadable(error))? {
             Some(known) => Ok::<_, Failure>(self.may_read(context, &known)?.then_some(known)),
@@ -171,8 +176,9 @@ impl Backend {
         Err(unknown())
     }
 
-    /// An attachment of a message that the calling connector carries now (R-I1): the message's body names the file by its id,
-    /// and the office of the message's case may read it.
+    /// Returns the metadata of an attachment of a message that the calling connector has leased (R-I1). The
+    /// message body must contain the file's id, and the office of the message's case must be a reader of the
+    /// file.
     pub async fn file_carried(
         self: &Arc<Self>,
         context: &CallContext,
@@ -208,7 +214,7 @@ impl Backend {
                 context.audit.access_granted();
                 Ok(known)
             }
-            // No refusal: the message is tried again.
+            // This is not a refusal, so the message will be retried.
             Some((office, None)) if self.file_awaited(id, |reader| *reader == office)? => {
                 Err(Failure::not_applied(
                     "FILE_OUT_OF_REACH",
@@ -220,13 +226,13 @@ impl Backend {
         }
     }
 
-    /// A file that the caller names in a command, under the name that it gives.
+    /// Checks a file that the caller refers to in a command, and returns its reference with the given name.
     pub async fn file_named(&self, context: &CallContext, id: &str, name: &str) -> Result<FileRef, Failure> {
         let id = FileId(id_of(id)?);
-        // A file that a commit has removed must not be named by a node that lags.
+        // A lagging node must not accept a reference to a file that a commit has removed.
         self.read_point(context, None).await?;
         let name = okno_domain::file::plain_name(name);
-        // It went to the cluster through this office, before the line broke.
+        // The file was uploaded to the cluster through this office server before the link went down.
         if let Some((papers, office)) = self.files.papers.as_ref().zip(self.platform.office())
             && self.scope(context)?.covers(office.code())
             && let Some(file) = papers.known(id, office.time_ms())
@@ -234,8 +240,8 @@ impl Backend {
             return Ok(FileRef { name, ..file });
         }
         let known = self.file_readable(context, id).await?;
-        // Nor in the moment between its last day and the holder's message.
-        // In an office no file goes, and none hears of its holders.
+        // Also reject a file that is about to expire, because it could be removed before the message from the
+        // referring entity arrives. An office server neither expires files nor tracks references to them.
         let goes = known.until_ms.filter(|_| self.platform.office().is_none());
         if goes.is_some_and(|until_ms| until_ms < self.query.applied().1 + NAMED_BEFORE_MS) {
             return Err(unknown());
@@ -244,5 +250,6 @@ impl Backend {
     }
 }
 
-/// A file that goes within this time is named no more; uploading it again gives it its days anew.
+/// A file that expires within this time cannot get new references. Uploading it again restarts its retention
+/// period.
 const NAMED_BEFORE_MS: i64 = 3_600_000;

@@ -1,4 +1,5 @@
-//! One worker at a time for each file and each upload; the others wait in the order in which they came.
+//! Keyed locks that let only one task at a time work on a file or an upload. Waiting tasks get the lock in
+//! arrival order.
 
 use parking_lot::Mutex;
 use std::{
@@ -9,7 +10,8 @@ use tokio::sync::{Mutex as Lock, OwnedMutexGuard};
 
 pub type Turn = OwnedMutexGuard<()>;
 
-/// Holds as many names as are worked on or waited for.
+/// A table of locks by key. An entry is needed only while its lock is held or awaited, so the table stays
+/// small.
 #[derive(Default)]
 pub struct Turns(Mutex<HashMap<[u8; 32], Weak<Lock<()>>>>);
 

@@ -1,6 +1,7 @@
-//! A change of members leaves no file behind: raft knows only how far each member's log is.
+//! Checks that keep a membership change from losing files. Raft tracks only each member's log, not its files.
 //!
-//! A file that no member within reach has holds nothing up, or a cluster that lost one could never be mended.
+//! A file that no reachable member has does not block a change. Otherwise a cluster that had lost a file
+//! could never be repaired.
 
 use super::peers;
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
@@ -12,11 +13,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long members have to fetch what was committed just before.
+/// The time that members get to fetch files committed just before a membership change.
 const CATCH_UP: Duration = Duration::from_secs(1);
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
-/// Between two looks at the learners.
+/// The interval between polls of the learners.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 fn any_files(backend: &NodeBackend) -> Result<bool, Failure> {
@@ -24,8 +25,8 @@ fn any_files(backend: &NodeBackend) -> Result<bool, Failure> {
     Ok(first.map_err(|error| backend.unreadable(error))?.1.is_some())
 }
 
-/// Tells the cluster which learners it may promote by itself: those that have the files of the look before. Every node
-/// does so, because any may come to lead.
+/// Periodically reports to the cluster which learners it may promote automatically: those that have all files
+/// committed before the previous poll. Every node runs this task, because any node may become the leader.
 pub async fn look_at_learners(backend: &Arc<NodeBackend>) {
     let mut any = false;
     loop {
@@ -48,7 +49,8 @@ pub async fn look_at_learners(backend: &Arc<NodeBackend>) {
     }
 }
 
-/// Refuses to promote a learner that lacks files, and to remove a voter unless a quorum of those who stay has all.
+/// Refuses to promote a learner that lacks files, and refuses to remove a voter unless a quorum of the
+/// remaining voters has all files.
 pub async fn check(
     backend: &Arc<NodeBackend>,
     context: &CallContext,

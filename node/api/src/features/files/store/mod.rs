@@ -1,14 +1,14 @@
-//! Files beside the log (`docs/operator/files.md`): this node's copies, and how they come, go and stay sound. The state says which
-//! files there are (`okno_domain::file`); `okno_storage::files` seals them.
+//! The blob store, which holds this node's replicas of files outside the Raft log (`docs/operator/files.md`).
+//! The replicated state records which files exist (`okno_domain::file`), and `okno_storage::files` encrypts
+//! them on disk. This module uploads, serves, repairs and removes the replicas.
 //!
-//! `upload` from a caller's pieces to the commit · `read` giving them out · `known` what the state says, and who may read ·
-//! `peers` their way between nodes · `keeper` fetching what is lacking · `sweep` finding damage, removing what is named no
-//! more · `members` no change of members leaves files behind · `turns` one worker for each file ·
-//! `office` the shelf of an office's machine, which has no peers.
+//! Invariants:
 //!
-//! Invariants: a file is on the disks of a quorum of voters before its commit; a copy goes only when the state, read after a
-//! ReadIndex, does not know it, and no upload has counted on it lately; nothing that happens to files closes the node; the
-//! work is done on threads that stand back for those who serve.
+//! - A file is on the disks of a quorum of voters before it is committed.
+//! - A replica is removed only if the state, read after a ReadIndex, does not know the file, and no upload
+//!   has pinned it recently.
+//! - No file error stops the node.
+//! - File work runs on low-priority threads, so that it does not delay requests.
 
 mod known;
 mod locks;
@@ -51,42 +51,50 @@ use tokio::{
 };
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
-/// A copy that an upload counts on stays at least this long; the commit follows within half of it, or not at all.
+/// An upload pins a replica against removal for this long. Its commit happens within half of this time, or
+/// not at all.
 const PROMISED_FOR: Duration = Duration::from_secs(3_600);
-/// Threads that read and write, or wait for a process that looks into a file: more than may wait for those.
+/// The maximum number of threads that do file I/O or wait for a scan worker. It exceeds the number that can
+/// be waiting for scan workers.
 const THREADS_MAX: usize = 96;
-/// Pieces being written at a time, each with half a megabyte at most; as many files that the node makes itself.
+/// The maximum number of upload pieces (up to 512 KiB each) written at once. The same limit applies
+/// separately to files that the node generates.
 const WRITES_MAX: usize = 64;
-/// Uploads being finished at a time. Most of them wait, for the process that recognises or for other members.
+/// The maximum number of uploads being finished at once. Most of them are waiting for type detection or for
+/// other members.
 const FINISHES_MAX: usize = 256;
-/// Downloads at a time, of clients and of other members each.
+/// The maximum number of concurrent downloads, counted separately for clients and for other members.
 const READS_MAX: usize = 256;
-/// Files being recognised at a time, each another caller's.
+/// The maximum number of files in type detection at once. Each belongs to a different caller.
 const RECOGNISING_MAX: usize = 2;
 
 section! {
     /// Scans and other files. Give all nodes the same limits.
     pub struct FilesSection {
-        /// The key that seals this node's files: 64 hexadecimal digits, outside the data directory. If not set, `files.key`
-        /// beside `peers.tls.key`. It is made when the node has no files yet and may write there.
+        /// The path of the key that encrypts this node's files: 64 hexadecimal digits, stored outside the
+        /// data directory. The default is `files.key` beside `peers.tls.key`. The node creates the key if it
+        /// has no files yet and may write there.
         key: Option<PathBuf> = None;
-        /// Of one file. 300 pages in colour at 300 dpi have about 150 MiB.
+        /// The maximum size of one file. 300 colour pages at 300 dpi take about 150 MiB.
         file_bytes_max: ByteSize = ByteSize::mib(256), between(ByteSize::kib(1), ByteSize::gib(1));
-        /// Of all files of one case.
+        /// The maximum total size of the files of one case.
         case_bytes_max: ByteSize = ByteSize::gib(2), at_least(ByteSize::kib(1));
-        /// Of the files that an office uploads on one of its days, and of those of one portal or connector. 50 windows with a
-        /// 2 MB scan a minute bring 67 GiB in twelve hours.
+        /// The maximum total size of the files that one office, portal or connector uploads in a day. An
+        /// office's day is in its local time. 50 windows that each upload a 2 MB scan a minute produce 67 GiB
+        /// in twelve hours.
         office_day_bytes_max: ByteSize = ByteSize::gib(100), at_least(ByteSize::kib(1));
-        /// Whether files are taken that are no PDF, JPEG, PNG, TIFF, XML or signature, such as archives and office documents.
-        /// They are kept and given out, and never shown.
+        /// Whether to accept files other than PDF, JPEG, PNG, TIFF, XML and signatures, such as archives and
+        /// office documents. They can be stored and downloaded, but are never displayed.
         other_kinds: bool = true;
-        /// An upload that nobody goes on with is dropped after this.
+        /// An unfinished upload is deleted after it has been idle for this long.
         unfinished_kept: Duration = DAY, at_least(Duration::from_secs(10));
-        /// A file that no commit ever named, as a loss of power between file and commit leaves it, is removed after this.
+        /// A file that no commit has ever referred to is deleted after this time. A power loss between
+        /// storing a file and committing it leaves such a file.
         orphans_kept: Duration = 7 * DAY, at_least(Duration::from_secs(10));
-        /// From the beginning of one reading of all files to the next.
+        /// The time from the start of one scrub to the start of the next. A scrub reads all files to detect
+        /// corruption.
         scrub_interval: Duration = 30 * DAY, at_least(Duration::from_secs(1));
-        /// Read in a second by that; 8 MiB make 20 TB in 30 days.
+        /// The number of bytes that a scrub reads per second. 8 MiB a second covers 20 TB in 30 days.
         scrub_rate: ByteSize = ByteSize::mib(8), at_least(ByteSize::kib(64));
     }
 }
@@ -103,33 +111,34 @@ struct Figures {
     unfinished_bytes: AtomicU64,
 }
 
-/// This node's files.
+/// This node's blob store: its encrypted file replicas, with the uploads, repairs and limits that concern
+/// them.
 pub struct Shelf {
     pub settings: FilesSection,
-    /// Looks into files, in processes of its own.
+    /// Parses files in separate processes.
     pub worker: okno_scans::Worker,
     data_dir: PathBuf,
     key: PathBuf,
-    /// Set once the key could be read.
+    /// The encrypted files on disk. It is set once the key has been read.
     store: OnceLock<Files>,
-    /// Why it is not.
+    /// The reason why `store` is not open.
     closed: Mutex<String>,
     alarms: Arc<Alarms>,
     intake: Arc<Intake>,
     threads: Threads,
     links: peers::Links,
-    /// In an office: its notes of files.
+    /// The office server's notes about its files. `None` on a node.
     papers: Option<Arc<crate::offline::file_notes::Papers>>,
-    /// By a file's id, an upload's name, or the digest of a caller's.
+    /// Locks keyed by a file id, an upload key, or the digest of a caller's principal.
     turns: locks::Turns,
     uploads: Mutex<upload::Uploads>,
     lacking: repair::Lacking,
-    /// When an upload last counted on a copy. What was promised before the node's start is not known, so nothing goes
-    /// within that time of `began`.
+    /// The time when an upload last pinned each replica. Pins from before the node started are unknown, so
+    /// every replica counts as pinned at `began`.
     promised: Mutex<HashMap<Id, Instant>>,
     began: Instant,
     writes: Arc<Semaphore>,
-    /// Apart from those, so that slow files hold up neither pieces nor printed forms.
+    /// Separate from `writes` and `making`, so that slow files delay neither upload pieces nor printed forms.
     finishes: Arc<Semaphore>,
     making: Arc<Semaphore>,
     reads: Arc<Semaphore>,
@@ -137,7 +146,7 @@ pub struct Shelf {
     figures: Figures,
 }
 
-/// A runtime that may be dropped on any thread.
+/// A Tokio runtime for file work that can be dropped on any thread.
 struct Threads {
     handle: Handle,
     runtime: Option<Runtime>,
@@ -152,7 +161,7 @@ impl Drop for Threads {
 }
 
 impl Shelf {
-    /// Touches no file: see [`Shelf::open`].
+    /// Creates the store without touching the disk. Call [`Shelf::open`] before use.
     pub fn new(
         settings: FilesSection,
         data_dir: PathBuf,
@@ -181,7 +190,7 @@ impl Shelf {
         Ok(Self {
             worker: okno_scans::Worker::own(okno_scans::Limits {
                 output: settings.file_bytes_max.as_u64().max(okno_scans::Limits::default().output),
-                // Half for uploads, half for pictures and documents.
+                // Half of the workers are for uploads, and half for page images and documents.
                 at_once: 2 * RECOGNISING_MAX,
                 ..okno_scans::Limits::default()
             }),
@@ -209,7 +218,8 @@ impl Shelf {
         })
     }
 
-    /// Reads the key and opens the folder, unless that is done; blocks. Without them the node serves everything else.
+    /// Reads the key and opens the directory if necessary, and returns whether the store is open. Blocks.
+    /// While the store is closed, the node still serves everything except files.
     pub fn open(&self) -> bool {
         if self.store.get().is_none() {
             match Files::open_with_key_at(&self.data_dir, &self.key) {
@@ -220,12 +230,12 @@ impl Shelf {
         self.store.get().is_some()
     }
 
-    /// The sealed copies themselves, whose calls block.
+    /// Returns the encrypted files on disk, or fails if the store is closed. Their methods block.
     pub fn store(&self) -> Result<&Files, Failure> {
         self.store.get().ok_or_else(|| unavailable(self.closed.lock().clone()))
     }
 
-    /// Runs blocking work on the files' threads.
+    /// Runs blocking work on the file threads.
     pub async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -233,7 +243,7 @@ impl Shelf {
         self.threads.handle.spawn_blocking(work).await.map_err(|_| ended())
     }
 
-    /// The same for work on the copies.
+    /// Runs blocking work on the file threads, with access to the files on disk.
     pub async fn with_store<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Files) -> Result<T, FileError> + Send + 'static,
@@ -242,7 +252,7 @@ impl Shelf {
         self.blocking(move || work(&files)).await?.map_err(disk_failure)
     }
 
-    /// Runs work there to its end, also when nobody waits any more.
+    /// Runs a future on the file threads to completion, even if the caller stops waiting.
     async fn detached<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, Failure>> + Send + 'static,
@@ -250,7 +260,8 @@ impl Shelf {
         self.threads.handle.spawn(work).await.map_err(|_| ended())?
     }
 
-    /// Refuses what this node's disk has no room for. What is `new` stops a level earlier than what was begun.
+    /// Fails if the disk is too full. `new` work is rejected at `DISK_FULL`, and work already begun only at
+    /// `DISK_STOPPED`.
     pub(crate) fn room(&self, new: bool) -> Result<(), Failure> {
         if self.alarms.stands(kinds::DISK_STOPPED) || (new && self.alarms.stands(kinds::DISK_FULL)) {
             return Err(shut(Cause::DiskFull));
@@ -262,7 +273,7 @@ impl Shelf {
         PROMISED_FOR.min(self.settings.orphans_kept)
     }
 
-    /// An upload counts on this copy. Call it in the file's turn.
+    /// Pins a replica against removal, because an upload relies on it. The caller must hold the file's lock.
     fn promise(&self, id: &Id) {
         self.promised.lock().insert(*id, Instant::now());
     }
@@ -309,7 +320,7 @@ impl Shelf {
     }
 }
 
-/// Looks after the files until the node stops. Not for a quarantined node.
+/// Runs the store's background tasks until the node stops. It must not run on a quarantined node.
 pub async fn keep(backend: Arc<NodeBackend>) {
     let (shelf, stop) = (backend.files.clone(), backend.stop.clone());
     let asking = backend.clone();
@@ -319,7 +330,7 @@ pub async fn keep(backend: Arc<NodeBackend>) {
             if backend.files.blocking(move || shelf.open()).await == Ok(true) {
                 break;
             }
-            // Below that level nobody needs the key.
+            // Below this feature level there are no files, so the key is not needed.
             let needed = backend.platform.level() >= okno_domain::level::PAPERS;
             backend
                 .files

@@ -1,4 +1,5 @@
-//! The shelf of an office's machine: no peers and no quorum. A file lies here until it is carried to the cluster (`crate::office`).
+//! The blob store of an office server, which has no peers and no quorum. A file stays here until the office
+//! server (`okno-office`) has uploaded it to the cluster.
 
 use super::{FilesSection, Shelf, shut};
 use crate::{
@@ -15,8 +16,8 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-/// Bytes that stay free for the journal, without which no work is done at all: no new files below the first, no more
-/// pieces below the second.
+/// Disk space reserved for the journal, without which the office cannot work at all. New uploads are rejected
+/// below `FREE_FOR_NEW`, and pieces of uploads in progress below `FREE_FOR_BEGUN`.
 const FREE_FOR_NEW: u64 = 512 * 1024 * 1024;
 const FREE_FOR_BEGUN: u64 = 256 * 1024 * 1024;
 const LOOK_EVERY: Duration = Duration::from_secs(2);
@@ -24,14 +25,15 @@ const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
 const PAGE: usize = 1_024;
 
 impl Shelf {
-    /// Over a folder that is open.
+    /// Creates an office server's blob store over an already open directory.
     pub fn in_office(data_dir: PathBuf, store: Files, papers: Arc<Papers>) -> std::io::Result<Self> {
         let mut shelf = Self::at(FilesSection::default(), data_dir, PathBuf::new(), None)?;
         (shelf.store, shelf.papers) = (store.into(), Some(papers));
         Ok(shelf)
     }
 
-    /// In place of a quorum: the note that has the file carried. In the file's turn.
+    /// Records that the file must be uploaded to the cluster, which takes the place of replication to a
+    /// quorum. The caller must hold the file's lock.
     pub(super) async fn note(
         &self,
         papers: &Arc<Papers>,
@@ -45,7 +47,8 @@ impl Shelf {
         self.blocking(move || papers.stored(&file, now_ms)).await
     }
 
-    /// Removes a copy if `goes` says so. Nobody stores the same bytes meanwhile, and it is done also when nobody waits any more.
+    /// Removes a replica if `goes` yields true. The file's lock prevents a concurrent upload of the same
+    /// content. The work completes even if the caller stops waiting.
     pub async fn remove_if(
         self: &Arc<Self>,
         id: Id,
@@ -62,7 +65,7 @@ impl Shelf {
         .await
     }
 
-    /// Removes uploads that nobody went on with, and copies that a crash has left without a note.
+    /// Removes abandoned uploads, and replicas that a crash has left without a note.
     async fn sweep_office(self: &Arc<Self>, papers: &Arc<Papers>) -> Result<(), Failure> {
         let kept = self.settings.unfinished_kept;
         self.uploads.lock().forget_older(kept);
@@ -82,7 +85,7 @@ impl Shelf {
     }
 }
 
-/// Looks after an office's shelf and the room on its disk; it does not end.
+/// Monitors an office server's free disk space and periodically sweeps its blob store. Runs forever.
 pub async fn keep_in_office(shelf: Arc<Shelf>) {
     let Some(papers) = shelf.papers.clone() else { return };
     let mut swept: Option<Instant> = None;

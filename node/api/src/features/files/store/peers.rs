@@ -1,5 +1,5 @@
-//! Files between nodes (`okno.peer.v1.PeerFileService`): whoever needs one fetches it, over a connection that carries
-//! nothing else. A copy that broke off goes on where it ended, from any member.
+//! File transfer between nodes (`okno.peer.v1.PeerFileService`). The node that needs a file fetches it, over
+//! a connection used only for files. An interrupted transfer resumes at its last offset, from any member.
 
 use super::{READS_MAX, disk_failure, locks::Turn, read::next_piece, unavailable};
 use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
@@ -25,17 +25,18 @@ use std::{
 use tokio::{sync::Semaphore, time::timeout};
 use tonic::{Code, Request, Response, Status, transport::Channel};
 
-/// Bytes of one file, and of all from one member, that are on their way or wait to be written: the bound on memory.
+/// HTTP/2 flow-control windows for one file and for all files from one member. They bound the memory used by
+/// data that is in flight or not yet written.
 const STREAM_WINDOW: u32 = 512 * 1024;
 const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
-/// A member that sends nothing for this long is left for another.
+/// If a member sends nothing for this long, the fetch moves on to another member.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
-/// A member has this long to fetch a file, and a second for each MiB.
+/// The time that a member gets to fetch a file, plus one second per MiB.
 const KEEP_WITHIN: Duration = Duration::from_secs(40);
 
-/// This node's connections for files.
+/// This node's file transfer connections to other members.
 pub struct Links {
-    /// `None`: in an office.
+    /// `None` on an office server.
     dialer: Option<PeerDialer>,
     open: Mutex<BTreeMap<u64, (String, Channel)>>,
 }
@@ -49,7 +50,7 @@ impl Links {
 /// Why a file was not fetched.
 #[derive(Debug)]
 pub enum Unfetched {
-    /// Every member within reach says that it has no sound copy.
+    /// Every reachable member reports that it has no intact replica.
     Lost,
     Failed(Failure),
 }
@@ -73,7 +74,8 @@ impl From<Unfetched> for Failure {
     }
 }
 
-/// Call it on the files' threads: the connection is then served by them.
+/// Returns a client for a member, connecting if necessary. Call it on the file threads, so that they drive
+/// the connection.
 async fn client(backend: &NodeBackend, node: u64) -> Result<PeerFileServiceClient<Channel>, Status> {
     let (links, members) = (&backend.files.links, backend.cluster.members());
     let address = &members.get(node).ok_or_else(|| Status::unavailable("it is no member"))?.peer_address;
@@ -100,8 +102,8 @@ fn of_node(node: u64, status: &Status) -> Failure {
     unavailable(format!("node {node}: {}", status.message()))
 }
 
-/// Has the other voters fetch a file that this node has. Returns the holders as soon as they are a quorum of voters; the
-/// others go on by themselves.
+/// Requests the other voters to fetch a file from this node. Returns the nodes that have the file as soon as
+/// they form a quorum of voters. The remaining voters continue in the background.
 pub async fn place(backend: &Arc<NodeBackend>, id: Id, size: u64) -> Result<Vec<u64>, Failure> {
     let voters: Vec<u64> = backend.cluster.members().voters().collect();
     let within = KEEP_WITHIN + Duration::from_secs(size >> 20);
@@ -134,8 +136,8 @@ pub async fn place(backend: &Arc<NodeBackend>, id: Id, size: u64) -> Result<Vec<
     Ok(holders)
 }
 
-/// Fetches a file in place of what may lie here, from `first` or else from any member within reach. In the file's turn, on
-/// the files' threads.
+/// Fetches a file and replaces any local replica. Tries the nodes in `first` before other reachable members.
+/// Call it on the file threads, with the file's lock held.
 pub async fn fetch(
     backend: &NodeBackend,
     _turn: &Turn,
@@ -173,7 +175,7 @@ async fn fetch_from(backend: &NodeBackend, node: u64, id: Id, size: u64) -> Resu
         _ => of_node(node, &status).into(),
     };
     let silent = |_| Unfetched::from(unavailable(format!("node {node} has fallen silent")));
-    // Nothing is begun for a file that nobody has.
+    // Do not create a partial file until a member is known to have the file.
     let begun = shelf.with_store(move |files| files.has_partial(&id).then(|| files.partial(&id)).transpose());
     let begun = begun.await?;
     let offset = begun.as_ref().map_or(0, okno_storage::files::Partial::size);
@@ -200,7 +202,8 @@ async fn fetch_from(backend: &NodeBackend, node: u64, id: Id, size: u64) -> Resu
     Ok(kept.await?)
 }
 
-/// Up to which index a member has all files that can be had, and how many it lacks.
+/// Returns the log index up to which a member has all obtainable files, and the number of files that it
+/// lacks.
 pub async fn count(backend: &Arc<NodeBackend>, node: u64) -> Result<wire::CountFilesResponse, Failure> {
     if node == backend.node_id {
         return own_count(backend);
@@ -224,7 +227,7 @@ fn own_count(backend: &NodeBackend) -> Result<wire::CountFilesResponse, Failure>
     })
 }
 
-/// For the peers' listener.
+/// Returns the gRPC service to register on the peer listener.
 pub fn service(backend: Arc<NodeBackend>) -> PeerFileServiceServer<Served> {
     PeerFileServiceServer::new(Served { backend, reads: Arc::new(Semaphore::new(READS_MAX)) })
 }
@@ -235,7 +238,9 @@ pub struct Served {
 }
 
 impl Served {
-    /// A certificate outlives its member, and a cluster that was restored from this one has the same authority.
+    /// Returns the caller's node id if it is a current member of this cluster. The certificate alone is not
+    /// enough: it outlives the membership, and a cluster restored from this one has the same certificate
+    /// authority.
     fn member<M>(&self, request: &Request<M>, cluster: &[u8]) -> Result<u64, Status> {
         let node = request.extensions().get::<PeerIdentity>().map(|peer| peer.node_id);
         node.filter(|node| self.backend.cluster.members().get(*node).is_some())
@@ -255,7 +260,7 @@ fn told(failure: Failure) -> Status {
     })
 }
 
-/// What a member hears of a copy that cannot be read. A damaged one is fetched again.
+/// Converts a read error into the status for a peer. Schedules a damaged replica for repair.
 fn unread(backend: &NodeBackend, id: Id, error: FileError) -> Status {
     match error {
         FileError::Missing => Status::not_found("it is not here"),

@@ -1,4 +1,5 @@
-//! Giving files out. A node that lacks a copy, or finds its own damaged, fetches one first: the caller only waits longer.
+//! Reading files. If this node's replica is missing or damaged, the node first fetches one from a peer, and
+//! the caller only sees a delay.
 
 use super::{Shelf, disk_failure, known::Known, peers};
 use crate::node_backend::NodeBackend;
@@ -13,10 +14,10 @@ use std::{
 };
 use tokio::sync::OwnedSemaphorePermit;
 
-/// What [`Backend::read_file_bytes`] holds in memory.
+/// The size of the largest file that [`Backend::read_file_bytes`] loads into memory.
 const WHOLE_MAX: u64 = 16 * 1024 * 1024;
 
-/// The next bytes, at most `most` and one piece; none at the end.
+/// Reads up to `most` bytes, and at most one piece. Returns no bytes at the end of the file.
 pub(super) fn next_piece(mut reader: Reader, most: u64) -> Result<(Reader, Bytes), FileError> {
     let mut piece = vec![0; most.min(PIECE_BYTES as u64) as usize];
     let read = reader.read(&mut piece)?;
@@ -24,19 +25,19 @@ pub(super) fn next_piece(mut reader: Reader, most: u64) -> Result<(Reader, Bytes
     Ok((reader, piece.into()))
 }
 
-/// A range of a file on its way to a caller.
+/// A reader that streams a byte range of a file to a caller.
 pub struct Content {
     backend: Arc<Backend>,
     known: Known,
     reader: Option<Reader>,
-    /// Of the next byte.
+    /// The offset of the next byte to read.
     pub offset: u64,
     end: u64,
     _permit: OwnedSemaphorePermit,
 }
 
 impl Content {
-    /// `length` 0: to the end.
+    /// Starts a read at `offset`. A `length` of 0 reads to the end of the file.
     pub fn new(backend: Arc<Backend>, known: Known, offset: u64, length: u64) -> Result<Self, Failure> {
         let size = known.file.size;
         if offset > size {
@@ -50,7 +51,7 @@ impl Content {
         Ok(Self { backend, known, reader: None, offset, end, _permit })
     }
 
-    /// `None`: that was all.
+    /// Returns the next piece, or `None` at the end of the range.
     pub async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
         if self.offset >= self.end {
             return Ok(None);
@@ -82,7 +83,7 @@ impl Content {
 }
 
 impl Backend {
-    /// Reads this node's copy through, and fetches another unless it is sound.
+    /// Verifies this node's replica, and fetches a new one if it is missing or damaged.
     async fn have_sound(self: &Arc<Self>, known: &Known) -> Result<(), Failure> {
         let backend = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
         let (id, size, holders) = (known.file.id.0, known.file.size, known.holders.clone());
@@ -96,8 +97,9 @@ impl Backend {
         self.files.detached(work).await
     }
 
-    /// The plain bytes of a file that the caller may read; the service records the read. The reader blocks: use it in
-    /// [`Shelf::blocking`]. Damage in the middle of the copy fails this reading, and the next one gets a sound copy.
+    /// Opens the decrypted content of a file that the caller may read. The handler must record the read in
+    /// the audit log. The reader blocks, so use it in [`Shelf::blocking`]. Damage in the middle of the
+    /// replica fails this read, and the next read gets a repaired replica.
     pub async fn read_file(
         self: &Arc<Self>,
         context: &CallContext,
@@ -119,7 +121,7 @@ impl Backend {
         Ok((known.file, Plain { reader, id, shelf: self.files.clone() }))
     }
 
-    /// The same in memory, for files of at most 16 MiB.
+    /// Reads a whole file into memory, if the caller may read it and it is at most 16 MiB.
     pub async fn read_file_bytes(
         self: &Arc<Self>,
         context: &CallContext,
@@ -142,7 +144,7 @@ impl Backend {
     }
 }
 
-/// A copy that is being read; damage that it meets is repaired.
+/// A blocking reader of a replica's decrypted content. A read error schedules the replica for repair.
 pub struct Plain {
     reader: Reader,
     id: FileId,

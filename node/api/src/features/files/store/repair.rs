@@ -1,5 +1,6 @@
-//! Every member comes to have every file: it follows the commits of files, and compares its disk with the whole state at
-//! its start, after a copy of the database or a gap in what it followed, and once a day.
+//! Replica repair, which ensures that every member eventually has every file. A node follows the commits of
+//! files and fetches those it lacks. It also compares its disk with the whole state at startup, after
+//! installing a snapshot or missing commits, and once a day.
 
 use super::{
     DAY, Shelf,
@@ -19,26 +20,27 @@ use std::{
 };
 use tokio::sync::{Notify, broadcast::error::RecvError};
 
-/// Files that are remembered as lacking; more are found again by the next comparison.
+/// The maximum number of missing files that are tracked. The next comparison finds the rest again.
 const WANTED_MAX: usize = 10_000;
-/// Files fetched at a time by each of following and comparing.
+/// The number of concurrent fetches, counted separately for the repair queue and for the comparison.
 const AT_ONCE: usize = 2;
 const PAGE: usize = 256;
-/// Between tries for one file, and between comparisons that could not remember all.
+/// The bounds of the backoff between attempts to fetch a file. `PAUSE_MAX` is also the minimum pause after a
+/// comparison that could not track all missing files.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// Files that are lacking for this long raise the alarm.
+/// An alarm is raised when a file has been missing for this long.
 const LACKING_MAX: Duration = Duration::from_secs(600);
 const LOST_NAMED: usize = 20;
 
-/// A file to be looked at.
+/// A file that must be checked, and fetched if necessary.
 struct Want {
-    /// Of the commit that named it; 0: long ago.
+    /// The index of the commit that referred to the file, or 0 for an old file.
     index: u64,
     since: Instant,
     due: Instant,
     pause: Duration,
-    /// What lies here must be replaced.
+    /// True if the local replica is damaged and must be replaced.
     damaged: bool,
     lost: bool,
 }
@@ -46,18 +48,20 @@ struct Want {
 #[derive(Default)]
 struct Book {
     wanted: BTreeMap<Id, Want>,
-    /// Every commit up to here was seen, or is behind a gap.
+    /// Every commit up to this index has been seen, or is covered by a recorded gap.
     followed: u64,
-    /// Counts what makes a comparison necessary; `compared` is the count that the last one began with.
+    /// The number of events that required a full comparison. `compared` is its value when the last completed
+    /// comparison began.
     gaps: u64,
     compared: Option<u64>,
-    /// What the last comparison could neither fetch nor remember, and of that what is lost.
+    /// The number of files that the last comparison could neither fetch nor track, and how many of those are
+    /// lost.
     beyond: (u64, u64),
-    /// Files and bytes at the last comparison.
+    /// The number of files and their total size at the last comparison.
     known: (u64, u64),
 }
 
-/// What this node lacks.
+/// Tracks the files that are missing or damaged on this node.
 #[derive(Default)]
 pub struct Lacking {
     book: Mutex<Book>,
@@ -72,13 +76,13 @@ pub struct Counted {
     pub lost: u64,
     pub lost_ids: Vec<Id>,
     pub compared: bool,
-    /// Up to this index of the log every file is here, or lost.
+    /// Every file committed up to this log index is either on this node or lost.
     pub whole_up_to: u64,
     longest: Duration,
 }
 
 impl Lacking {
-    /// Returns whether there was room to remember it.
+    /// Queues a file for repair. Returns false if the queue is full.
     fn want(&self, id: Id, index: u64, damaged: bool, lost: bool) -> bool {
         let (mut book, now) = (self.book.lock(), Instant::now());
         if book.wanted.len() >= WANTED_MAX && !book.wanted.contains_key(&id) {
@@ -91,7 +95,7 @@ impl Lacking {
         true
     }
 
-    /// Something may have been missed.
+    /// Records that commits may have been missed, and triggers a full comparison.
     fn gap(&self) {
         self.book.lock().gaps += 1;
         self.compare.notify_one();
@@ -127,27 +131,29 @@ impl Lacking {
 }
 
 impl Shelf {
-    /// The copy stays until a sound one takes its place: most of its pieces may be all that is left of the file.
+    /// Queues a damaged replica for repair. The replica stays until an intact one replaces it, because its
+    /// undamaged pieces may be all that is left of the file.
     pub(super) fn found_damaged(&self, id: Id, error: &FileError) {
         if !self.lacking.is_rotten(&id) {
             tracing::error!(file = hex::encode(id), %error, "a copy is damaged and will be fetched again");
             self.figures.damaged.fetch_add(1, Relaxed);
         }
-        // Without room, the next reading finds it again.
+        // If the queue is full, the next read detects the damage again.
         self.lacking.want(id, 0, true, false);
     }
 
-    /// Was the copy that lies here found damaged, and not replaced since?
+    /// Returns whether the local replica was found damaged and has not been replaced since.
     pub fn is_damaged(&self, id: &Id) -> bool {
         self.lacking.book.lock().wanted.get(id).is_some_and(|want| want.damaged)
     }
 
-    /// A sound copy has come from a backup.
+    /// Removes a file from the repair queue, because an intact replica has been restored from a backup.
     pub fn returned(&self, id: &Id) {
         self.lacking.book.lock().wanted.remove(id);
     }
 
-    /// Reads the copy through. A sound one is on the disk for good when this returns.
+    /// Reads the whole replica and returns whether it is intact. An intact replica is durable on disk when
+    /// this returns.
     pub(super) async fn is_sound(&self, id: Id) -> Result<bool, Failure> {
         match self.with_store(move |files| Ok(files.verify(&id).and_then(|_| files.settle(&id)))).await? {
             Ok(()) => Ok(true),
@@ -178,7 +184,7 @@ async fn follow(backend: &NodeBackend) {
             }
             Err(RecvError::Closed) => return,
         };
-        // A copy of the database is told as a slice without entries.
+        // An installed snapshot is reported as a slice without entries.
         let mut missed = slice.entries.is_empty();
         for entry in slice.entries.iter().filter(|entry| entry.moved) {
             let entity = entry.entity.as_ref().filter(|entity| entity.kind() == Kind::File.name());
@@ -194,7 +200,7 @@ async fn follow(backend: &NodeBackend) {
     }
 }
 
-/// Makes sure that this node has a file, if the state knows it.
+/// Ensures that this node has a file, if the state knows the file.
 async fn have(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Result<(), Unfetched> {
     let (shelf, reading) = (&backend.files, backend.clone());
     let turn = shelf.turns.take(&id).await;
@@ -207,7 +213,7 @@ async fn have(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Result<(), U
     }
     let known = shelf.blocking(move || reading.file_known(&id).map_err(|error| reading.unreadable(error)));
     let Some(Known { file, holders, .. }) = known.await?? else { return Ok(()) };
-    // The last of the disk is for the log.
+    // The last free disk space is reserved for the Raft log.
     shelf.room(true)?;
     peers::fetch(backend, &turn, id, file.size, &holders).await
 }
@@ -228,7 +234,7 @@ async fn fetch_wanted(backend: &Arc<NodeBackend>) {
             let mut book = lacking.book.lock();
             let Some(want) = book.wanted.get_mut(&id) else { return };
             match outcome {
-                // It was found damaged meanwhile.
+                // The replica was found damaged in the meantime.
                 Ok(()) if want.damaged != damaged => {}
                 Ok(()) => drop(book.wanted.remove(&id)),
                 Err(why) => {
@@ -277,7 +283,8 @@ async fn compare(backend: &Arc<NodeBackend>) {
     }
 }
 
-/// Fetches what is lacking as it goes. Returns [`Book::known`] and [`Book::beyond`].
+/// Compares the disk with the state and fetches missing files. Returns the new [`Book::known`] and
+/// [`Book::beyond`].
 async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u64)), Failure> {
     let (mut known, mut beyond, mut after) = ((0, 0), (0, 0), None);
     loop {
@@ -298,7 +305,7 @@ async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u6
         while let Some((id, outcome)) = tries.next().await {
             let Err(why) = outcome else { continue };
             let lost = matches!(why, Unfetched::Lost);
-            // Half of the room stays for what is committed meanwhile.
+            // Leave half of the queue for files that are committed in the meantime.
             let room = backend.files.lacking.book.lock().wanted.len() < WANTED_MAX / 2;
             let noted = backend.files.lacking.book.lock().wanted.contains_key(&id);
             if !(noted || room && backend.files.lacking.want(id, 0, false, lost)) {

@@ -1,5 +1,5 @@
-//! Goes through what lies on the disk: reads every copy again to find rot, and removes those that the state does not know,
-//! and uploads that nobody went on with.
+//! Background passes over the files on disk. The scrub rereads every replica to detect corruption. The sweep
+//! removes abandoned uploads, and replicas of files that the state does not know.
 
 use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
 use okno_runtime::files::Standing;
@@ -11,11 +11,12 @@ use std::{
 };
 
 const PAGE: usize = 4_096;
-/// Between two looks for what may go, at most.
+/// The maximum interval between sweeps.
 const SWEEP_EVERY: Duration = Duration::from_secs(6 * 3_600);
-/// Read at once by the scrubber.
+/// The number of bytes that the scrub reads in one step.
 const STEP_BYTES: u64 = 1024 * 1024;
-/// In `blobs/`: when the present reading began, and behind which file it goes on. It takes weeks, and nodes restart.
+/// The file in `blobs/` that records when the current scrub began and the last file it checked. A scrub takes
+/// weeks, so it must survive restarts.
 const PLACE: &str = "scrubbed";
 const PLACE_EVERY: Duration = Duration::from_secs(60);
 const AGAIN: Duration = Duration::from_secs(60);
@@ -68,7 +69,8 @@ fn ago(time: Duration) -> SystemTime {
     SystemTime::now().checked_sub(time).unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
-/// As far as this node has applied. What cannot be told stays.
+/// Returns whether a replica may be removed according to this node's applied state. Returns false if that
+/// cannot be determined.
 fn may_go(backend: &NodeBackend, id: &Id) -> bool {
     let shelf = &backend.files;
     let old = |at| at < ago(shelf.settings.orphans_kept);
@@ -79,8 +81,9 @@ fn may_go(backend: &NodeBackend, id: &Id) -> bool {
     })
 }
 
-/// An upload of the same bytes either promised this copy before the turn, or finds it gone after; one that did so long ago
-/// has its commit before the ReadIndex, or never.
+/// Removes a replica if it is still removable after a ReadIndex. This is safe against an upload of the same
+/// content: the upload either pinned the replica before the lock was taken, or finds it gone afterwards. An
+/// upload whose pin has expired committed before the ReadIndex, or never will.
 async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
     let _turn = backend.files.turns.take(&id).await;
     if backend.files.is_promised(&id) {
@@ -96,7 +99,7 @@ async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Goes on with the reading of all files, or begins one that is due. Returns the time until the next.
+/// Resumes the scrub, or starts a new one if it is due. Returns the time until the next scrub.
 async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
     let shelf = &backend.files;
     let (path, interval) = (shelf.data_dir.join(FOLDER).join(PLACE), shelf.settings.scrub_interval);
@@ -113,7 +116,7 @@ async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
         }
         began = now();
     }
-    // Losing the note costs only work.
+    // Losing the checkpoint only causes repeated work.
     let note = |behind: String| {
         let path = path.clone();
         shelf.blocking(move || drop(std::fs::write(path, format!("{began} {behind}"))))
@@ -138,12 +141,13 @@ async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
     }
     note(String::new()).await?;
     shelf.figures.scrub_passes.fetch_add(1, Relaxed);
-    // What is not there at all is no damage that reading finds.
+    // A scrub cannot detect missing files, so trigger a comparison with the state.
     shelf.lacking.compare_soon();
     Ok(left(began).unwrap_or_default().max(Duration::from_secs(1)))
 }
 
-/// Every piece proves itself and its place, and the end names the file.
+/// Reads a whole replica at the scrub rate. This verifies it, because each piece is authenticated with its
+/// position, and the end of the replica identifies the file.
 async fn read_through(backend: &NodeBackend, id: Id) -> Result<Result<(), FileError>, Failure> {
     let shelf = &backend.files;
     let mut reader = match shelf.with_store(move |files| Ok(files.read(&id))).await? {

@@ -1,5 +1,6 @@
-//! From a caller's pieces to the commit: written sealed, hashed, recognised by the process that looks into files, named on
-//! this disk, fetched by a quorum, committed. Each step may be repeated.
+//! File uploads. The caller's pieces are encrypted, written and hashed. A scan worker then detects the file's
+//! type, the file is stored under its id on this node, a quorum fetches it, and it is committed. Every step
+//! can be retried.
 
 use super::{FilesSection, Shelf, disk_failure, known::id_of, peers, shut, unavailable};
 use crate::node_backend::NodeBackend;
@@ -28,18 +29,18 @@ use tokio::{
 };
 
 const PIECE_MAX: usize = 512 * 1024;
-/// Unfinished uploads of one caller; one more takes the place of its oldest.
+/// The maximum number of unfinished uploads per caller. A further upload evicts the caller's oldest.
 const OF_ONE_MAX: usize = 64;
-/// Unfinished uploads, and finished ones whose outcome is kept for a caller who asks again.
+/// The maximum number of unfinished uploads and, separately, of outcomes cached for callers who retry.
 const UPLOADS_MAX: usize = 8_192;
 const OUTCOME_KEPT: Duration = Duration::from_secs(600);
-/// What a call that waits for the work leaves of its time for the commit.
+/// The part of a call's deadline that is reserved for the commit.
 const COMMIT_LEAD: Duration = Duration::from_millis(300);
 
-/// Of an upload on this disk: a digest of its caller, office and id.
+/// The key of an upload on this disk: a digest of its caller, office and upload id.
 type Name = [u8; 32];
 
-/// A file on the disks of a quorum, since about then.
+/// A file that is on the disks of a quorum. `began` is when its replication started.
 #[derive(Clone)]
 struct Placed {
     file: FileRef,
@@ -50,12 +51,13 @@ struct Placed {
 #[derive(Clone)]
 enum Outcome {
     Refused(Failure),
-    /// On this node's disk.
+    /// The file is stored on this node's disk, but not yet on a quorum.
     Kept(FileRef),
     Placed(Placed),
 }
 
-/// The uploads that this process has seen. Those from before its start are known by their files alone.
+/// The uploads that this process has seen. Uploads from before its start are known only by their partial
+/// files.
 #[derive(Default)]
 pub struct Uploads {
     open: HashMap<Name, (String, Instant)>,
@@ -68,7 +70,7 @@ impl Uploads {
         self.done.retain(|_, (.., at)| at.elapsed() < OUTCOME_KEPT);
     }
 
-    /// Returns the upload that must make room.
+    /// Registers a new upload. Returns the key of the upload that was evicted to make room, if any.
     fn begin(&mut self, name: Name, caller: String) -> Result<Option<Name>, Failure> {
         let own = || self.open.iter().filter(|(_, (whose, _))| *whose == caller);
         let oldest = own().min_by_key(|(_, (_, at))| *at).map(|(name, _)| *name);
@@ -84,7 +86,7 @@ impl Uploads {
         Ok(dropped)
     }
 
-    /// Returns whether it is known.
+    /// Refreshes an unfinished upload's activity time. Returns false if the upload is unknown.
     fn goes_on(&mut self, name: &Name) -> bool {
         self.open.get_mut(name).map(|(_, at)| *at = Instant::now()).is_some()
     }
@@ -110,7 +112,7 @@ fn refusal(class: RefusalClass, reason: &str, texts: (String, String), facts: &[
     Failure::Refused(Refusal { class, reason: reason.into(), text_ru: texts.0, text_en: texts.1, details })
 }
 
-/// Bytes as clerks read them.
+/// Formats a byte count for clerks, in Russian units.
 fn amount(bytes: u64) -> String {
     match bytes {
         ..1_048_576 => format!("{} КБ", bytes >> 10),
@@ -119,7 +121,7 @@ fn amount(bytes: u64) -> String {
     }
 }
 
-/// What the caller hears of the process that looks into files.
+/// Converts a scan worker's error into the failure for the caller.
 pub fn scan_failure(error: okno_scans::Error) -> Failure {
     match error {
         okno_scans::Error::Refused(why) => refusal(
@@ -151,7 +153,7 @@ fn place_among(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Failure>
     permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being written"))
 }
 
-/// The caller is an office's machine, with what was stored there alone.
+/// Returns whether the caller is an office server, which uploads files that it stored offline.
 fn is_carried(context: &CallContext) -> bool {
     context.caller().kind == okno_infra::identity::Kind::Office
 }
@@ -161,7 +163,8 @@ fn in_work() -> Failure {
 }
 
 impl Shelf {
-    /// What an office's machine brings, it has accepted already, by the limit that holds there.
+    /// Checks the size limit. An office server has already accepted its files under the default limit, so
+    /// they pass even if this node's limit is lower.
     fn fits_from(&self, context: &CallContext, size: u64) -> Result<(), Failure> {
         let accepted = is_carried(context) && size <= FilesSection::default().file_bytes_max.as_u64();
         if accepted { Ok(()) } else { self.fits(size) }
@@ -182,7 +185,7 @@ impl Shelf {
         Err(refusal(RefusalClass::InvalidArgument, "FILE_TOO_LARGE", texts, &[("most", most.to_string())]))
     }
 
-    /// Gives a file its name on this disk.
+    /// Stores a complete file under its id on this node's disk, and pins it.
     async fn name_here(&self, whole: Whole) -> Result<(), Failure> {
         let _turn = self.turns.take(whole.id()).await;
         self.promise(whole.id());
@@ -190,7 +193,7 @@ impl Shelf {
     }
 }
 
-/// Writes into a partial, up to a bound.
+/// A writer that appends to a partial file, up to a size limit.
 struct Sink {
     partial: Partial,
     most: u64,
@@ -222,7 +225,7 @@ impl Backend {
         self.needs_level(context, level::PAPERS).await?;
         let reader = match self.uploader(context, &upload.office) {
             Ok(reader) => reader,
-            // This node may not know the person yet.
+            // This node may not have applied the person's record yet.
             Err(_) => {
                 self.read_point(context, None).await.and_then(|()| self.uploader(context, &upload.office))?
             }
@@ -233,7 +236,8 @@ impl Backend {
         Ok((name.into(), reader))
     }
 
-    /// Uploads under way are not counted, so a day may end a few files above its limit.
+    /// Checks the daily upload quota. Uploads in progress are not counted, so the quota can be exceeded by a
+    /// few files.
     async fn fits_the_day(self: &Arc<Self>, reader: &Reader, size: u64) -> Result<(), Failure> {
         let (backend, whose) = (self.clone(), reader.clone());
         let brought = self.files.blocking(move || backend.brought_today(&whose)).await?;
@@ -255,7 +259,7 @@ impl Backend {
         Err(refusal(RefusalClass::FailedPrecondition, "FILES_DAY_FULL", texts, &facts))
     }
 
-    /// Returns how many bytes of the upload this node has.
+    /// Writes one piece of an upload. Returns the number of bytes of the upload that this node has.
     pub async fn upload_piece(
         self: &Arc<Self>,
         context: &CallContext,
@@ -294,11 +298,11 @@ impl Backend {
         }
         shelf.room(false)?;
         let written = shelf.with_store(move |files| {
-            // They end with the work, also when the caller has gone.
+            // The lock and the permit are held until the write ends, even if the caller has disconnected.
             let _held = (turn, permit);
             let mut partial = files.partial(&name)?;
             if upload.size > 0 && partial.size() > upload.size {
-                // The id was used for another file before.
+                // The upload id was used for a different file before.
                 files.forget_partial(&name)?;
                 partial = files.partial(&name)?;
             }
@@ -310,7 +314,8 @@ impl Backend {
         written.await
     }
 
-    /// `request` is without its `meta`. Returns the file and the index of its commit.
+    /// Checks, replicates and commits an uploaded file. `request` must have its `meta` removed. Returns the
+    /// file and the index of its commit.
     pub async fn finish_upload(
         self: &Arc<Self>,
         context: &CallContext,
@@ -340,7 +345,8 @@ impl Backend {
         Ok((placed.file, index))
     }
 
-    /// Goes on where an earlier call ended. In the upload's turn.
+    /// Checks an upload and replicates it to a quorum, resuming where an earlier call stopped. The caller
+    /// must hold the upload's lock.
     async fn place_upload(
         self: &Arc<Self>,
         name: Name,
@@ -360,7 +366,7 @@ impl Backend {
             None => {
                 let whole = self.whole_upload(name, reader, request).await?;
                 let recognised = {
-                    // Files that take long are then their sender's trouble alone.
+                    // One file per caller at a time, so that slow files delay only their sender.
                     let _one_of_each = shelf.turns.take(caller).await;
                     self.recognise(&whole, request, carried).await
                 };
@@ -427,13 +433,14 @@ impl Backend {
         }
         let shelf = &self.files;
         let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
-        // A machine is trusted with its office's history, and so with what it has printed.
+        // An office server is trusted with its office's history, and therefore with the sheets that it has
+        // printed.
         if carried && name == crate::offline::SHEET_NAME {
             return Ok(FileRef { id, size: whole.size(), media: Media::Html, pages: 0, name });
         }
         let others = if shelf.settings.other_kinds || carried { Others::Taken } else { Others::Refused };
         let (worker, plain, told) = (shelf.worker.clone(), whole.read().map_err(disk_failure)?, name.clone());
-        // Those who wait hold no thread.
+        // Wait here, so that waiting does not occupy a thread.
         let _place = shelf.recognising.acquire().await.map_err(|_| super::ended())?;
         let found =
             shelf.blocking(move || worker.recognise(&told, others, plain)).await?.map_err(scan_failure)?;
@@ -449,7 +456,8 @@ impl Backend {
         Ok(FileRef { id, size: whole.size(), media, pages: found.pages, name: plain_name(&name) })
     }
 
-    /// From this node's disk to those of a quorum. On the files' threads.
+    /// Replicates a file from this node's disk to a quorum. An office server notes it for later upload
+    /// instead. Call it on the file threads.
     async fn place(self: &Arc<Self>, file: FileRef) -> Result<Placed, Failure> {
         let (id, began) = (file.id.0, Instant::now());
         {
@@ -488,8 +496,9 @@ impl Backend {
         }
     }
 
-    /// Keeps a file that the node has made for an office: on a quorum and committed when this returns. Whether the caller
-    /// may have it made is checked before. An empty office: the file is the calling portal's or connector's own.
+    /// Stores a file that the node has generated for an office. The file is on a quorum and committed when
+    /// this returns. Access must have been checked already. If `office` is empty, the file belongs to the
+    /// calling portal or connector.
     pub async fn keep_file(
         self: &Arc<Self>,
         context: &CallContext,
@@ -504,7 +513,8 @@ impl Backend {
         self.keep_file_from(context, office, name, media, 0, write).await
     }
 
-    /// The same for a file that `write` makes as it goes, on a thread that may block.
+    /// Stores a generated file like [`Self::keep_file`], but streams its content from `write`, which runs on
+    /// a thread that may block.
     pub async fn keep_file_from(
         self: &Arc<Self>,
         context: &CallContext,
@@ -539,7 +549,8 @@ impl Backend {
             timeout_at(context.deadline.into(), self.files.detached(work)).await.map_err(|_| in_work())??;
         match self.commit_file(context, &placed, reader).await {
             Ok(_) => Ok(placed.file),
-            // What the caller asked for has not begun, and a file that nothing names goes by itself.
+            // The caller's own command has not started, so a retry is safe. An unreferenced file expires by
+            // itself.
             Err(Failure::Unknown { reason }) => Err(unavailable(reason)),
             Err(failure) => Err(failure),
         }
