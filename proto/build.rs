@@ -1,5 +1,5 @@
-//! Compiles every contract under `okno/` without protoc (protox), writes the Rust types and services, and keeps
-//! the descriptor set for server reflection and for the JSON form of messages. Clients get the list of calls besides.
+//! Compiles every `.proto` file under `okno/` with protox (no protoc needed). It generates the Rust types and
+//! services, the descriptor set for server reflection and JSON encoding, and the list of calls for clients.
 
 use prost::Message;
 use prost_types::{
@@ -88,8 +88,8 @@ pub fn with_call<W: WithCall>(path: &str, with: W) -> Option<W::Output> {{
     ))
 }
 
-/// The expression for what a response tells about the cluster: its own field of that name, or that of the message in it
-/// that says who served it.
+/// Returns the Rust expression that reads the cluster hint `name` from a response: either its own field of
+/// that name, or the field of a nested message that has `served_by`.
 fn hint(messages: &BTreeMap<String, &DescriptorProto>, response: &DescriptorProto, name: &str) -> String {
     let has = |message: &DescriptorProto, name: &str| {
         message
@@ -126,8 +126,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::metadata=descriptors={}", out.join("okno.bin").display());
     fs::write(out.join("calls.rs"), calls(&descriptors)?)?;
     let mut config = tonic_prost_build::Config::new();
-    // Bodies travel without a copy; maps keep a fixed order wherever they are printed or hashed; messages know
-    // their names, by which their JSON form is found.
+    // Use `Bytes` to avoid copying bodies, ordered maps for stable printing and hashing, and type names to
+    // look up a message's JSON form.
     config.bytes(["."]).btree_map(["."]).enable_type_names();
     tonic_prost_build::configure()
         .build_client(true)

@@ -1,12 +1,13 @@
-//! One call over its attempts: which endpoint next, under which number, after which pause, and what the call has come to.
+//! The retry policy of a call: the next endpoint, the attempt number, the backoff and the final outcome.
 //!
-//! There is no clock and no network here: [`Course`] is told the time and how each attempt ended, and says what to do
-//! next. `Client` drives it, and so do the clients of the simulator in `chaos/sim`, so that what is proved there is what
-//! programs do.
+//! This module has no clock and does no I/O. [`Course`] is given the time and the result of each attempt, and
+//! returns what to do next. Both `Client` and the simulator's clients in `chaos/sim` drive it, so the
+//! simulator checks the code that real programs run.
 //!
 //! Invariants of one call:
-//! - The attempt number grows only with attempts that ended unknown. An attempt that was not applied cannot take effect
-//!   later, so the next one counts as the first, and its refusal is final without a commit (refusals are reads).
+//! - The attempt number grows only after an attempt whose outcome is unknown. An attempt that was not applied
+//!   cannot take effect later, so the next one counts as the first, and its refusal is final without a commit
+//!   (refusals are reads).
 //! - Once an attempt ended unknown, "not applied" is reported as unknown.
 //! - The deadline bounds everything, pauses included.
 
@@ -21,76 +22,84 @@ use uuid::Uuid;
 pub use crate::error::{Reading, Said};
 pub use tonic::Code;
 
-/// With the back-off's ceiling this is above what any sensible deadline allows; it stops a loop of instant failures.
+/// Limit on attempts per call. It only stops a loop of instant failures; with backoff, any sensible deadline
+/// expires first.
 pub const MAX_ATTEMPTS: u32 = 200;
-/// First and longest pause between attempts: a new leader is there within about a second.
+/// Initial backoff between attempts. Backoffs are short because a new leader is elected within about a
+/// second.
 const BACKOFF_FIRST: Duration = Duration::from_millis(25);
 const BACKOFF_LONGEST: Duration = Duration::from_millis(400);
-/// A server's hint beyond this is cut: hints are for pacing, not for parking a caller.
+/// Cap on a server's retry-after hint, which is meant to pace a caller, not to block it.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(2);
-/// How long an endpoint that failed is passed over while others are there.
+/// How long a failed endpoint is skipped while others are available.
 const DOWN_FOR: Duration = Duration::from_secs(1);
-/// Changes after which a client turns to the leader: for a few, a second connection costs more than it saves.
+/// Number of mutating calls after which a client sends them straight to the leader. For fewer, a second
+/// connection costs more than it saves.
 const FOLLOW_AFTER: u64 = 16;
-/// How long it keeps to its own endpoint after such a call has failed. The leader may be out of its reach, and within a follower's.
+/// How long a client stays with its usual endpoint after a direct call to the leader failed. A follower may
+/// reach the leader when the client cannot.
 const FOLLOW_REST: Duration = Duration::from_secs(30);
-/// Such a call gets this part of an attempt's time, about an election: a silent leader must not cost more than through a follower.
+/// A direct call to the leader gets the attempt timeout divided by this, about one election, so that an
+/// unresponsive leader costs no more time than it would through a follower.
 const FOLLOW_PART: u32 = 3;
-/// The server answers a deadline itself; only a dead one is cut off from here, this much later.
+/// Extra time that the client waits past a timeout. A live server reports the timeout itself; this only cuts
+/// off a dead one.
 const DEADLINE_GRACE: Duration = Duration::from_millis(150);
 
-/// The cluster no longer remembers requests of that age: it does nothing under such an id any more, and
-/// cannot say whether it once did. Nodes of the release before name it as the cause of an unknown outcome.
+/// Reason code for a request id that is too old for the cluster to remember. The cluster applies nothing
+/// under such an id and cannot tell whether it once did. Nodes of the previous release report it as the cause
+/// of an unknown outcome.
 pub const REQUEST_ID_EXPIRED: &str = "REQUEST_ID_EXPIRED";
 
 impl Reading {
-    /// The cluster itself has looked at the request and refused it. A denial at the door may come before that, and
-    /// ends when the certificate is renewed.
+    /// Returns true if the cluster evaluated the request and refused it. Authentication and permission errors
+    /// do not count: they may precede evaluation, and may end when the certificate is renewed.
     pub fn is_judged(&self) -> bool {
         let denied = matches!(self.problem.code, Code::PermissionDenied | Code::Unauthenticated);
         self.authentic && self.class == Class::Refused && !denied
     }
 }
 
-/// Which node calls go to first.
+/// The policy for choosing the endpoint that a call tries first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Route {
     /// One endpoint after the other, staying with one while it answers.
     Spread,
-    /// The leader as last heard of: saves a hop. `Client::find_leader` finds it at the start.
+    /// Calls the last known leader, which saves a hop. Use `Client::find_leader` to find it initially.
     Leader,
-    /// As `Spread`, but a client that makes many changes takes them to the leader, which it finds by itself. A follower would
-    /// pay for the whole way of a call, only to hand it on.
+    /// Like `Spread`, but a client that makes many mutating calls discovers the leader and sends them there.
+    /// This spares a follower the cost of handling each call only to forward it.
     #[default]
     Follow,
 }
 
 #[derive(Debug, Default)]
 struct EndpointState {
-    /// Node that answers there, as learned; 0: not yet.
+    /// The id of the node at this endpoint; 0 until it is known.
     node: AtomicU64,
-    /// Until when it is passed over, in microseconds of the caller's time.
+    /// The endpoint is skipped until this time, in microseconds of the caller's clock.
     down_until: AtomicU64,
 }
 
-/// What is known of the endpoints, for all calls of a client together. Times are counted from one moment that the caller
-/// chooses and keeps.
+/// Health and leadership of the endpoints, shared by all calls of a client. Times are measured from a fixed
+/// origin that the caller chooses.
 #[derive(Debug)]
 pub struct Endpoints {
     places: Vec<EndpointState>,
-    /// Where calls go now.
+    /// Index of the endpoint that new calls try first.
     current: AtomicUsize,
-    /// Node that leads, as last heard; 0: unknown.
+    /// The id of the last known leader; 0 if unknown.
     leader: AtomicU64,
     route: Route,
-    /// Changes that were begun.
+    /// Number of mutating calls started.
     changes: AtomicU64,
-    /// From when on changes go to the leader again, in microseconds of the caller's time.
+    /// The time from which mutating calls may go straight to the leader again, in microseconds of the
+    /// caller's clock.
     follow_from: AtomicU64,
 }
 
 impl Endpoints {
-    /// `count` endpoints, at least one; calls begin at number `start`, counted round.
+    /// Tracks `count` endpoints (at least one). Calls begin at index `start` modulo `count`.
     pub fn new(count: usize, start: usize, route: Route) -> Self {
         Self {
             places: (0..count).map(|_| EndpointState::default()).collect(),
@@ -102,7 +111,7 @@ impl Endpoints {
         }
     }
 
-    /// An endpoint has answered: which node it is, and who leads; 0: it did not say.
+    /// Records the node id and leader id from an endpoint's response; 0 means not reported.
     pub fn learn(&self, index: usize, node: u64, leader: u64) {
         if node != 0 {
             self.places[index].node.store(node, Relaxed);
@@ -116,22 +125,22 @@ impl Endpoints {
         self.leader.store(node, Relaxed);
     }
 
-    /// The node that leads, as last heard.
+    /// Returns the id of the last known leader.
     pub fn leader(&self) -> Option<u64> {
         Some(self.leader.load(Relaxed)).filter(|leader| *leader != 0)
     }
 
-    /// The endpoint of a node, once it has answered there.
+    /// Returns the index of a node's endpoint, known once the node has responded there.
     pub fn of_node(&self, node: u64) -> Option<usize> {
         (node != 0).then(|| self.places.iter().position(|p| p.node.load(Relaxed) == node)).flatten()
     }
 
-    /// The endpoint of the leader, unless it is passed over now.
+    /// Returns the leader's endpoint, unless it is marked down.
     fn leading(&self, now: Duration) -> Option<usize> {
         self.of_node(self.leader()?).filter(|index| !self.is_down(*index, now))
     }
 
-    /// Where a call goes now.
+    /// Chooses the endpoint for the next attempt.
     pub fn pick(&self, now: Duration) -> usize {
         if self.route == Route::Leader
             && let Some(index) = self.leading(now)
@@ -146,13 +155,14 @@ impl Endpoints {
             .unwrap_or(current)
     }
 
-    /// Where a change that begins now goes, if not to `usual`: to the leader, or to an endpoint that may turn out to be it.
+    /// Counts a new mutating call and returns the endpoint that it should use instead of `usual`: the
+    /// leader's, or an unidentified one that may be the leader's.
     fn detour(&self, usual: usize, now: Duration) -> Option<usize> {
         let busy = self.route == Route::Follow && self.changes.fetch_add(1, Relaxed) >= FOLLOW_AFTER;
         if !busy || micros(now) < self.follow_from.load(Relaxed) {
             return None;
         }
-        // One that has failed is asked last.
+        // Endpoints that have failed are tried last.
         let unknown = || {
             let unknown = self.places.iter().enumerate().filter(|(_, place)| place.node.load(Relaxed) == 0);
             unknown.min_by_key(|(_, place)| place.down_until.load(Relaxed)).map(|(index, _)| index)
@@ -165,13 +175,13 @@ impl Endpoints {
         self.places[index].down_until.load(Relaxed) > micros(now)
     }
 
-    /// An endpoint did not answer, or serves nobody: it is passed over for a while.
+    /// Skips an endpoint for a while, because it did not respond or is not serving clients.
     pub fn mark_down(&self, index: usize, now: Duration) {
         self.places[index].down_until.store(micros(now + DOWN_FOR), Relaxed);
         self.leave(index);
     }
 
-    /// Later calls begin with the next endpoint; a race between two callers moves on once.
+    /// Makes later calls start at the endpoint after `index`. If two callers race, it advances only once.
     pub fn leave(&self, index: usize) {
         let next = (index + 1) % self.places.len();
         let _ = self.current.compare_exchange(index, next, Relaxed, Relaxed);
@@ -182,16 +192,16 @@ fn micros(at: Duration) -> u64 {
     u64::try_from(at.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// What bounds a call.
+/// The limits of one call.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
     /// The moment at which the whole call is over, retries and pauses included.
     pub deadline: Duration,
     /// How long one attempt may take.
     pub attempt_timeout: Duration,
-    /// Only this endpoint.
+    /// Restricts the call to the endpoint with this index.
     pub endpoint: Option<usize>,
-    /// One attempt and no more.
+    /// Disables retries.
     pub once: bool,
 }
 
@@ -199,26 +209,26 @@ pub struct Limits {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Attempt {
     pub endpoint: usize,
-    /// Goes into the request's `attempt`.
+    /// The value for the request's `attempt` field.
     pub number: u32,
-    /// The time the node is given. It answers a little before.
+    /// The timeout sent to the node, which responds slightly before it expires.
     pub timeout: Duration,
-    /// How long the beginning of an answer is waited for, from when the request has left.
+    /// How long to wait for the response to start, counted from when the request is sent.
     pub patience: Duration,
-    /// How long all of it may take: connecting before, and an answer that comes over a slow link.
+    /// Time limit of the whole attempt, including connecting and receiving the response over a slow link.
     pub whole: Duration,
 }
 
-/// What follows a failed attempt.
+/// The next step after a failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
     /// Another attempt after this pause; zero: at once.
     Again(Duration),
-    /// The call is over; [`Course::error`] says what it has come to.
+    /// The call has failed; [`Course::error`] returns its error.
     Over,
 }
 
-/// One call: what has come of it so far, and what comes next.
+/// The retry state of one call.
 #[derive(Debug)]
 pub struct Course {
     limits: Limits,
@@ -229,7 +239,7 @@ pub struct Course {
     unknown: u32,
     /// The first attempt that ended unknown.
     doubt: Option<Problem>,
-    /// An earlier call with this id ended unknown: its outcome is in doubt from the beginning.
+    /// An earlier call with this id ended unknown, so the outcome is uncertain from the start.
     doubtful: bool,
     last: Option<(Class, Problem)>,
     /// Endpoint of the attempt under way.
@@ -237,12 +247,12 @@ pub struct Course {
     pauses: ExponentialBackoff,
     away_in_a_row: usize,
     followed_hint: bool,
-    /// The first attempt may go to the leader; later: it has.
+    /// Before the first attempt: it may go straight to the leader. During an attempt: it did.
     detour: bool,
 }
 
 impl Course {
-    /// `jitter`: the seed that the pauses are drawn from; `None`: another one each time.
+    /// Starts a call. `jitter` seeds the random backoff; `None` uses a fresh seed.
     pub fn new(limits: Limits, first_attempt: u32, jitter: Option<u64>) -> Self {
         let pauses = ExponentialBuilder::default()
             .with_min_delay(BACKOFF_FIRST)
@@ -270,7 +280,7 @@ impl Course {
         }
     }
 
-    /// The same for a small change, which [`Route::Follow`] takes to the leader.
+    /// Marks the call as a small mutation, which [`Route::Follow`] may send straight to the leader.
     #[must_use]
     pub fn of_change(self) -> Self {
         Self { detour: self.limits.endpoint.is_none() && !self.limits.once, ..self }
@@ -304,7 +314,8 @@ impl Course {
         })
     }
 
-    /// Takes in how the attempt under way failed, and turns away from an endpoint that is of no use now.
+    /// Records the failure of the current attempt, switches away from an unusable endpoint and returns the
+    /// next step.
     pub fn failed(&mut self, reading: Reading, endpoints: &Endpoints, now: Duration) -> Next {
         let index = self.endpoint;
         let away = reading.unreachable || reading.closed;
@@ -314,20 +325,22 @@ impl Course {
         if away || !reading.authentic {
             endpoints.mark_down(index, now);
         } else if reading.class != Class::Refused && reading.problem.code != Code::ResourceExhausted {
-            // A node that cannot reach the leader answers too; another one may. Overload is the cluster's.
+            // This node may be cut off from the leader, so try another. Overload affects the whole cluster.
             endpoints.leave(index);
         }
         self.away_in_a_row = if away { self.away_in_a_row + 1 } else { 0 };
         let retry_after = reading.problem.retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
         let mistrust = reading.mistrust;
-        // One node may have old files; what all say of a certificate does not change by waiting.
+        // One node may have stale certificate files, but if all reject the certificate, waiting will not
+        // help.
         let over = (self.settle(reading) && !mistrust) || self.limits.once;
         let all_asked = self.limits.endpoint.is_some() || self.away_in_a_row >= endpoints.places.len();
         if over || (mistrust && all_asked) {
             return Next::Over;
         }
         if self.limits.endpoint.is_none() {
-            // The one that leads is worth going to at once, the first time. Who follows it anyway does so with less patience.
+            // Follow the first leader hint immediately. A busy client goes to the leader anyway, with a
+            // shorter timeout.
             if !self.followed_hint
                 && endpoints.changes.load(Relaxed) <= FOLLOW_AFTER
                 && let Some(leader) = endpoints.leading(now).filter(|leader| *leader != index)
@@ -352,7 +365,7 @@ impl Course {
         match class {
             Class::Refused => {
                 let in_doubt = self.doubtful || self.doubt.is_some();
-                // What was done under an id that is too old, the cluster does not know.
+                // For an expired id, the cluster cannot tell what earlier attempts did.
                 let settles = judged && problem.reason != REQUEST_ID_EXPIRED;
                 let class = if in_doubt && !settles { Class::Unknown } else { Class::Refused };
                 if class == Class::Refused {
@@ -367,7 +380,7 @@ impl Course {
                 false
             }
             Class::Unknown => {
-                // Out of the window of remembered ids: the cluster will never know, however often it is asked.
+                // The id is too old to be remembered, so no retry can reveal the outcome.
                 let for_ever =
                     authentic && problem.details.get("cause").is_some_and(|c| c == REQUEST_ID_EXPIRED);
                 self.doubt.get_or_insert_with(|| problem.clone());
@@ -378,7 +391,7 @@ impl Course {
         }
     }
 
-    /// What the call has come to, now that it is over without a result.
+    /// Returns the final error of a call that ended without a response.
     pub fn error(&self, request_id: Option<Uuid>) -> CallError {
         let in_doubt = self.doubtful || self.doubt.is_some();
         let (class, last) = self.last.clone().unwrap_or_else(|| {
@@ -387,7 +400,7 @@ impl Course {
         });
         let class = if in_doubt && class == Class::NotApplied { Class::Unknown } else { class };
         let problem = match (class, &self.doubt) {
-            // That nobody will ever know says more than why nobody knew at first.
+            // Report the first unknown outcome, unless the id has since expired, which is more informative.
             (Class::Unknown, Some(doubt)) if last.reason != REQUEST_ID_EXPIRED => doubt.clone(),
             _ => last,
         };
@@ -426,7 +439,7 @@ mod tests {
             assert!((ms(shortest)..=ms(2 * shortest)).contains(&pause), "{pause:?} after {shortest} ms");
             now += pause;
         }
-        // What a node asks for is heeded up to 2 s, and no pause ends behind the deadline.
+        // A retry-after hint is honoured up to 2 s, and no pause extends past the deadline.
         let patient = || reading(Code::ResourceExhausted, "OVERLOADED", ms(60_000), Said::ByNode);
         course.begin(&endpoints, ms(1_900)).expect("there is time");
         assert_eq!(course.failed(patient(), &endpoints, ms(1_900)), Next::Again(ms(2_000)));

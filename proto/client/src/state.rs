@@ -1,21 +1,23 @@
-//! What travels over a channel to the state's systems, as the desk and the connector both read it (docs/operator/smev.md).
+//! The message formats of channels to government systems, shared by the desk and the connector
+//! (docs/operator/smev.md).
 //!
-//! Both are JSON. A request is one object with the fields of its kind of data. An answer is an [`Answer`].
+//! Requests and answers are JSON. A request is an object with the fields of its data kind; an answer is an
+//! [`Answer`].
 
 use crate::{CallError, Class, Client, Problem};
 use serde::{Deserialize, Serialize};
 
-/// The key of a request under which its [`Extras`] stand.
+/// The JSON key of a request that holds its [`Extras`].
 pub const EXTRAS: &str = "smev";
 
-/// What a request may carry beside the fields of its kind.
+/// Optional parts of a request besides the fields of its data kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Extras {
-    /// The other side must change no real data.
+    /// Marks a test message, for which the recipient must change no real data.
     pub test: bool,
     pub attachments: Vec<Enclosure>,
-    /// XML of the primary content, ready made; empty: the kind's template makes it.
+    /// Ready-made XML of the primary content. If empty, the data kind's template generates it.
     pub content: String,
     /// An officer's `ds:Signature` over the root of `content`; may be empty.
     pub signature: String,
@@ -25,23 +27,25 @@ pub struct Extras {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Enclosure {
-    /// Its id.
+    /// The id of the file.
     pub file: String,
     pub name: String,
     /// Id of the file with an officer's detached CMS signature over it; empty: the system signs.
     pub signature: String,
 }
 
-/// An envelope byte for byte: as text, or in a file that the case holds. Neither: there is none.
+/// A verbatim SOAP envelope, stored inline as text or in a file attached to the case. If both are empty,
+/// there is no envelope.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Raw {
     pub text: String,
-    /// Id of the file.
+    /// The id of the file that holds the envelope.
     pub file: String,
-    /// Bytes that came or left. Of more than the connector keeps, the file has the beginning.
+    /// The number of bytes received or sent. If it exceeds the connector's limit, the file holds only the
+    /// beginning.
     pub size: u64,
-    /// As HTTP said it; it has the boundary of MTOM.
+    /// The HTTP content type, which includes the MTOM boundary.
     pub content_type: String,
 }
 
@@ -49,22 +53,23 @@ pub struct Raw {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Attachment {
-    /// Its id; empty: it could not be had or kept.
+    /// The id of the file; empty if it could not be fetched or stored.
     pub file: String,
     pub name: String,
     pub media_type: String,
-    /// Bytes.
+    /// The size in bytes.
     pub size: u64,
     /// The detached CMS signature that came with it, base64.
     pub signature: String,
-    /// Whose that is; empty: there is none that holds.
+    /// The signer of `signature`; empty if there is no valid signature.
     pub signed_by: String,
-    /// What is wrong with file or signature, in Russian; empty: nothing.
+    /// A description in Russian of any problem with the file or its signature; empty if there is none.
     pub fault: String,
 }
 
 impl Answer {
-    /// The answer that a body of a channel stands for, whatever its size. `ANSWER_UNREADABLE`: the body is none.
+    /// Parses a channel message body as an answer, downloading the full answer if it is stored in a file.
+    /// Fails with `ANSWER_UNREADABLE` if the body is not an answer.
     pub async fn read(client: &Client, body: &[u8]) -> Result<Self, CallError> {
         let parse = |bytes: &[u8]| {
             serde_json::from_slice::<Self>(bytes).map_err(|error| {
@@ -81,7 +86,7 @@ impl Answer {
 }
 
 impl Raw {
-    /// Its bytes, wherever they lie.
+    /// Returns the envelope's bytes, downloading them if they are stored in a file.
     pub async fn bytes(&self, client: &Client) -> Result<Vec<u8>, CallError> {
         if self.file.is_empty() {
             return Ok(self.text.clone().into_bytes());
@@ -95,14 +100,14 @@ impl Raw {
 #[serde(default)]
 pub struct Answer {
     pub outcome: Outcome,
-    /// One line, in Russian.
+    /// A one-line summary in Russian.
     pub summary: String,
     pub sections: Vec<Section>,
     pub charges: Vec<Charge>,
     pub payments: Vec<Payment>,
-    /// The other side has a further page.
+    /// The provider has another page of results.
     pub more: bool,
-    /// Whose certificate signed the answer.
+    /// The subject of the certificate that signed the answer.
     pub signed_by: String,
     /// It answers a test message.
     pub test: bool,
@@ -111,26 +116,27 @@ pub struct Answer {
     pub answer_id: String,
     /// The envelope that came.
     pub received: Raw,
-    /// Of a request that came to us: our response. The envelope of a request of ours is the first of its exchange's `others`.
+    /// Our response envelope, for an inbound request. The envelope of an outbound request is the first of its
+    /// exchange's `others`.
     pub sent: Raw,
     pub attachments: Vec<Attachment>,
     /// Id of the file with the whole answer, if that is too large for a body; see [`Answer::read`].
     pub whole: String,
 }
 
-/// What an answer comes to.
+/// The overall result of a request to an authority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
     #[default]
     Data,
-    /// The authority knows nothing of it. That is an answer, too.
+    /// The authority has no matching data, which is a valid answer.
     NoData,
-    /// The authority will not say.
+    /// The authority refused to answer.
     Refused,
 }
 
-/// Lines under a title.
+/// A titled group of rows in an answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Section {
@@ -146,23 +152,24 @@ pub struct Row {
     pub value: String,
 }
 
-/// A charge in GIS GMP. Sums are kopecks; days are `YYYY-MM-DD`; what was not told is empty.
+/// A charge in GIS GMP, the state payments system. Sums are in kopecks, dates are `YYYY-MM-DD`, and fields
+/// that were not reported are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Charge {
     pub uin: String,
     pub date: String,
     pub amount: i64,
-    /// Below zero: overpaid.
+    /// The amount still due; negative if overpaid.
     pub to_pay: i64,
     pub purpose: String,
     pub kbk: String,
     pub oktmo: String,
     pub payer: Payer,
     pub payee: Payee,
-    /// `acknowledgmentStatus`, 1 to 5; 0: not told.
+    /// The reconciliation status (`acknowledgmentStatus`), 1 to 5; 0 if not reported.
     pub reconciled: u8,
-    /// No payment document is printed for it.
+    /// The charge was annulled, so no payment document is printed for it.
     pub annulled: bool,
     /// Fields of `BudgetIndex`, by the names of its attributes.
     pub budget: std::collections::BTreeMap<String, String>,
@@ -182,7 +189,7 @@ pub struct Payment {
     pub annulled: bool,
 }
 
-/// Who owes or has paid.
+/// The payer of a charge or payment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Payer {
@@ -190,7 +197,7 @@ pub struct Payer {
     pub name: String,
 }
 
-/// Who is paid, and where to.
+/// The recipient of a payment, with bank details.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Payee {

@@ -1,4 +1,4 @@
-//! Numbers of tickets as people type them: `А015`, `№ a-15` in the other alphabet, or `15` alone.
+//! Matches ticket numbers as people type them: `А015`, `№ a-15` in Latin letters, or just `15`.
 
 use okno_proto::v1::Ticket;
 
@@ -11,7 +11,8 @@ pub fn find<'a>(tickets: &'a [Ticket], typed: &str) -> Vec<&'a Ticket> {
     tickets.iter().filter(is).collect()
 }
 
-/// `None`: no ticket of ours has such a number.
+/// Splits a ticket number into its optional prefix and its number. Returns `None` if the text is not a ticket
+/// number.
 fn parts(text: &str) -> Option<(Option<char>, u32)> {
     let text: String = text.chars().filter(|letter| letter.is_alphanumeric()).collect();
     let letter = text.chars().next().filter(|letter| letter.is_alphabetic());
@@ -19,7 +20,7 @@ fn parts(text: &str) -> Option<(Option<char>, u32)> {
     Some((letter.map(russian), digits.parse().ok()?))
 }
 
-/// The Russian letter that looks the same; else the one on the same key.
+/// Maps a Latin letter to the Cyrillic one that looks the same or, failing that, shares its key.
 fn russian(letter: char) -> char {
     const LATIN: &str = "ABCEHKMOPTXYQWRUIASDFGJLZVN";
     const RUSSIAN: &str = "АВСЕНКМОРТХУЙЦКГШФЫВАПОДЯМТ";

@@ -1,11 +1,11 @@
-//! Following cases, and the queue of an office, across nodes: when the stream breaks or falls silent, it is taken up at
-//! another endpoint behind the last change seen.
+//! Watches cases or an office's queue across nodes. When the stream breaks or goes silent, it resumes at
+//! another endpoint after the last change seen.
 
 use crate::{client::Client, error::CallError, resumed::Resumed};
 use okno_proto::v1::{WatchCasesRequest, WatchCasesResponse, WatchQueueRequest, WatchQueueResponse};
 
-/// A stream of changes that survives the loss of a node. Changes come at least once: one that was seen just before
-/// a break may come again, its journal index tells.
+/// A stream of case changes that survives the loss of a node. Delivery is at least once: a change seen just
+/// before a break may be repeated, and can be recognised by its journal index.
 #[derive(Debug)]
 pub struct CaseWatch(Resumed<WatchCasesRequest, WatchCasesResponse>);
 
@@ -17,19 +17,20 @@ impl CaseWatch {
         }))
     }
 
-    /// Resumes behind the last change returned.
+    /// Returns a token that resumes the watch after the last change returned.
     pub fn resume_token(&self) -> &str {
         &self.0.request.resume_token
     }
 
-    /// The next change or sign of life. Fails when the cluster refuses the watch, or when no node has taken it up for
-    /// as long as a call may last.
+    /// Returns the next change or heartbeat. Fails if the cluster refuses the watch, or if no node resumes it
+    /// within the call deadline.
     pub async fn next(&mut self) -> Result<WatchCasesResponse, CallError> {
         self.0.next().await
     }
 }
 
-/// The same for what happens to an office's tickets and bookings, from now on or behind a resume token.
+/// A stream of an office's ticket and booking events that survives the loss of a node. It starts now, or
+/// after a resume token.
 #[derive(Debug)]
 pub struct QueueWatch(Resumed<WatchQueueRequest, WatchQueueResponse>);
 
@@ -42,12 +43,12 @@ impl QueueWatch {
         }))
     }
 
-    /// Resumes behind the last event returned.
+    /// Returns a token that resumes the watch after the last event returned.
     pub fn resume_token(&self) -> &str {
         &self.0.request.resume_token
     }
 
-    /// The next event or sign of life. Fails as [`CaseWatch::next`] does.
+    /// Returns the next event or heartbeat. Fails as [`CaseWatch::next`] does.
     pub async fn next(&mut self) -> Result<WatchQueueResponse, CallError> {
         self.0.next().await
     }

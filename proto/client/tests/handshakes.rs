@@ -1,4 +1,5 @@
-//! What a caller learns when a node refuses its certificate, or when it does not trust the node's.
+//! Tests the errors that a caller gets when a node rejects its certificate, or when it does not trust the
+//! node's.
 
 use okno_client::{Class, Client, Context, Settings, TlsFiles, retry, v1};
 use okno_pki::{
@@ -29,7 +30,7 @@ fn issue(authority: &Authority, folder: &Path, name: &str, usage: Usage, host: &
     issued.serial
 }
 
-/// A listener that shakes hands as nodes do and answers nothing.
+/// Starts a listener that performs a node's TLS handshake but serves no calls.
 async fn listen(folder: &Path, name: &str, trust: Trust) -> String {
     let read = |end: &str| std::fs::read(folder.join(format!("{name}.{end}"))).expect("read");
     let key = files::key(&read("key")).expect("a key");
@@ -138,7 +139,7 @@ fn the_context_file_of_the_manual_is_read() {
     let path = folder.path().join("oknoctl.toml");
     std::fs::write(&path, example).expect("written");
     let found = Context::load(&path).expect("good");
-    // Named one by one, so that a new key does not compile before somebody looks at the manual.
+    // No `..` here, so that a new key fails to compile until somebody checks the manual.
     let Context { endpoints, cluster, ca, cert, key, workstation, deadline, identity } = found;
     assert!(endpoints.len() == 3 && !cluster.is_empty() && !workstation.is_empty() && !identity.is_empty());
     assert!(ca.is_some() && cert.is_some() && key.is_some() && deadline.is_some());

@@ -1,5 +1,5 @@
-//! The retry driver against scripted nodes behind mutual TLS: which class a call ends in, and that every
-//! attempt carries the same request id, under a number that grows with what ended unknown.
+//! Tests retries against scripted nodes behind mutual TLS: the error class of a call, that all attempts share
+//! one request id, and that the attempt number grows only after unknown outcomes.
 
 use crate::support::{Node, Pki, Step, break_key, client, client_with, dead_address, expired, later, status};
 use okno_client::{
@@ -24,7 +24,7 @@ fn assert_class(result: Result<impl std::fmt::Debug, CallError>, class: Class, r
     error
 }
 
-/// All attempts have one valid id and these numbers, in any order.
+/// Asserts that all attempts share one valid request id and have these attempt numbers, in any order.
 fn assert_attempts(nodes: &[&Node], numbers: &[u32]) {
     let seen: Vec<_> = nodes.iter().flat_map(|node| node.seen()).collect();
     let mut attempts: Vec<u32> = seen.iter().map(|s| s.attempt).collect();
@@ -63,7 +63,7 @@ async fn not_applied_and_unknown_are_retried_with_the_same_id() {
     let node = Node::start(&pki, 1, 1, script).await;
     let answer = client(&pki, &[&node.address]).call(write()).await.expect("succeeds in the end");
     assert_eq!((answer.attempts, answer.response.document_number), (4, 1));
-    // What was not applied is asked again as if for the first time: nothing of it is on its way.
+    // An attempt that was not applied cannot take effect later, so its retry keeps the attempt number.
     assert_attempts(&[&node], &[1, 1, 1, 2]);
 }
 
@@ -117,23 +117,22 @@ async fn an_id_out_of_the_window_is_not_asked_for_again() {
         refused(),
         Step::Fail(status(Code::Aborted, "OUTCOME_UNKNOWN")),
         refused(),
-        // As nodes of the release before say it.
+        // Nodes of the previous release report an expired id like this.
         Step::Fail(expired()),
     ];
     let node = Node::start(&pki, 1, 1, script).await;
     let client = client(&pki, &[&node.address]);
-    // Nothing was done under a new id, whatever the clock it came from.
+    // On a first attempt, an expired id is a definite refusal, whichever clock generated the id.
     let error = assert_class(client.call(write()).await, Class::Refused, "REQUEST_ID_EXPIRED");
     assert_eq!(error.problem().attempts, 1);
-    // What an earlier attempt did, nobody remembers.
+    // After an unknown attempt, an expired id leaves the outcome unknown.
     let error = assert_class(client.call(write()).await, Class::Unknown, "REQUEST_ID_EXPIRED");
     assert_eq!(error.problem().attempts, 2);
     let error = assert_class(client.call(write()).await, Class::Unknown, "OUTCOME_UNKNOWN");
     assert_eq!(error.problem().attempts, 1);
 }
 
-/// Whoever made a status that no node did, a library, a proxy or the connection, knows nothing of what the
-/// cluster did.
+/// A status made by a library, a proxy or the transport is no evidence of what the cluster did.
 #[tokio::test]
 async fn a_status_without_the_clusters_reason_leaves_a_write_unknown() {
     let pki = Pki::new();
@@ -155,7 +154,7 @@ async fn a_status_without_the_clusters_reason_leaves_a_write_unknown() {
     }
 }
 
-/// Connectors give verdicts up only when the cluster has refused them.
+/// Connectors rely on this: they discard verdicts only when the cluster itself has refused them.
 #[test]
 fn only_the_cluster_judges_a_request() {
     for (said, code, judged) in [
@@ -173,7 +172,7 @@ fn only_the_cluster_judges_a_request() {
     }
 }
 
-/// Over a slow link a large request takes its time, which is not the node's.
+/// A large request's transfer time on a slow link must not count against the node's timeout.
 #[tokio::test]
 async fn an_attempt_lasts_longer_for_a_larger_request() {
     let pki = Pki::new();
@@ -184,7 +183,7 @@ async fn an_attempt_lasts_longer_for_a_larger_request() {
     assert_eq!(client.call(request).await.expect("there is time for it").attempts, 1);
 }
 
-/// Nodes of the release before told more mistakes than clients take by themselves.
+/// Nodes of the previous release send more error details than fit a client's default header limit.
 #[tokio::test]
 async fn a_refusal_with_many_details_is_heard() {
     let pki = Pki::new();
@@ -228,7 +227,7 @@ async fn a_dead_endpoint_is_passed_over() {
     assert_eq!((answer.endpoint, answer.attempts), (1, 2));
     // The request never left for the dead one: a refusal now would be final.
     assert_attempts(&[&node], &[1]);
-    // And remembered: the next call goes to the living one at once.
+    // The failure is remembered, so the next call goes straight to the live node.
     assert_eq!(both.call(write()).await.expect("answers").attempts, 1);
     let alone = client_with(&pki, &[&dead], |s| s.deadline = Duration::from_millis(300));
     assert_class(alone.call(write()).await, Class::NotApplied, "UNREACHABLE");
@@ -265,7 +264,7 @@ async fn a_node_that_hangs_is_left_after_the_attempts_time() {
     assert_attempts(&[&node, &other], &[1, 2]);
 }
 
-/// How long a closed node wants to be left alone is no reason to wait where others serve.
+/// A closed node's retry-after hint does not delay the call while other nodes are serving.
 #[tokio::test]
 async fn a_node_that_closed_itself_is_left_at_once() {
     let pki = Pki::new();
@@ -278,7 +277,7 @@ async fn a_node_that_closed_itself_is_left_at_once() {
         assert_eq!((answer.endpoint, answer.attempts), (1, 2), "{reason}");
         assert_attempts(&[&closed, &other], &[1, 1]);
     }
-    // Where all are closed the pause counts: nobody is asked again before the deadline.
+    // When all nodes are closed the hint applies, so none is retried before the deadline.
     let script = || (0..50).map(|_| Step::Fail(later("NODE_NOT_READY", patience))).collect();
     let nodes = [Node::start(&pki, 1, 1, script()).await, Node::start(&pki, 2, 2, script()).await];
     let client = client_with(&pki, &[&nodes[0].address, &nodes[1].address], |s| {

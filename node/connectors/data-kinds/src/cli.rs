@@ -11,22 +11,23 @@ use std::{
 /// To be flattened into a program's commands.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// The state's schemas, against which all that is sent is checked
+    /// Manages the government XML schemas, against which all outbound messages are validated
     #[command(subcommand)]
     Schemas(Schemas),
-    /// Kinds of data
+    /// Lists and tries out data kinds
     #[command(subcommand)]
     Module(Module),
-    /// The address register (GAR)
+    /// Manages the state address register (GAR)
     #[command(subcommand)]
     Addresses(Addresses),
 }
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Schemas {
-    /// Installs what the modules need from a folder with unpacked schemas, and says what is still missing
+    /// Installs the schemas that the modules need from a folder of unpacked schemas, and lists those still
+    /// missing
     Install { folder: PathBuf },
-    /// The namespaces that the modules need, and which are installed
+    /// Lists the namespaces that the modules need, and whether each is installed
     List,
     /// Checks an XML file against the installed schemas
     Check { file: PathBuf },
@@ -34,19 +35,20 @@ pub enum Schemas {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Module {
-    /// All kinds of data, with their namespaces
+    /// Lists all data kinds with their namespaces
     List,
-    /// Shows the XML that a kind makes of fields, or what an officer would read of an answer. Sends nothing
+    /// Prints the XML that a kind generates from fields, or an answer as an officer would see it. Sends
+    /// nothing
     Try {
         /// The code of the kind, such as fns.egrul
         kind: String,
-        /// A JSON object; left out: the module's sample
+        /// The request's fields as a JSON object; defaults to the module's sample
         #[arg(long, value_name = "JSON")]
         fields: Option<String>,
         /// An XML file with the primary content of an answer
         #[arg(long, value_name = "FILE", conflicts_with_all = ["fields", "incoming"])]
         answer: Option<PathBuf>,
-        /// An XML file with the primary content of a request that comes to us
+        /// An XML file with the primary content of an inbound request
         #[arg(long, value_name = "FILE", conflicts_with = "fields")]
         incoming: Option<PathBuf>,
     },
@@ -54,7 +56,7 @@ pub enum Module {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Addresses {
-    /// Takes one region out of gar_xml.zip, in place of what was imported before
+    /// Imports one region from gar_xml.zip, replacing any earlier import
     Import {
         archive: PathBuf,
         /// The region's number, such as 42
@@ -74,7 +76,7 @@ pub enum Addresses {
 }
 
 impl Command {
-    /// Does it, and says what came of it. Blocks; an import may take minutes.
+    /// Runs the command and prints its result to `out`. Blocks; an import may take minutes.
     pub fn run(&self, setup: &Setup, out: &mut dyn Write) -> Result<(), Error> {
         let mut lines = Vec::new();
         let done = match self {

@@ -1,25 +1,25 @@
-//! Why a message cannot be made or read, and who can mend that.
+//! Errors in generating or parsing a message, classified by who can fix them.
 
 use std::{fmt::Display, path::Path};
 
-/// Why a message cannot be made or read.
+/// The reason that a message cannot be generated or parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// A module, a schema or a folder is not as it should be.
+    /// A module, schema or folder is missing or invalid.
     #[error("{0}")]
     Setup(String),
     #[error("the schema {namespace} is not installed: okno-smev schemas install FOLDER")]
     SchemaMissing { namespace: String },
-    /// The request's fields do not make a request.
+    /// The request's fields are missing or invalid.
     #[error("the request's fields: {0}")]
     Fields(String),
-    /// What the template made of the fields is against the schema.
+    /// The XML generated from the fields violates the schema.
     #[error("against the schema: {0}")]
     Invalid(String),
-    /// What came is of another kind, or of another version of it.
+    /// The received message is of another kind, or of another version of this kind.
     #[error("it is of {found}, and the module knows {expected}")]
     Version { expected: String, found: String },
-    /// What came is no XML within the bounds, or not what the template reads.
+    /// The received message is not XML within the limits, or the template cannot read it.
     #[error("it cannot be read: {0}")]
     Unreadable(String),
 }
@@ -29,12 +29,12 @@ impl Error {
         Self::Setup(format!("{}: {what}", path.display()))
     }
 
-    /// An operator can mend it, and the same message will pass then.
+    /// Returns true if an operator can fix the cause, after which the same message will succeed.
     pub const fn is_setup(&self) -> bool {
         matches!(self, Self::Setup(_) | Self::SchemaMissing { .. })
     }
 
-    /// For the officer who asked.
+    /// Returns a message in Russian for the officer who made the request.
     pub fn in_russian(&self) -> String {
         match self {
             Self::Setup(what) => format!("Модуль не настроен, сообщите администратору: {what}"),
@@ -51,7 +51,7 @@ impl Error {
     }
 }
 
-/// At most so many characters of a text that others wrote, on one line.
+/// Collapses untrusted text to one line of at most `chars` characters.
 pub(crate) fn cut(text: &str, chars: usize) -> String {
     let words = text.split(|c: char| c.is_control() || (c.is_whitespace() && c != '\u{a0}'));
     let mut line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");

@@ -1,4 +1,4 @@
-//! One kind of data: fields become XML, and XML becomes what an officer reads.
+//! A data kind, which renders request fields as XML and parses XML into an answer for an officer to read.
 
 use crate::{
     Error,
@@ -10,20 +10,20 @@ use minijinja::{Value, value::Serde};
 use okno_client::state::Answer;
 use std::{path::Path, sync::Arc};
 
-/// What a template knows of the message that it writes.
+/// Metadata of the message being written, available to templates as `about`.
 #[derive(Clone, Debug)]
 pub struct About {
-    /// The same with every attempt: SMEV's message id.
+    /// The SMEV message id, which is the same for every attempt.
     pub id: String,
     pub now: jiff::Timestamp,
     /// It is a test message.
     pub test: bool,
 }
 
-/// A request that came to us.
+/// A parsed inbound request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incoming {
-    /// An object of texts.
+    /// The request's fields, as a JSON object of strings.
     pub fields: serde_json::Value,
     /// The request as an officer reads it.
     pub answer: Answer,
@@ -56,7 +56,7 @@ impl Kind {
         &self.module.folder
     }
 
-    /// Of its requests and answers; empty for a local kind.
+    /// Returns the XML namespace of the kind's requests and answers; empty for a local kind.
     pub fn namespace(&self) -> &str {
         &self.declared.connector.namespace
     }
@@ -66,22 +66,22 @@ impl Kind {
         &self.declared.connector.root
     }
 
-    /// It is answered by [`Self::answer_here`], and never travels.
+    /// Returns true if the kind is answered by [`Self::answer_here`] and never sent to SMEV.
     pub fn is_local(&self) -> bool {
         self.declared.connector.local.is_some()
     }
 
-    /// No officer reads its answers: a refusal must come before an operator.
+    /// Returns true for a feed, whose answers no officer reads, so a refusal must be reported to an operator.
     pub fn is_feed(&self) -> bool {
         self.declared.connector.feed
     }
 
-    /// We can send requests of it.
+    /// Returns true if outbound requests of this kind can be sent.
     pub fn asks(&self) -> bool {
         self.declared.connector.request.is_some()
     }
 
-    /// `None`: no requests of it come to us.
+    /// Returns how inbound requests of this kind are served, or `None` if there are none.
     pub fn serves(&self) -> Option<Serves> {
         self.declared.connector.serves
     }
@@ -91,17 +91,18 @@ impl Kind {
         serde_json::to_value(&self.declared.connector.sample).unwrap_or_default()
     }
 
-    /// Is there a schema to check it against? An error: there is one, and it is broken or lacks a part.
+    /// Returns true if the kind has a schema. Fails if the schema is broken or incomplete.
     pub fn has_schema(&self) -> Result<bool, Error> {
         Ok(self.module.schemas.find(self.namespace())?.is_some())
     }
 
-    /// Its schema lies in its module.
+    /// Returns true if the kind's module contains its schema.
     pub fn brings_schema(&self) -> bool {
         self.module.schemas.is_own(self.namespace())
     }
 
-    /// The primary content of a request: one element, without a declaration, checked against the schema.
+    /// Renders the primary content of a request (one element, with no XML declaration) and validates it
+    /// against the schema.
     pub fn request(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
         self.check_fields(fields)?;
         self.write(
@@ -111,13 +112,15 @@ impl Kind {
             Some(self.root()),
         )
         .map_err(|error| match error {
-            // Nobody typed a feed's fields: the module is at fault, and the message must wait until it is mended.
+            // A feed's fields are generated, so the module is at fault and the message must wait until it is
+            // fixed.
             Error::Fields(_) | Error::Invalid(_) if self.is_feed() => Error::at(self.folder(), error),
             _ => error,
         })
     }
 
-    /// Is this, which somebody else has made, the primary content of a request, and by the schema?
+    /// Checks that XML made elsewhere is the primary content of a request of this kind and conforms to the
+    /// schema.
     pub fn check(&self, xml: &str) -> Result<(), Error> {
         let document = tree::parse(xml).map_err(Error::Fields)?;
         if !document.root_element().has_tag_name((self.namespace(), self.root())) {
@@ -126,7 +129,7 @@ impl Kind {
         self.module.schemas.check(self.namespace(), xml)
     }
 
-    /// The primary content of our answer to a request that came.
+    /// Renders the primary content of the response to an inbound request.
     pub fn respond(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
         self.write(self.template(&self.declared.connector.respond, "respond")?, fields, about, None)
     }
@@ -141,7 +144,7 @@ impl Kind {
         Ok(self.take(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
     }
 
-    /// Reads the primary content of a request that came.
+    /// Parses the primary content of an inbound request.
     pub fn read(&self, xml: &str) -> Result<Incoming, Error> {
         self.read_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())
     }

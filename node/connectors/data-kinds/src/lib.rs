@@ -1,10 +1,8 @@
-//! Kinds of data as data: folders with settings, schemas and templates both ways (docs/administrator/modules.md).
+//! Data kinds (виды сведений) defined by configuration. A module is a folder with settings, XML schemas, and
+//! templates that write and read the messages of its kinds (docs/administrator/modules.md).
 //!
-//! Nothing here knows one kind from another, and nothing talks to a network. All calls block: a fraction of a millisecond
-//! for a usual message.
-//!
-//! `module`: a folder's file · `kind`: what is done with one kind · `template`, `reading`: templates that write XML, and
-//! that read it · `tree`: XML as templates see it · `schemas`: installing and checking · `gar`: addresses · `cli`: commands
+//! No code here is specific to one kind, and none uses the network. All calls block, for a fraction of a
+//! millisecond on a typical message.
 
 pub mod cli;
 mod error;
@@ -28,10 +26,10 @@ use std::{
     sync::Arc,
 };
 
-/// Modules in one folder.
+/// Limit on the number of modules in one folder.
 const MODULES_MAX: usize = 1_000;
 
-/// Where modules, schemas and addresses lie: the section `[kinds]` of a connector's file.
+/// The locations of modules, schemas and addresses: the `[kinds]` section of a connector's settings file.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Setup {
@@ -41,16 +39,17 @@ pub struct Setup {
     pub schemas: Option<PathBuf>,
     /// Where the address register is imported.
     pub addresses: Option<PathBuf>,
-    /// For trials: what has no schema is sent unchecked. What has one is checked all the same.
+    /// For trials: sends messages that have no schema without validation. Messages that have one are still
+    /// validated.
     #[serde(default)]
     pub without_schemas: bool,
-    /// By the code of a module: values that take the place of those in its `[connector]`.
+    /// Overrides for the `[connector]` settings of modules, by module code.
     #[serde(default)]
     pub settings: BTreeMap<String, toml::Table>,
 }
 
 impl Setup {
-    /// The same with relative paths taken from `folder`.
+    /// Resolves relative paths against `folder`.
     #[must_use]
     pub fn beside(mut self, folder: &Path) -> Self {
         self.modules = folder.join(&self.modules);
@@ -67,13 +66,13 @@ pub struct Kinds {
 }
 
 impl Kinds {
-    /// The modules of `folder`, with no schemas but their own.
+    /// Loads the modules in `folder`, using only the schemas that they contain.
     pub fn load(folder: &Path) -> Result<Self, Error> {
         Self::open(&Setup { modules: folder.to_owned(), ..Setup::default() })
     }
 
-    /// Reads every module and compiles its templates. A broken module is an error; a schema that is not installed is none,
-    /// and is looked for again with each message that needs it.
+    /// Reads every module and compiles its templates. A broken module is an error. A missing schema is not;
+    /// it is looked up again for each message that needs it.
     pub fn open(setup: &Setup) -> Result<Self, Error> {
         let mut folders = entries(&setup.modules)?;
         folders.retain(|folder| folder.join(module::FILE).is_file());
@@ -104,7 +103,7 @@ impl Kinds {
         self.kinds.get(code)
     }
 
-    /// In the order of their codes.
+    /// Iterates over the kinds in order of their codes.
     pub fn iter(&self) -> impl Iterator<Item = &Kind> {
         self.kinds.values()
     }
@@ -116,7 +115,7 @@ impl Kinds {
     }
 }
 
-/// What lies in a folder, by name.
+/// Lists a folder's entries, sorted by name.
 fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     let listed = std::fs::read_dir(folder).and_then(|list| list.map(|entry| Ok(entry?.path())).collect());
     let mut paths: Vec<PathBuf> = listed.map_err(|error| Error::at(folder, error))?;

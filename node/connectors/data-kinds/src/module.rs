@@ -1,4 +1,5 @@
-//! A module's file as the connector reads it: `[connector]` and `[kind.connector]`. The rest is the cluster's, which checks it.
+//! Reads the connector's part of a `module.toml`: `[connector]` and `[kind.connector]`. The cluster reads and
+//! validates the rest.
 
 use crate::{Error, Kind, Setup, gar, schemas, template::Templates};
 use jiff::tz::Offset;
@@ -11,17 +12,17 @@ use std::{
 pub(crate) const FILE: &str = "module.toml";
 const FILE_BYTES_MAX: u64 = 256 * 1024;
 
-/// What the connector does with a request that comes to us.
+/// How the connector serves an inbound request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Serves {
     /// It answers with the progress of the case whose `number` the request names.
     Progress,
-    /// It brings the request into the cluster as a letter, and answers that it has.
+    /// It submits the request to the cluster as an inbound message and confirms receipt.
     Letter,
 }
 
-/// What answers a kind without SMEV.
+/// The local source that answers a kind without SMEV.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Local {
@@ -42,7 +43,7 @@ struct Head {
     code: String,
 }
 
-/// One `[[kind]]`.
+/// A `[[kind]]` table of a module file.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Declared {
     pub code: String,
@@ -60,11 +61,11 @@ pub(crate) struct Field {
     pub required: bool,
 }
 
-/// `[kind.connector]`. Templates are files of the module's folder.
+/// The `[kind.connector]` table. Template names refer to files in the module's folder.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Ways {
-    /// Of request and answer; `{name}` stands for a setting.
+    /// The XML namespace of requests and answers; `{name}` is replaced by the module's setting of that name.
     pub namespace: String,
     /// The request's root element.
     pub root: String,
@@ -75,19 +76,19 @@ pub(crate) struct Ways {
     pub respond: Option<String>,
     pub local: Option<Local>,
     pub feed: bool,
-    /// Whatever this kind tells templates that it shares with others.
+    /// Kind-specific parameters for templates that several kinds share, available as `with`.
     pub with: toml::Table,
-    /// Fields to try it with.
+    /// Sample fields for `module try`.
     pub sample: toml::Table,
 }
 
-/// What the kinds of one module share.
+/// The settings, templates and schemas shared by the kinds of one module.
 #[derive(Debug)]
 pub(crate) struct Module {
     pub code: String,
     pub folder: PathBuf,
     pub settings: minijinja::Value,
-    /// In which `about.now` is written.
+    /// The UTC offset in which `about.now` is written.
     pub offset: Offset,
     pub templates: Templates,
     pub schemas: schemas::Shelf,

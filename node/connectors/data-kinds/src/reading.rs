@@ -1,5 +1,6 @@
-//! Templates that read XML. They print nothing that counts: they call `summary`, `section`, `row` and the like, and so no
-//! text of the other side can become structure.
+//! Runs the templates that read XML. Their printed output is ignored: they build the answer by calling
+//! `summary`, `section`, `row` and similar functions, so text from the other party can never become
+//! structure.
 
 use crate::{
     Error, Incoming,
@@ -11,11 +12,11 @@ use okno_client::state::{Answer, Outcome, Row, Section};
 use serde::de::DeserializeOwned;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Sections, rows, charges, payments and fields of one answer.
+/// Limit on the total number of sections, rows, charges, payments and fields in one answer.
 const ITEMS_MAX: usize = 10_000;
-/// Characters of a summary, a title or a label.
+/// Maximum length of a summary, title or label, in characters.
 const LINE_MAX: usize = 300;
-/// Characters of a value.
+/// Maximum length of a value, in characters.
 const VALUE_MAX: usize = 4_000;
 
 #[derive(Default)]

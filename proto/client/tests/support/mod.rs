@@ -1,5 +1,5 @@
-//! A node that answers by script, behind real mutual TLS, with a wire that can be cut. Used by the tests of the client
-//! and of `oknoctl`, each of which uses a part of it.
+//! A scripted fake node behind real mutual TLS, whose connections can be cut. The tests of the client and of
+//! `oknoctl` each use part of it.
 #![allow(dead_code)]
 
 use okno_client::{Client, Settings, TlsFiles};
@@ -98,12 +98,12 @@ impl Pki {
 /// How the node answers one call.
 pub enum Step {
     Done,
-    /// As done, so much later.
+    /// Succeeds after this delay.
     Late(Duration),
     Fail(Status),
     /// Never answers.
     Hang,
-    /// Takes the call in and cuts every connection.
+    /// Receives the call, then cuts every connection.
     Cut,
 }
 
@@ -131,7 +131,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Answers by the script, then succeeds for ever.
+    /// Starts a node that follows the script and then always succeeds.
     pub async fn start(pki: &Pki, node: u64, leader: u64, script: Vec<Step>) -> Self {
         let state = Arc::new(State {
             node,
@@ -152,7 +152,7 @@ impl Node {
                 let (acceptor, sender, state) = (acceptor.clone(), sender.clone(), Arc::clone(&accepting));
                 tokio::spawn(async move {
                     if let Ok(tls) = acceptor.accept(tcp).await {
-                        // A test that has ended listens no more.
+                        // The receiver is gone once the test has ended.
                         let _ = sender.send(Ok::<_, io::Error>(Wire::new(tls, state))).await;
                     }
                 });
@@ -191,7 +191,7 @@ pub fn client(pki: &Pki, nodes: &[&str]) -> Client {
 pub fn client_with(pki: &Pki, nodes: &[&str], change: impl FnOnce(&mut Settings)) -> Client {
     let mut settings = Settings::new(nodes.iter().map(|n| (*n).to_owned()).collect(), pki.files());
     settings.cluster = CLUSTER.to_owned();
-    // How often a call is tried is counted: no attempt ends by its time, unless a test wants it to.
+    // Tests count attempts, so use long timeouts unless a test overrides them.
     settings.deadline = Duration::from_secs(30);
     settings.attempt_timeout = Duration::from_secs(10);
     change(&mut settings);
@@ -212,12 +212,12 @@ pub fn status(code: Code, reason: &str) -> Status {
     Status::with_error_details(code, "текст", details)
 }
 
-/// As [`status`], of a node that asks for patience.
+/// Builds an UNAVAILABLE status with a retry-after hint.
 pub fn later(reason: &str, pause: Duration) -> Status {
     patient(Code::Unavailable, reason, pause)
 }
 
-/// As [`later`], of an outcome that is not known.
+/// Builds an ABORTED (outcome unknown) status with a retry-after hint.
 #[allow(dead_code, reason = "not every binary that has this module asks so")]
 pub fn again(reason: &str, pause: Duration) -> Status {
     patient(Code::Aborted, reason, pause)
@@ -230,7 +230,7 @@ fn patient(code: Code, reason: &str, pause: Duration) -> Status {
     Status::with_error_details(code, "текст", details)
 }
 
-/// What a node answers to a request id older than it remembers.
+/// Builds the status with which a node of the previous release reports an expired request id.
 pub fn expired() -> Status {
     let mut details = ErrorDetails::new();
     let cause = [("cause".to_owned(), "REQUEST_ID_EXPIRED".to_owned())];
@@ -343,7 +343,7 @@ impl CaseService for Fake {
         unused()
     }
     type WatchCasesStream = BoxStream<v1::WatchCasesResponse>;
-    /// Two changes named after the node and what was resumed from, then whatever the script says.
+    /// Sends two changes whose tokens name the node and the token resumed from, then follows the script.
     async fn watch_cases(
         &self,
         request: Request<v1::WatchCasesRequest>,
@@ -474,7 +474,7 @@ impl ClusterService for Fake {
     }
 }
 
-/// A TLS connection that ends abruptly when the node says so.
+/// A TLS connection that is reset when the node cuts its connections.
 struct Wire {
     tls: TlsStream<TcpStream>,
     cut: Pin<Box<dyn Future<Output = ()> + Send>>,
