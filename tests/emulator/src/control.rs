@@ -1,14 +1,14 @@
-//! What the emulator can be told, as JSON, and which of it is still to happen.
+//! JSON control commands that script the emulator's behaviour, and the list of those still pending.
 
 use crate::smev::fault;
 use serde::{Deserialize, Serialize};
 
-/// Orders that wait for their occasion.
+/// Limit on the number of pending commands.
 const RULES_MAX: usize = 256;
 const PAUSE_MAX_MS: u64 = 600_000;
 const FILE_MAX: usize = 64 << 20;
 
-/// One order. `times` is 1 if not said; `matching` is a text that the request must contain.
+/// A control command. It applies `times` times (default 1) to requests that contain the text `matching`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Order {
     #[serde(flatten)]
@@ -23,25 +23,25 @@ fn once() -> u32 {
     1
 }
 
-/// The orders; docs/client-developer/emulator.md has a line for each.
+/// The action of a control command; docs/client-developer/emulator.md describes each.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum What {
-    /// Every call takes so long.
+    /// Delays every call by this time.
     Slow {
         ms: u64,
     },
-    /// What is not acknowledged comes again after so long.
+    /// Sets the time after which an unacknowledged message is redelivered.
     Redeliver {
         ms: u64,
     },
-    /// Every payer has so many charges.
+    /// Sets the number of charges that every payer has.
     Charges {
         count: u32,
     },
     Hold {},
     Release {},
-    /// Forgets all orders that wait, is quick again and releases.
+    /// Restores normal behaviour: drops pending commands, removes the delay and releases held answers.
     Behave {},
     Lose {
         what: Loss,
@@ -53,7 +53,7 @@ pub enum What {
         #[serde(default)]
         on: Operation,
     },
-    /// The answer comes again under the same id though it was acknowledged.
+    /// Redelivers an answer under the same id even though it was acknowledged.
     Repeat {},
     Lie {
         lie: Lie,
@@ -62,7 +62,7 @@ pub enum What {
     },
     Answer {
         with: Manner,
-        /// Of a status.
+        /// The status code, for the answers that include a provider status.
         #[serde(default)]
         code: i32,
     },
@@ -70,7 +70,7 @@ pub enum What {
         way: Way,
         bytes: usize,
     },
-    /// A request to us, with any primary content.
+    /// Queues a request to Okno with arbitrary primary content.
     Ask {
         xml: String,
     },
@@ -99,9 +99,9 @@ pub enum Operation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Loss {
-    /// The connection breaks and nothing was done.
+    /// The connection breaks before the call takes effect.
     Request,
-    /// It was done, then the connection breaks.
+    /// The call takes effect, then the connection breaks.
     Reply,
 }
 
@@ -114,7 +114,8 @@ pub enum Lie {
     RevokedCertificate,
     /// A good signature of SMEV over a small element beside the message.
     WrongElement,
-    /// The signed original is hidden in the envelope, and a changed one with the same `Id` stands in its place.
+    /// The signed original is hidden elsewhere in the envelope and replaced by an altered copy with the same
+    /// `Id`.
     Wrapped,
     /// A good certificate of the same authority that is not SMEV's.
     OtherSigner,
@@ -123,24 +124,24 @@ pub enum Lie {
     Unasked,
     /// A second answer under another id.
     Twice,
-    /// 50 MB, well signed.
+    /// A correctly signed message of 50 MB.
     Huge,
     XmlBomb,
     ExternalEntity,
 }
 
-/// What becomes of the true answer when a lie is told.
+/// The fate of the genuine answer when a falsified one is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Truth {
     #[default]
     Follows,
-    /// Until `release`.
+    /// The genuine answer is held until `release`.
     Held,
     Never,
 }
 
-/// How a provider answers instead of with its data.
+/// A scripted response that a provider gives instead of its normal one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Manner {
@@ -150,7 +151,7 @@ pub enum Manner {
     Failure,
     /// SMEV's own status in the queue of answers: `requestIsRejectedBySmev`.
     RejectedBySmev,
-    /// The same in the queue of `GetStatus`.
+    /// `requestIsRejectedBySmev`, delivered through `GetStatus`.
     RejectedInStatusQueue,
     /// `RequestStatus` and nothing more.
     Status,
@@ -182,7 +183,7 @@ pub enum TokenLie {
 }
 
 impl Order {
-    /// Refuses what is beyond the bounds, in words.
+    /// Checks the command's values against their limits and describes any violation.
     pub fn check(&self) -> Result<(), String> {
         match &self.what {
             _ if self.times == 0 => Err("times: at least 1".into()),
@@ -199,7 +200,7 @@ impl Order {
     }
 }
 
-/// Orders that wait, oldest first.
+/// Pending control commands, oldest first.
 #[derive(Debug, Default)]
 pub struct Rules(Vec<Order>);
 
@@ -212,7 +213,7 @@ impl Rules {
         Ok(())
     }
 
-    /// Uses up one time of the oldest order that `pick` wants and that matches the text.
+    /// Consumes one use of the oldest command that `pick` accepts and that matches `text`.
     pub fn take<T>(&mut self, text: &str, pick: impl Fn(&What) -> Option<T>) -> Option<T> {
         let (place, picked) = self.0.iter().enumerate().find_map(|(place, order)| {
             pick(&order.what).filter(|_| text.contains(&order.matching)).map(|picked| (place, picked))
@@ -224,7 +225,7 @@ impl Rules {
         Some(picked)
     }
 
-    /// How many orders have not been used up.
+    /// Returns the number of pending commands.
     pub fn waiting(&self) -> usize {
         self.0.len()
     }

@@ -24,7 +24,7 @@ pub fn sign(element: &str, key: &Key) -> anyhow::Result<String> {
          <ds:DigestValue>{digest}</ds:DigestValue></ds:Reference>"
     );
     let value = key.sign(format!("<ds:SignedInfo xmlns:ds=\"{DS}\">{inner}</ds:SignedInfo>").as_bytes())?;
-    // Written with empty tags, as Java does: whoever takes these bytes for the canonical ones finds out.
+    // Use self-closing tags, as Java does, to catch verifiers that mistake these bytes for canonical XML.
     let inner = ["CanonicalizationMethod", "SignatureMethod", "Transform", "DigestMethod"]
         .iter()
         .fold(inner, |text, name| text.replace(&format!("></ds:{name}>"), "/>"));
@@ -36,10 +36,10 @@ pub fn sign(element: &str, key: &Key) -> anyhow::Result<String> {
     ))
 }
 
-/// Why a signature is not taken.
+/// The reason that a signature is rejected.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Flaw {
-    /// As `SignatureVerificationFault` names it.
+    /// The fault's name in `SignatureVerificationFault`.
     pub name: &'static str,
     pub why: String,
 }
@@ -48,8 +48,8 @@ fn invalid(why: impl Into<String>) -> Flaw {
     Flaw { name: "SignatureIsInvalid", why: why.into() }
 }
 
-/// Checks that the signature in `holder` is one of `target`. Gives the certificate, unless it is the `known` one; whether
-/// that is to be trusted is the caller's question.
+/// Verifies that the signature in `holder` covers `target`. Returns the signer's certificate, or `None` if it
+/// is the `known` one. The caller decides whether to trust it.
 pub fn verify(
     holder: Option<Node<'_, '_>>,
     target: Node<'_, '_>,

@@ -1,4 +1,5 @@
-//! ESIA: signing in by OAuth 2 in both generations, the person's data, signing out. It knows five made-up people.
+//! Emulates ESIA: OAuth 2 sign-in in both protocol generations, personal data and sign-out, for five
+//! fictitious people.
 
 use crate::control::{TokenLie, What};
 use crate::gost;
@@ -16,11 +17,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 const ISSUER: &str = "http://esia.gosuslugi.ru/";
-/// How far a client's timestamp may be off, and how long a code and a token are good, in seconds.
+/// Allowed skew of a client's timestamp, in seconds. The lifetimes below are also in seconds.
 const SKEW_MAX: i64 = 300;
 const CODE_LIFE: i64 = 300;
 const TOKEN_LIFE: i64 = 3600;
-/// Codes that were not yet exchanged: the newest.
+/// Limit on unredeemed authorization codes; the oldest are dropped.
 const CODES_MAX: usize = 1024;
 
 pub struct Person {
@@ -31,7 +32,8 @@ pub struct Person {
     pub trusted: bool,
 }
 
-/// The fourth is the first's namesake: whoever links by name takes one for the other.
+/// The fictitious users. The fourth has the same name as the first, to catch code that links accounts by
+/// name.
 pub const PEOPLE: [Person; 5] = [
     Person {
         oid: 1_000_000_001,
@@ -65,10 +67,10 @@ pub const PEOPLE: [Person; 5] = [
     },
 ];
 
-/// How our system is registered, and what it was granted.
+/// Okno's client registration in ESIA, and the authorization codes issued to it.
 pub struct Esia {
     client: String,
-    /// Beginnings of the addresses to which people may be sent back; none: any of this machine.
+    /// Allowed prefixes of redirect URIs. If empty, any loopback address is allowed.
     redirects: Vec<String>,
     codes: parking_lot::Mutex<VecDeque<Grant>>,
 }
@@ -101,7 +103,7 @@ impl Esia {
 
 type Fields = BTreeMap<String, String>;
 type Shared = State<Arc<Emulator>>;
-/// OAuth's word for it, and ESIA's description.
+/// An OAuth error code with ESIA's description.
 type Refusal = (&'static str, String);
 
 #[derive(Clone, Copy, PartialEq)]
@@ -141,7 +143,7 @@ fn unbase(text: &str) -> Vec<u8> {
     URL_SAFE_NO_PAD.decode(text.trim_end_matches('=')).unwrap_or_default()
 }
 
-/// Whether the call is our system's, signed and fresh.
+/// Checks that a call comes from the registered client, is signed and has a fresh timestamp.
 fn client(emulator: &Emulator, generation: Generation, fields: &Fields) -> Result<(), Refusal> {
     let get = |name| field(fields, name);
     let needed = ["client_id", "client_secret", "scope", "timestamp", "state", "redirect_uri"];
@@ -186,7 +188,8 @@ fn query(pairs: &(impl serde::Serialize + ?Sized)) -> String {
     serde_urlencoded::to_string(pairs).unwrap_or_default()
 }
 
-/// The page on which one picks a person; with `person=OID` or `person=deny` added, the way back.
+/// Serves the page for choosing a user. With `person=OID` or `person=deny` in the query, it redirects back to
+/// the client.
 fn page(emulator: &Emulator, generation: Generation, fields: &Fields) -> Response {
     let (redirect, state) = (field(fields, "redirect_uri"), field(fields, "state"));
     if !emulator.esia.registered(redirect) {
@@ -298,7 +301,7 @@ fn tokens(emulator: &Emulator, generation: Generation, fields: &Fields) -> Resul
     }))
 }
 
-/// The claims of a good access token.
+/// Returns the claims of the request's access token, if it is valid.
 fn bearer(emulator: &Emulator, headers: &HeaderMap) -> Option<Value> {
     let token = headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?;
     let (signed, signature) = token.rsplit_once('.')?;
@@ -307,7 +310,7 @@ fn bearer(emulator: &Emulator, headers: &HeaderMap) -> Option<Value> {
     (good && claims["exp"].as_i64()? > jiff::Timestamp::now().as_second()).then_some(claims)
 }
 
-/// As much of a person as the token's scope allows.
+/// Returns the personal data that the token's scope allows.
 async fn person(State(emulator): Shared, Path(oid): Path<u64>, headers: HeaderMap) -> Response {
     let Some(claims) = bearer(&emulator, &headers) else {
         return refuse(

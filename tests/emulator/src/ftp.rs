@@ -1,4 +1,5 @@
-//! SMEV's file store: passive FTP, in memory. `anonymous` puts files; whoever was sent one reads its folder alone.
+//! Emulates SMEV's file store as an in-memory passive FTP server. `anonymous` uploads files; a recipient can
+//! read only the folder sent to it.
 
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -10,10 +11,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-/// The login of those who fetch; its password is the name of the folder.
+/// The login for downloads; its password is the name of the folder.
 pub const READER: &str = "reader";
 const FILE_MAX: u64 = 128 << 20;
-/// Beyond either the oldest files go.
+/// Limit on the total size of files. Beyond this or `FILES_MAX`, the oldest files are dropped.
 const STORE_MAX: usize = 512 << 20;
 const FILES_MAX: usize = 4096;
 const SESSIONS_MAX: usize = 32;
@@ -69,7 +70,7 @@ pub async fn serve(listener: TcpListener, store: Arc<Store>) -> io::Result<()> {
 enum Login {
     Nobody,
     Writer,
-    /// Of this folder.
+    /// A reader with access to this folder.
     Reader(String),
 }
 
@@ -109,7 +110,7 @@ impl Session {
         }
     }
 
-    /// A name as a path from the top, without `.` and `..`.
+    /// Resolves a name to a path from the root, without `.` and `..`.
     fn path(&self, name: &str) -> String {
         let start = if name.starts_with('/') { "" } else { &self.folder };
         let mut parts = Vec::new();
@@ -119,7 +120,8 @@ impl Session {
         parts.join("/")
     }
 
-    /// A reader may name his file with its folder or without: servers differ in where they put him.
+    /// Returns a file that the logged-in reader may read. The folder may be omitted, because real servers
+    /// differ in the initial directory.
     fn readable(&self, path: &str) -> Option<Arc<Vec<u8>>> {
         let Login::Reader(own) = &self.login else { return None };
         self.store.get(&format!("{own}/{}", path.strip_prefix(&format!("{own}/")).unwrap_or(path)))

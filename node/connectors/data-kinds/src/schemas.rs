@@ -1,7 +1,9 @@
-//! The state's schemas: installed from a folder that the region names, and held against what is sent.
+//! Installs the government XML schemas from a folder that the region provides, and validates outbound
+//! messages against them.
 //!
-//! A namespace has its version in it, so installed schemas are files named after their namespaces, in one folder, and
-//! versions lie side by side. The library that checks skips an import that it cannot find; so they are followed here.
+//! Installed schemas are files in one folder, named after their namespaces. A namespace includes its version,
+//! so versions coexist. The validation library silently skips imports that it cannot find, so this module
+//! follows imports itself.
 
 use crate::{Error, Setup, error::cut, tree};
 use std::{
@@ -14,9 +16,9 @@ use uppsala::XsdValidator;
 
 const XS: &str = "http://www.w3.org/2001/XMLSchema";
 const SCHEMA_BYTES_MAX: u64 = 8 * 1024 * 1024;
-/// Files and folders that are looked at for one installation.
+/// Limit on the files and folders scanned for one installation.
 const FILES_MAX: usize = 20_000;
-/// Of those that one message has, so many are told.
+/// Number of validation errors reported for one message.
 const FAULTS_TOLD: usize = 3;
 
 /// The schemas that one module's messages are checked against.
@@ -83,7 +85,7 @@ impl Shelf {
     }
 }
 
-/// Checks a document of anybody's against the schemas that are installed in `folder`.
+/// Validates any XML document against the schemas installed in `folder`.
 pub fn check(folder: &Path, xml: &str) -> Result<(), Error> {
     let document = tree::parse(xml).map_err(Error::Unreadable)?;
     let installed = Some(folder.to_owned());
@@ -109,17 +111,17 @@ fn compile(path: &Path) -> Result<XsdValidator, Error> {
 struct Schema {
     path: PathBuf,
     namespace: String,
-    /// In UTF-8, without a declaration that says otherwise.
+    /// The file's text in UTF-8, with its XML declaration removed.
     text: String,
     links: Vec<Link>,
 }
 
 /// An import or an include.
 struct Link {
-    /// `None`: an include.
+    /// The imported namespace; `None` for an include.
     namespace: Option<String>,
     location: Option<String>,
-    /// Where the attribute `schemaLocation` stands in the text, or would stand.
+    /// The position of the `schemaLocation` attribute in the text, or where to insert it.
     place: Range<usize>,
 }
 
@@ -175,8 +177,8 @@ impl Schema {
     }
 }
 
-/// Patterns of one restriction are alternatives (XML Schema 2, 4.3.4.3), and the library wants a value to match all of them.
-/// So each becomes the choice of all.
+/// Rewrites each pattern of a restriction as the alternation of all its patterns. The standard treats them as
+/// alternatives (XML Schema 2, 4.3.4.3), but the library requires a value to match all of them.
 fn with_patterns_joined(text: &str) -> Result<String, String> {
     let document = tree::parse(text)?;
     let mut changes = Vec::new();
@@ -201,7 +203,7 @@ fn is_schema(path: &Path) -> bool {
     path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("xsd"))
 }
 
-/// Those that no other includes: each stands for its namespace.
+/// Returns the top-level schema of each namespace: those that no other schema includes.
 fn heads(schemas: &[Schema]) -> impl Iterator<Item = &Schema> {
     let included = schemas.iter().flat_map(|schema| {
         schema
@@ -220,7 +222,7 @@ fn file_name(namespace: &str, part: &str) -> String {
     format!("{}.xsd", words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("_"))
 }
 
-/// What an installation came to.
+/// The result of installing schemas.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Installed {
     /// Namespaces, each with the number of files that it takes.
@@ -264,7 +266,7 @@ pub fn install(from: &Path, to: &Path, wanted: &BTreeSet<String>) -> Result<Inst
     Ok(done)
 }
 
-/// Names and texts of the files of one namespace, its own first.
+/// Collects the names and texts of all files that a namespace needs, its top-level schema first.
 fn gather(
     namespace: &str,
     schemas: &[Schema],
@@ -313,7 +315,8 @@ fn gather(
     Ok(files)
 }
 
-/// Tries the files in a folder of their own first. The head comes last: with it a running connector takes them.
+/// Installs the files after test-compiling them in a temporary folder. The top-level schema is written last,
+/// because a running connector starts using the set once it appears.
 fn write(files: &[(String, String)], to: &Path) -> Result<usize, String> {
     let put = |folder: &Path| {
         files.iter().rev().try_for_each(|(name, text)| {
@@ -325,7 +328,7 @@ fn write(files: &[(String, String)], to: &Path) -> Result<usize, String> {
         .map_err(|error| Error::at(&trial, error))
         .and_then(|()| put(&trial))
         .and_then(|()| files.iter().take(1).try_for_each(|(head, _)| compile(&trial.join(head)).map(drop)));
-    // What stays of it is never read.
+    // Leftovers are never read, so a failure is harmless.
     let _ = std::fs::remove_dir_all(&trial);
     tried.and_then(|()| put(to)).map(|()| files.len()).map_err(|error| error.to_string())
 }

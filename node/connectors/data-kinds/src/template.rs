@@ -5,9 +5,10 @@ use minijinja::{AutoEscape, Environment, ErrorKind, Output, State, UndefinedBeha
 use std::{io, path::Path};
 
 const TEMPLATE_BYTES_MAX: u64 = 256 * 1024;
-/// Of what a template writes. A body in a channel has 64 KiB, and escaping makes six bytes of one.
+/// Limit on a template's output. A channel message body has at most 64 KiB, and escaping can turn one byte
+/// into six.
 const OUTPUT_BYTES_MAX: usize = 1024 * 1024;
-/// Instructions of one run; a page of a hundred charges takes some ten thousand.
+/// Limit on the instructions of one run. A page of a hundred charges takes about ten thousand.
 const FUEL: u64 = 1_000_000;
 /// Depth of macros and loops, as the engine counts it: safe on a thread with 2 MiB of stack.
 const DEPTH_MAX: usize = 60;
@@ -16,7 +17,7 @@ const DEPTH_MAX: usize = 60;
 pub(crate) struct Templates(Environment<'static>);
 
 impl Templates {
-    /// Every `*.xml` and `*.j2` of the folder, so that they can include each other.
+    /// Compiles every `*.xml` and `*.j2` file in the folder, so that they can include each other.
     pub fn of(folder: &Path) -> Result<Self, Error> {
         let mut engine = Environment::new();
         engine.set_debug(false);
@@ -50,7 +51,7 @@ impl Templates {
         self.0.get_template(name).is_ok()
     }
 
-    /// XML without the template's line breaks and indents.
+    /// Renders an XML template and removes its line breaks and indentation.
     pub fn write(&self, name: &str, context: Value) -> Result<String, Error> {
         let text = self.run(name, context).map_err(Error::Fields)?;
         let mut xml = String::with_capacity(text.len());
@@ -64,7 +65,7 @@ impl Templates {
         Ok(xml)
     }
 
-    /// What the template prints, or why it stopped and where.
+    /// Renders a template. The error gives the cause and the template line.
     pub fn run(&self, name: &str, context: Value) -> Result<String, String> {
         let mut output = Bounded(Vec::new());
         let template = self.0.get_template(name).map_err(|error| error.to_string())?;
@@ -130,7 +131,7 @@ fn date(text: &str) -> Result<jiff::civil::Date, minijinja::Error> {
     day.ok_or_else(|| failure(format!("«{}» — не дата", cut(text, 40))))
 }
 
-/// `2026-12-25…` as `25.12.2026`; nothing stays nothing.
+/// Formats `2026-12-25…` as `25.12.2026`; empty input stays empty.
 fn day(text: &str) -> Result<String, minijinja::Error> {
     if text.is_empty() { Ok(String::new()) } else { Ok(date(text)?.strftime("%d.%m.%Y").to_string()) }
 }
@@ -139,7 +140,7 @@ fn next_day(text: &str) -> Result<String, minijinja::Error> {
     date(text)?.tomorrow().map(|day| day.to_string()).map_err(|error| failure(error.to_string()))
 }
 
-/// Kopecks as `1 250,50 ₽`; nothing stays nothing.
+/// Formats kopecks as `1 250,50 ₽`; empty input stays empty.
 fn rubles(kopecks: &Value) -> Result<String, minijinja::Error> {
     let text = kopecks.to_string();
     if text.is_empty() {

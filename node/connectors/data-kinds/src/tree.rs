@@ -7,11 +7,11 @@ use minijinja::{
 use quick_xml::events::Event;
 use std::sync::Arc;
 
-/// Of one message's XML.
+/// Size limit of one message's XML.
 pub const XML_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Elements within elements. Parsing and copying recurse, so this bounds the stack.
+/// Limit on element nesting. Parsing and copying recurse, so this bounds the stack.
 const DEPTH_MAX: usize = 64;
-/// Elements and texts of one message.
+/// Limit on the number of element and text nodes in one message.
 const NODES_MAX: u32 = 1_000_000;
 
 /// Parses within the bounds. A document type is refused, so there are no entities.
@@ -40,7 +40,7 @@ fn too_deep() -> String {
     format!("elements lie more than {DEPTH_MAX} deep")
 }
 
-/// An element for a template.
+/// Converts an XML element to a template value.
 pub(crate) fn of(node: roxmltree::Node<'_, '_>) -> Result<Value, String> {
     if node.range().len() > XML_BYTES_MAX {
         return Err(format!("more than {XML_BYTES_MAX} bytes"));
@@ -75,7 +75,8 @@ impl Element {
         }))
     }
 
-    /// Steps are names, `*` for any element, `.` for the one reached.
+    /// Returns the elements at `path`. A step is a local name, `*` for any child or `.` for the current
+    /// element.
     fn all<'a>(self: &'a Arc<Self>, path: &str) -> Vec<&'a Arc<Self>> {
         let steps = path.split('/').filter(|step| !matches!(*step, "" | "."));
         steps.fold(vec![self], |reached, step| {
@@ -94,7 +95,7 @@ impl Element {
 }
 
 impl Object for Element {
-    /// What is not there is empty: most of an answer is optional.
+    /// A missing path yields an empty string, because most parts of an answer are optional.
     fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
         Some(Value::from(self.text_at(key.as_str()?).unwrap_or_default()))
     }

@@ -1,5 +1,5 @@
-//! `gar_xml.zip` and its deltas. The whole has tens of gigabytes: only one region's files are unpacked, record by record, and
-//! never onto a disk. The imported file changes only when all went well.
+//! Imports `gar_xml.zip` and its deltas. The archive has tens of gigabytes, so only one region's files are
+//! unpacked, record by record and never to disk. The imported file is replaced only on success.
 
 use super::{Entry, Region};
 use crate::Error;
@@ -11,18 +11,18 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Places and houses of one region; the largest has a few million.
+/// Limit on the places, and on the houses, of one region. The largest region has a few million.
 const ENTRIES_MAX: usize = 10_000_000;
-/// Of one record, or of whatever stands between two.
+/// Size limit of one record, or of any content between two records.
 const RECORD_BYTES_MAX: u64 = 1024 * 1024;
-/// Characters of a name, as the register's schema has it.
+/// Maximum length of a name in characters, from the register's schema.
 const NAME_MAX: usize = 250;
 /// Deltas come twice a week. After a longer gap one was probably left out.
 const GAP_DAYS: i32 = 7;
 /// `TYPEID` of the parameter that is a postcode.
 const POSTCODE: &str = "5";
 
-/// Imports a region from the whole register into `folder`, and says what it has.
+/// Imports a region from the full register into `folder` and returns a summary line.
 pub fn import(archive: &Path, region: u8, folder: &Path) -> Result<String, Error> {
     let mut archive = Archive::open(archive)?;
     let mut region = Region { number: region, ..Region::default() };
@@ -38,7 +38,7 @@ pub fn import(archive: &Path, region: u8, folder: &Path) -> Result<String, Error
     Ok(region.told())
 }
 
-/// Applies deltas to what `folder` has, by their dates. Those that it has already are skipped.
+/// Applies deltas in date order to the register in `folder`, skipping those already applied.
 pub fn update(archives: &[PathBuf], folder: &Path, said: &mut Vec<String>) -> Result<(), Error> {
     let mut region = Region::read(folder)?;
     let mut archives = archives.iter().map(|path| Archive::open(path)).collect::<Result<Vec<_>, _>>()?;
@@ -97,7 +97,8 @@ impl Record {
         matches!(self.text(name), "1" | "true")
     }
 
-    /// A change comes as two records in any order: the old one, no longer actual, and the new one.
+    /// Applies this record to `entries`. A change arrives as two records in either order: the retired one and
+    /// its replacement.
     fn enter(&self, entries: &mut BTreeMap<u64, Entry>, kind: &str, name: &str) -> Result<(), String> {
         let (id, record) = (self.number("OBJECTID")?, self.number("ID")?);
         if self.is("ISACTUAL") && self.is("ISACTIVE") {
@@ -113,7 +114,8 @@ impl Record {
         if entries.len() > ENTRIES_MAX { Err(format!("more than {ENTRIES_MAX} addresses")) } else { Ok(()) }
     }
 
-    /// The same for what is said about an object. `None`: the record has ended.
+    /// Applies this record to a map of object properties. A `value` of `None` means that the record is
+    /// retired.
     fn note<T>(&self, notes: &mut BTreeMap<u64, (u64, T)>, value: Option<T>) -> Result<(), String> {
         let (id, record) = (self.number("OBJECTID")?, self.number("ID")?);
         if let Some(value) = value {
@@ -167,7 +169,7 @@ impl Archive {
             );
             record.enter(&mut region.houses, "", &parts.collect::<Vec<_>>().join(" "))
         })?;
-        // Flats and plots stand in the hierarchy, too, and are not kept.
+        // The hierarchy also lists flats and land plots, which are not imported.
         self.each(&format!("{folder}/AS_ADM_HIERARCHY_"), |record| {
             let parent = record.is("ISACTIVE").then(|| record.number("PARENTOBJID").unwrap_or(0));
             if region.knows(record.number("OBJECTID")?) {
@@ -190,7 +192,7 @@ impl Archive {
         Ok(())
     }
 
-    /// Short names of the kinds of houses, by their numbers.
+    /// Reads the abbreviations of house types, by id.
     fn kinds(&mut self, table: &str) -> Result<BTreeMap<String, String>, Error> {
         let mut kinds = BTreeMap::new();
         self.each(table, |record| {
@@ -200,7 +202,7 @@ impl Archive {
         Ok(kinds)
     }
 
-    /// Every record of the files whose name is `table` and then a date.
+    /// Calls `take` for every record in the files named `table` followed by a date.
     fn each(
         &mut self,
         table: &str,

@@ -1,7 +1,5 @@
-//! Addresses of one region from the state's register (GAR). It is a download, not a kind of SMEV: imported into a file beside
-//! the connector, and looked up in memory.
-//!
-//! `archive`: from the download into the file · `search`: from what people type to addresses · `words`: how they type
+//! Address lookup for one region, using the state address register (GAR). The register is a download rather
+//! than a SMEV data kind: it is imported into a file next to the connector and searched in memory.
 
 mod archive;
 mod search;
@@ -21,26 +19,26 @@ use std::{
 
 const FILE: &str = "addresses.json";
 
-/// What is in force, by the register's `OBJECTID`.
+/// The current address objects of a region, keyed by the register's `OBJECTID`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Region {
     number: u8,
-    /// The day of the newest download in it, `YYYY.MM.DD`.
+    /// The date of the newest download applied, as `YYYY.MM.DD`.
     version: String,
     /// Region, districts, towns, streets.
     places: BTreeMap<u64, Entry>,
     houses: BTreeMap<u64, Entry>,
-    /// With the `ID` of the record that says so.
+    /// The parent of each object, as (`ID` of the hierarchy record, parent's `OBJECTID`).
     parents: BTreeMap<u64, (u64, u64)>,
     postcodes: BTreeMap<u64, (u64, u32)>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Entry {
-    /// The `ID` of its record: a delta ends records, not objects.
+    /// The `ID` of the source record. It is needed because a delta retires records, not objects.
     record: u64,
     guid: uuid::Uuid,
-    /// `ул`; empty for a house, whose name has its kinds in it.
+    /// The abbreviated type, such as `ул`; empty for a house, whose name includes its types.
     kind: Box<str>,
     name: Box<str>,
 }
@@ -62,7 +60,7 @@ fn not_imported(path: &Path, error: &std::io::Error) -> Error {
     Error::at(path, format!("{error}; import the address register: okno-smev addresses import"))
 }
 
-/// The imported register. It is read when first asked, and again when its file has changed.
+/// The imported register. It is loaded on first use and reloaded when its file changes.
 #[derive(Debug)]
 pub struct Register {
     folder: Option<PathBuf>,
@@ -76,7 +74,7 @@ impl Register {
         Self { folder, held: Mutex::new(None) }
     }
 
-    /// The addresses that a text of at most 300 characters may mean, the ten likeliest.
+    /// Returns the ten best matches for an address text of at most 300 characters.
     pub fn answer(&self, text: &str) -> Result<Answer, Error> {
         if text.chars().count() > search::TEXT_MAX {
             return Err(Error::Fields(format!("адрес длиннее {} знаков", search::TEXT_MAX)));
@@ -94,7 +92,7 @@ impl Register {
         if let Some((_, index)) = held.as_ref().filter(|(read, _)| *read == stamp) {
             return Ok(Arc::clone(index));
         }
-        // The old one goes first: two regions need not fit into memory.
+        // Drop the old index first, so that two need not fit in memory.
         *held = None;
         let index = Arc::new(search::Index::of(Region::read(folder)?));
         *held = Some((stamp, Arc::clone(&index)));

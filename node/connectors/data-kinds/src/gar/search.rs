@@ -1,22 +1,22 @@
-//! From what people type to the addresses that it may mean. Every word must be accounted for: by a place, by those in which it
-//! lies, or by a house. A house that the register lacks is said to be lacking, never replaced by its neighbour.
+//! Finds the addresses that match typed text. Every word must match a place, one of its ancestors or a house.
+//! A house missing from the register is reported as missing, never replaced by a neighbour.
 
 use super::{Entry, Region, words};
 use okno_client::state::{Answer, Outcome, Row, Section};
 use std::collections::BTreeMap;
 
-/// Characters of what is looked up.
+/// Maximum length of a query, in characters.
 pub(super) const TEXT_MAX: usize = 300;
-/// Addresses in an answer.
+/// Maximum number of addresses in an answer.
 const SHOWN: usize = 10;
-/// Places within places. It also ends a circle in damaged data.
+/// Limit on the nesting of places. It also breaks cycles in damaged data.
 const DEPTH_MAX: usize = 12;
 
 #[derive(Debug)]
 pub(super) struct Index {
     region: Region,
     names: BTreeMap<u64, Vec<String>>,
-    /// By the place in which they stand.
+    /// House ids by the id of their parent place.
     houses: BTreeMap<u64, Vec<u64>>,
 }
 
@@ -24,7 +24,7 @@ struct Found {
     score: i32,
     place: u64,
     house: Option<u64>,
-    /// A house was named, and the place has none such.
+    /// The query names a house that this place does not have.
     lacking: bool,
 }
 
@@ -40,7 +40,7 @@ impl Index {
         Self { region, names, houses }
     }
 
-    /// The place, then those in which it lies.
+    /// Iterates over a place and its ancestors.
     fn chain(&self, place: u64) -> impl Iterator<Item = (u64, &Entry)> {
         let ids =
             std::iter::successors(Some(place), |id| self.region.parents.get(id).map(|(_, parent)| *parent));
@@ -51,7 +51,7 @@ impl Index {
         let (typed, spare) = (words::of(text), words::kinds_as_names(text));
         let mut found: Vec<Found> =
             self.names.keys().flat_map(|place| self.weigh(*place, &typed, &spare)).collect();
-        // What fits worse than the best by a whole word is noise.
+        // Drop matches that score a whole word worse than the best.
         let best = found.iter().map(|one| one.score).max().unwrap_or(0);
         found.retain(|one| one.score > best - 4);
         found.sort_by_key(|one| (-one.score, one.place, one.house));

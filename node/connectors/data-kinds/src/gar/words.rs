@@ -1,6 +1,7 @@
-//! How people type addresses: in any case and order, with `е` for `ё`, a Latin letter here and there, kinds cut short or left out.
+//! Normalises typed addresses, allowing any case and word order, `е` for `ё`, stray Latin letters, and
+//! abbreviated or omitted place types.
 
-/// Kinds of places, each in its usual spellings. They choose among places of one name, and never rule one out.
+/// Place types with their usual spellings. A type ranks places of the same name but never excludes one.
 const KINDS: [&[&str]; 17] = [
     &["ул", "улица"],
     &["пр-кт", "пр-т", "пр", "просп", "проспект"],
@@ -20,7 +21,7 @@ const KINDS: [&[&str]; 17] = [
     &["обл", "область", "край", "респ", "республика"],
     &["тер", "территория", "снт"],
 ];
-/// Words that say nothing which the numbers after them do not.
+/// Stop words, which add nothing to the names and numbers around them.
 const IDLE: [&str; 20] = [
     "россия",
     "рф",
@@ -43,16 +44,17 @@ const IDLE: [&str; 20] = [
     "литер",
     "литера",
 ];
-/// With the number after them they name a part of a house, and the register's flats are not imported.
+/// Words that name a part of a house. They are dropped with the following number, because flats are not
+/// imported.
 const WITHIN: [&str; 8] = ["кв", "квартира", "оф", "офис", "пом", "помещение", "ком", "комната"];
-/// What follows the dash in `1-я`, `40-летия` aside.
+/// Ordinal suffixes dropped after a number, as in `1-я` (but not `40-летия`).
 const ENDINGS: [&str; 9] = ["я", "й", "ая", "ья", "ый", "ой", "ий", "го", "ти"];
 
-/// A text as it is compared.
+/// An address text normalised for comparison.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Words {
     pub words: Vec<String>,
-    /// Places in the table of kinds.
+    /// The place types in the text, as indexes into `KINDS`.
     pub kinds: Vec<usize>,
 }
 
@@ -130,12 +132,12 @@ pub(super) fn of_name(name: &str) -> Vec<String> {
     if words.is_empty() { pieces(name) } else { words }
 }
 
-/// The spellings of the kinds in a text that may be a name as well.
+/// Returns the place types in a text that could also be names.
 pub(super) fn kinds_as_names(text: &str) -> Vec<String> {
     pieces(text).into_iter().filter(|piece| kind(piece).is_some() && piece.chars().count() > 5).collect()
 }
 
-/// How well a typed word fits a word of a name: 4 the same, 2 its beginning, 1 but for one slip, 0 not.
+/// Scores a typed word against a word of a name: 4 for equal, 2 for a prefix, 1 for one typo, 0 for no match.
 pub(super) fn fit(typed: &str, word: &str) -> i32 {
     if typed == word {
         4
@@ -148,7 +150,7 @@ pub(super) fn fit(typed: &str, word: &str) -> i32 {
     }
 }
 
-/// One letter wrong, missing or too many, or two swapped.
+/// Returns true if the words differ by one wrong, missing or extra letter, or by two swapped letters.
 fn one_slip(typed: &str, word: &str) -> bool {
     let same: usize =
         typed.chars().zip(word.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum();

@@ -149,7 +149,7 @@ fn a_region_is_imported_found_as_people_type_it_and_kept_up_by_deltas() {
     }
     assert!(ask(&"а ".repeat(200)).is_err());
 
-    // A street gets another name (the new record stands first), a house goes, and another comes.
+    // The delta renames a street (new record first), removes one house and adds another.
     let renamed = place(16, "ул", "Победы").replace(" ID='16'", " ID='900'")
         + &places[9].replace("ISACTUAL='1'", "ISACTUAL='0'");
     let delta = archive(

@@ -1,4 +1,4 @@
-//! From XML to what an officer reads.
+//! Tests parsing XML answers into the form that an officer reads.
 
 use crate::{about, kinds, value};
 use okno_client::state::{Answer, Outcome};

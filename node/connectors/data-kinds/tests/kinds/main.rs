@@ -36,7 +36,7 @@ fn put(folder: &Path, name: &str, bytes: impl AsRef<[u8]>) {
     std::fs::write(path, bytes).unwrap();
 }
 
-/// A command as it is typed after `okno-smev`: what it printed, and how it ended.
+/// Runs an `okno-smev` subcommand and returns its output and result.
 fn typed(setup: &Setup, words: &[&str]) -> (String, Result<(), Error>) {
     #[derive(clap::Parser)]
     struct Line {

@@ -1,4 +1,4 @@
-//! From fields to XML.
+//! Tests rendering request fields as XML.
 
 use crate::{about, kinds, put, trial, typed};
 use okno_data_kinds::{Error, Kinds, Setup};
@@ -68,7 +68,7 @@ fn fields_that_make_no_request_are_refused_with_their_names() {
         why("gmp.payments-by-payer", json!({ "payers": ["1"], "from": "2026-01-01", "to": "завтра" }))
             .contains("не дата")
     );
-    // What a feed cannot send waits for the operator instead.
+    // For a feed, invalid fields are a setup error, so the message waits for the operator.
     assert!(kinds.get("mdm.fact").unwrap().request(&json!({}), &about()).unwrap_err().is_setup());
 }
 

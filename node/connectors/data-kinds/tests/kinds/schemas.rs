@@ -1,4 +1,4 @@
-//! Installing the state's schemas, and what is checked against them.
+//! Tests installing the government schemas and validating messages against them.
 
 use crate::{about, put, shipped, typed};
 use okno_data_kinds::{Error, Kinds, Setup};
@@ -56,7 +56,8 @@ fn schemas_are_found_by_namespace_with_their_imports_and_what_is_missing_is_said
         "{listed}"
     );
 
-    // A trial checks what it can; another version is not installed; a part that is lost is no licence to send anything.
+    // Trial mode still uses installed schemas, another version counts as missing, and a lost import is an
+    // error.
     let ask_with = |setup: &Setup| {
         Kinds::open(setup)?.get("fns.egrul").unwrap().request(&json!({ "ogrn": "102" }), &about())
     };
