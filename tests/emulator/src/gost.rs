@@ -13,7 +13,8 @@ use openssl::x509::store::X509StoreBuilder;
 use openssl::x509::{CrlStatus, X509, X509Crl};
 use std::path::Path;
 
-/// What `OPENSSL_CONF` must name. Without a path OpenSSL looks for the engine in its own folder of engines.
+/// The contents of the file that `OPENSSL_CONF` must name. It gives no path, so OpenSSL loads the engine from
+/// its own engines folder.
 pub const OPENSSL_CONF: &str = "openssl_conf = conf\n[conf]\nengines = engines\n[engines]\ngost = gost\n\
                                 [gost]\nengine_id = gost\ndefault_algorithms = ALL\ninit = 1\n";
 
@@ -28,7 +29,7 @@ pub fn digest(bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
     Ok(hash(streebog()?, bytes)?.to_vec())
 }
 
-/// Base64 as XML has it: blanks and ends of lines do not count.
+/// Decodes base64, ignoring whitespace as XML does.
 pub fn unbase(text: &str) -> Option<Vec<u8>> {
     let text = text.trim();
     STANDARD.decode(text).or_else(|_| STANDARD.decode(text.split_ascii_whitespace().collect::<String>())).ok()
@@ -38,7 +39,7 @@ pub fn base(bytes: &[u8]) -> String {
     STANDARD.encode(bytes)
 }
 
-/// A certificate, read once.
+/// A parsed certificate with its public key.
 pub struct Certificate {
     pub der: Vec<u8>,
     x509: X509,
@@ -57,13 +58,13 @@ impl Certificate {
         Self::from_der(&X509::from_pem(&read(path)?)?.to_der()?)
     }
 
-    /// Whether its key made this raw signature (s‖r).
+    /// Returns true if this certificate's key made the raw signature (s‖r).
     pub fn signed(&self, bytes: &[u8], signature: &[u8]) -> bool {
         let verifier = streebog().ok().and_then(|digest| Verifier::new(digest, &self.public).ok());
         verifier.is_some_and(|mut verifier| verifier.verify_oneshot(signature, bytes).unwrap_or(false))
     }
 
-    /// Whether its key made this detached PKCS#7.
+    /// Returns true if this certificate's key made the detached PKCS#7 signature.
     pub fn signed_detached(&self, bytes: &[u8], der: &[u8]) -> bool {
         let check = || {
             let mut only = Stack::new()?;
@@ -83,7 +84,7 @@ pub struct Key {
 }
 
 impl Key {
-    /// `NAME.key` and `NAME.pem` of a folder.
+    /// Reads `NAME.key` and `NAME.pem` from a folder.
     pub fn read(folder: &Path, name: &str) -> anyhow::Result<Self> {
         let certificate = Certificate::read(&folder.join(format!("{name}.pem")))?;
         let private = PKey::private_key_from_pem(&read(&folder.join(format!("{name}.key")))?)?;
@@ -103,7 +104,7 @@ impl Key {
     }
 }
 
-/// What the state thinks of a certificate.
+/// The validation status of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
     Good,
@@ -112,11 +113,11 @@ pub enum Standing {
     Revoked,
 }
 
-/// Everything that is read from the trial authority's folder.
+/// The keys, certificates and revocation list from the trial authority's folder.
 pub struct Keys {
     authority: Certificate,
     revoked: X509Crl,
-    /// The one system that is registered. Its key is not read.
+    /// The certificate of the only registered system. Its private key is not read.
     pub system: Certificate,
     pub smev: Key,
     pub esia: Key,
@@ -141,7 +142,8 @@ impl Keys {
         })
     }
 
-    /// Whether somebody with a certificate of the authority, in date, made this detached PKCS#7.
+    /// Returns true if the detached PKCS#7 signature was made with an unexpired certificate issued by the
+    /// authority.
     pub fn vouches_for(&self, bytes: &[u8], der: &[u8]) -> bool {
         let check = || {
             let mut store = X509StoreBuilder::new()?;
@@ -161,7 +163,7 @@ impl Keys {
         let x509 = &certificate.x509;
         let current =
             Asn1Time::days_from_now(0).is_ok_and(|now| x509.not_before() <= now && now <= x509.not_after());
-        // The registered one is known by its bytes: that saves a check with every message.
+        // Recognise the registered certificate by its bytes, which saves a verification per message.
         if certificate.der != self.system.der && !x509.verify(&self.authority.public).unwrap_or(false) {
             Standing::Foreign
         } else if !current {

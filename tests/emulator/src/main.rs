@@ -8,7 +8,7 @@ use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 
-/// Threads that check and sign at once.
+/// Number of threads that verify and sign concurrently.
 const WORKERS: usize = 16;
 const STARTED_ANEW: &str = "OKNO_STATE_HAS_ENGINE";
 
@@ -24,7 +24,8 @@ fn main() -> ExitCode {
 }
 
 fn run(options: &Options) -> anyhow::Result<()> {
-    // OpenSSL finds its engine only through the environment: the process starts anew with it, and nobody else has it.
+    // OpenSSL finds its engine only through the environment, so re-exec with `OPENSSL_CONF` set for this
+    // process only.
     if std::env::var_os(STARTED_ANEW).is_none() {
         let (conf, mut writer) = std::io::pipe()?;
         writer.write_all(gost::OPENSSL_CONF.as_bytes())?;

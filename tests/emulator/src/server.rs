@@ -1,5 +1,5 @@
-//! The emulator behind its ports: SOAP, ESIA and the control endpoint on one, FTP on another. Loopback only: whoever
-//! reaches the control endpoint rules it.
+//! The emulator's servers: SOAP, ESIA and the control endpoint on one port, FTP on another. They listen on
+//! loopback only, because anyone who reaches the control endpoint controls the emulator.
 
 use crate::control::Order;
 use crate::esia::{self, Esia};
@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 
-/// Files of 5 MiB as base64, and an envelope.
+/// Size limit of a request body: enough for 5 MiB of files as base64 plus the envelope.
 const CALL_MAX: usize = 16 << 20;
 
 /// An emulator of SMEV 3, its providers and ESIA, for tests and trials. Prints its addresses as one line of JSON.
@@ -33,52 +33,52 @@ pub struct Options {
     /// The folder that `okno-signer trial --dir` has made.
     #[arg(long, value_name = "DIR")]
     pub keys: PathBuf,
-    /// Where SOAP, ESIA and the control endpoint are; on loopback. Port 0: any free one.
+    /// Loopback address for SOAP, ESIA and the control endpoint. Port 0 picks a free port.
     #[arg(long, default_value = "127.0.0.1:7500", value_name = "ADDRESS")]
     pub listen: SocketAddr,
     /// Port of the file store, on the same host. 0: any free one.
     #[arg(long, default_value_t = 0, value_name = "PORT")]
     pub ftp_port: u16,
-    /// A folder with the state's schemas: what comes is checked against them.
+    /// A folder with the government XML schemas, against which received messages are validated.
     #[arg(long, value_name = "DIR")]
     pub schemas: Option<PathBuf>,
-    /// What is not acknowledged comes again after so many milliseconds.
+    /// Milliseconds after which an unacknowledged message is redelivered.
     #[arg(long, default_value_t = 15_000, value_name = "MS")]
     pub redeliver_ms: u64,
     /// Our system's `client_id` in ESIA.
     #[arg(long, default_value = "OKNO", value_name = "ID")]
     pub esia_client: String,
-    /// How a `redirect_uri` must begin; may be repeated. Without it, any address of this machine.
+    /// Allowed prefix of a `redirect_uri`; may be repeated. By default, any loopback address is allowed.
     #[arg(long, value_name = "URL")]
     pub esia_redirect: Vec<String>,
-    /// An order as the control endpoint takes it, such as '{"do":"slow","ms":500}'; may be repeated.
+    /// A control command to apply at startup, such as '{"do":"slow","ms":500}'; may be repeated.
     #[arg(long, value_name = "JSON")]
     pub order: Vec<String>,
-    /// Writes the line of addresses into this file, too, once it serves.
+    /// Also writes the line of addresses to this file once the emulator is listening.
     #[arg(long, value_name = "FILE")]
     pub ready: Option<PathBuf>,
 }
 
-/// All that it knows.
+/// The emulator's shared state.
 pub struct Emulator {
     pub keys: Keys,
     pub schemas: Schemas,
     pub hub: Mutex<Hub>,
     pub store: Arc<ftp::Store>,
     pub esia: Esia,
-    /// The address of its own that an external entity names, to see whether anybody goes there.
+    /// The emulator's own URL that a forged external entity names, to detect parsers that fetch it.
     pub entity: String,
 }
 
 impl Emulator {
-    /// Does an order that is given as JSON; the error is for whoever wrote it.
+    /// Applies a control command given as JSON. The error is a message for its author.
     pub fn order(&self, json: &[u8]) -> Result<Value, String> {
         let order: Order = serde_json::from_slice(json).map_err(|error| error.to_string())?;
         Ok(json!({ "id": self.hub.lock().order(order, &self.store)? }))
     }
 }
 
-/// An emulator that has its ports.
+/// An emulator whose ports are bound but not yet served.
 pub struct Bound {
     pub emulator: Arc<Emulator>,
     pub http: SocketAddr,

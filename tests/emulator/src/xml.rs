@@ -1,17 +1,19 @@
-//! The bytes that are signed: the SMEV transform, and exclusive canonical XML for `SignedInfo`. Also short ways to read a tree.
+//! XML canonicalisation for signing (the SMEV transform, and exclusive canonical XML for `SignedInfo`), and
+//! helpers for reading a tree.
 
 use roxmltree::Node;
 use std::fmt::Write;
 
-/// The reference writes long texts in pieces of so many UTF-16 units, and short ones by another path.
+/// The reference implementation writes long texts in chunks of this many UTF-16 units, and handles short ones
+/// differently.
 const PIECE: usize = 512;
 const LONG_TEXT: usize = 12;
 const XML_NAMESPACE: &str = "http://www.w3.org/XML/1998/namespace";
 /// Deeper documents are refused: both walks recurse.
 const DEPTH_MAX: usize = 128;
 
-/// The element after `urn://smev-gov-ru/xmldsig/transform`. Fails where the reference does: on an element without a
-/// namespace, and on `xml:` attributes.
+/// Applies `urn://smev-gov-ru/xmldsig/transform` to an element. Like the reference implementation, it fails
+/// on elements without a namespace and on `xml:` attributes.
 pub fn transform(element: Node<'_, '_>) -> Result<String, String> {
     let mut walk =
         Transform { out: String::with_capacity(element.range().len()), scope: Vec::new(), last: 0 };
@@ -61,7 +63,7 @@ impl<'a> Transform<'a> {
         }
         self.out.push_str(&written);
         self.out.push('>');
-        // Canonical XML comes first and takes comments out, so that the texts around one are one.
+        // Canonicalisation runs first and removes comments, so the texts around a comment are joined.
         let mut text = String::new();
         for child in element.children() {
             if child.is_text() {
@@ -106,7 +108,7 @@ impl<'a> Transform<'a> {
     }
 }
 
-/// An attribute's value. Canonical XML writes its hexadecimal digits in capitals, the transform does not.
+/// Escapes an attribute value. Canonical XML uses capital hexadecimal digits; the transform does not.
 fn value(text: &str, capitals: bool) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -138,7 +140,7 @@ fn exclusive<'a>(
     if depth > DEPTH_MAX {
         return Err(format!("deeper than {DEPTH_MAX}"));
     }
-    // The tree forgets prefixes; the text has them.
+    // The parsed tree has no prefixes, so take them from the source text.
     let source = element.document().input_text();
     let tag = &source[element.range().start + 1..];
     let name = tag.split([' ', '\t', '\r', '\n', '/', '>']).next().unwrap_or_default();
@@ -178,7 +180,7 @@ fn exclusive<'a>(
     Ok(())
 }
 
-/// Text as it may stand in an element or an attribute, of XML or HTML.
+/// Escapes text for an XML or HTML element or attribute.
 pub fn escape(text: &str) -> String {
     value(text, false).replace('>', "&gt;")
 }
@@ -188,7 +190,7 @@ pub fn child<'a, 'i>(parent: Node<'a, 'i>, name: &str) -> Option<Node<'a, 'i>> {
     parent.children().find(|node| node.tag_name().name() == name)
 }
 
-/// Everything of this local name below an element.
+/// Iterates over all descendants with this local name.
 pub fn all<'a, 'i>(top: Node<'a, 'i>, name: &'static str) -> impl Iterator<Item = Node<'a, 'i>> {
     top.descendants().filter(move |node| node.tag_name().name() == name)
 }
@@ -198,12 +200,12 @@ pub fn text<'a>(parent: Node<'a, '_>, name: &str) -> &'a str {
     child(parent, name).and_then(|node| node.text()).unwrap_or_default().trim()
 }
 
-/// As [`text`], at any depth.
+/// Like [`text`], but searches at any depth.
 pub fn deep<'a>(top: Node<'a, '_>, name: &'static str) -> &'a str {
     all(top, name).next().and_then(|node| node.text()).unwrap_or_default().trim()
 }
 
-/// The present moment as `xs:dateTime`, in Moscow's time as the state writes it.
+/// Returns the current time as `xs:dateTime` in Moscow time, as government systems write it.
 pub fn now() -> String {
     let moscow = jiff::tz::Offset::constant(3).to_datetime(jiff::Timestamp::now());
     format!("{moscow:.3}+03:00")

@@ -5,7 +5,7 @@ use crate::smev::message::Said;
 use crate::xml::{deep, escape};
 use roxmltree::Node;
 
-/// Records of a long history: well over 64 KiB.
+/// Number of records in a long history, which makes the answer well over 64 KiB.
 const LONG_HISTORY: u32 = 300;
 const SINCE: &str = "2015-03-02";
 const OFFICE: &str = "КодНО=\"9900\" НаимНО=\"Учебная налоговая инспекция\"";
@@ -13,12 +13,12 @@ const PLACE: &str = "<t:Регион ТипРегион=\"ОБЛАСТЬ\" На�
 const NAME: &str = "Фамилия=\"ОБРАЗЦОВ\" Имя=\"ПРИМЕР\" Отчество=\"ТЕСТОВИЧ\"";
 const TRADE: &str = "КодОКВЭД=\"62.01\" НаимОКВЭД=\"Разработка компьютерного программного обеспечения\"";
 
-/// What tells the two registers apart.
+/// The names and number formats that differ between EGRUL and EGRIP.
 struct Register {
     root: &'static str,
     types: &'static str,
     record: &'static str,
-    /// Element, length and stand-in of the INN and of the OGRN.
+    /// The element name, length and default value of the INN and of the OGRN.
     numbers: [(&'static str, usize, &'static str); 2],
 }
 

@@ -1,4 +1,5 @@
-//! GIS GMP: charges, payments and their reconciliation. The last digit but one of a UIN says how its charge stands.
+//! Emulates GIS GMP: charges, payments and their reconciliation. The next-to-last digit of a UIN determines
+//! the status of its charge.
 
 use crate::providers::{number_of, today};
 use crate::smev::message::Said;
@@ -7,7 +8,7 @@ use jiff::civil::Date;
 use roxmltree::Node;
 
 pub const VERSION: &str = "2.1.1";
-/// A payer's charges go round: not paid, paid, annulled.
+/// Default number of charges per payer. Their statuses cycle through unpaid, paid and annulled.
 pub const USUAL_CHARGES: u32 = 3;
 const ROUND: [char; 3] = ['0', PAID, ANNULLED];
 const PARTLY_PAID: char = '6';
@@ -15,7 +16,7 @@ const PAID: char = '7';
 const ANNULLED: char = '8';
 const UNKNOWN: char = '9';
 const PAGE_MAX: usize = 100;
-/// Whose a charge is that was asked by its UIN.
+/// The payer of charges that are requested by UIN.
 const SOME_PAYER: &str = "1010000000000000000001";
 const PAYER_NAME: &str = "Образцов Пример Тестович";
 const CODES: &str = "kbk=\"18810806000010003110\" oktmo=\"99701000\"";
@@ -47,7 +48,7 @@ impl Charge {
         self.uin.chars().rev().nth(1).unwrap_or(UNKNOWN)
     }
 
-    /// Purpose, and kopecks charged and paid.
+    /// Returns the purpose, the kopecks charged and the kopecks paid.
     fn sums(&self) -> (&'static str, u64, u64) {
         match self.mark() {
             PARTLY_PAID => ("Учебная пошлина за регистрацию права", 400_000, 150_000),
@@ -113,8 +114,8 @@ impl Charge {
     }
 }
 
-/// The charges that the conditions name. Of a person's ids the first has them all; their day is ten days ago, or the
-/// nearest one of the period.
+/// Generates the charges that match a request. They all belong to the first payer id, and are dated ten days
+/// ago or on the nearest day of the requested period.
 fn charges(request: Node<'_, '_>, count: u32) -> Option<Vec<Charge>> {
     let mut day = today().checked_sub(jiff::Span::new().days(10)).ok()?;
     if let Some(period) = all(request, "TimeInterval").next() {
@@ -141,7 +142,7 @@ fn charges(request: Node<'_, '_>, count: u32) -> Option<Vec<Charge>> {
         .then(|| charges.collect())
 }
 
-/// `count`: how many charges a payer has. `None`: no request of GIS GMP.
+/// Answers a GIS GMP request, with `count` charges per payer. Returns `None` for any other request.
 pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
     let (name, item): (_, fn(&Charge) -> Option<String>) = match request.tag_name().name() {
         "ExportChargesRequest" => ("Charges", Charge::charge),
@@ -184,7 +185,7 @@ pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
     )))
 }
 
-/// An answer about charges without them, which says to ask again later. Other answers stay.
+/// Replaces an answer about charges with an empty one that sets `needReRequest`. Other answers are unchanged.
 pub fn ask_again(said: Said) -> Said {
     match &said {
         Said::Data(xml) if xml.starts_with("<g:ExportChargesResponse") => {

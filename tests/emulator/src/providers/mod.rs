@@ -1,4 +1,4 @@
-//! Made-up authorities. What they answer follows from the request alone, so that a test knows what to expect.
+//! Fictitious data providers. Their answers are derived from the request, so a test knows what to expect.
 
 pub mod fns;
 pub mod gmp;
@@ -22,12 +22,12 @@ pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Said> {
     })
 }
 
-/// What a provider says to a version or a form that it does not know.
+/// Returns a provider's rejection of an unknown version or format.
 pub fn unknown() -> Said {
     Said::Rejected("UNKNOWN_REQUEST_DESCRIPTION", "Запрос не распознан: другая версия или форма".into())
 }
 
-/// A number that is always the same for a text (FNV-1a).
+/// Returns a stable hash of the text (FNV-1a).
 fn number_of(text: &str) -> u64 {
     text.bytes()
         .fold(0xcbf2_9ce4_8422_2325, |sum, byte| (sum ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))

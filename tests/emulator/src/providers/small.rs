@@ -1,6 +1,8 @@
-//! The smaller systems: the portal, ESIA's accounts, quality marks, the monitoring, another centre.
+//! The smaller providers: the public services portal, ESIA accounts, quality ratings, monitoring and another
+//! service centre.
 //!
-//! Forms under `urn://okno/` stand in for those that are not public; their schemas lie with the modules in `ops/modules`.
+//! Formats under `urn://okno/` substitute for those that are not public; their schemas are with the modules
+//! in `ops/modules`.
 
 use crate::providers::{number_of, unknown};
 use crate::smev::message::Said;
@@ -56,7 +58,8 @@ fn account(request: Node<'_, '_>) -> Option<String> {
     let document = text(child(request, "doc")?, "number");
     let person = number_of(&format!("{}{document}", text(request, "lastName"))) % 1_000_000_000;
     Some(if document.ends_with("9999") {
-        // The public schema has the parts of an error in its common namespace; ours has but one.
+        // The public schema puts an error's parts in its common namespace; our substitute has only one
+        // namespace.
         let namespace = match request.tag_name().name() {
             "ESIARegisterRequest" => "urn://mincomsvyaz/esia/commons/rg_sevices_types/1.4.1",
             _ => "urn://okno/esia/accounts/1.0.0",
@@ -85,7 +88,7 @@ fn fact(request: Node<'_, '_>) -> Option<String> {
     })
 }
 
-/// The portal asks how a case stands.
+/// Builds the portal's request for the status of a case.
 pub fn progress(number: &str) -> String {
     format!(
         "<ProgressRequest xmlns=\"urn://okno/epgu/progress/1.0.0\"><orderNumber>{}</orderNumber></ProgressRequest>",
@@ -93,7 +96,7 @@ pub fn progress(number: &str) -> String {
     )
 }
 
-/// Another centre sends a result; `number` is that of our case, or empty.
+/// Builds another centre's message with a result. `number` is our case number, or empty.
 pub fn result(number: &str) -> String {
     let ours = match escape(number) {
         number if number.is_empty() => number,

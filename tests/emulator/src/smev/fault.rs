@@ -3,7 +3,7 @@
 use crate::smev::Version;
 use crate::xml::escape;
 
-/// Those of `SignatureVerificationFault`.
+/// The faults reported as `SignatureVerificationFault`.
 const OF_SIGNATURES: [&str; 6] = [
     "PoorSOAPEnvelopeFormat",
     "NoSignatureFound",
@@ -56,7 +56,7 @@ impl Fault {
         Self { name, why: why.into() }
     }
 
-    /// `soap:Fault`. Only the codes that are publicly known stand before the text.
+    /// Renders the `soap:Fault`. The text is prefixed with a code only where that code is publicly known.
     pub fn xml(&self, version: Version) -> String {
         let (name, why) = (self.name, escape(&self.why));
         let of_signature = OF_SIGNATURES.contains(&name);

@@ -1,4 +1,5 @@
-//! Files that come with our messages: that each is there, whole, and signed by us or an officer if it says so.
+//! Checks the attachments of Okno's messages: each must be present and intact, and any signature must be the
+//! system's or an officer's.
 
 use crate::control::Way;
 use crate::gost;
@@ -21,7 +22,8 @@ fn list<'a, 'i>(parent: Node<'a, 'i>, name: &str) -> Vec<Node<'a, 'i>> {
     child(parent, name).iter().flat_map(Node::children).filter(Node::is_element).collect()
 }
 
-/// `call`: the operation's element; `data`: its signed part.
+/// Checks and records the attachments of a call. `call` is the operation's element and `data` its signed
+/// part.
 pub fn check(
     emulator: &Emulator,
     call: Node<'_, '_>,

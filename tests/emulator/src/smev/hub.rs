@@ -1,4 +1,5 @@
-//! What SMEV remembers: queues, ids, orders, and the record of what came and went.
+//! The emulated SMEV's state: queues, message ids, pending control commands and logs of received and
+//! delivered messages.
 
 use crate::control::{Lie, Manner, Operation, Order, Rules, Truth, Way, What};
 use crate::smev::fault::Fault;
@@ -10,18 +11,18 @@ use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Messages in all queues together; beyond it `DestinationOverflow`.
+/// Limit on the messages in all queues together; beyond it, calls fail with `DestinationOverflow`.
 const QUEUED_MAX: usize = 250_000;
-/// Ids that are known as sent, and lines of each record: the newest.
+/// Number of recent message ids retained for duplicate detection. `RECORD_MAX` likewise limits each log.
 const IDS_MAX: usize = 1_000_000;
 const RECORD_MAX: usize = 10_000;
 
-/// A message of ours that SMEV took, or a call that it refused.
+/// A log entry for a message that SMEV accepted from Okno, or a call that it refused.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Received {
     pub operation: Operation,
     pub id: String,
-    /// Of an answer: the request's id.
+    /// For a response, the id of the request that it answers.
     pub answers: String,
     pub namespace: String,
     pub root: String,
@@ -30,7 +31,7 @@ pub struct Received {
     pub test: bool,
     pub personal_signature: bool,
     pub files: Vec<ReceivedFile>,
-    /// Empty: it was taken.
+    /// The name of the fault; empty if the message was accepted.
     pub fault: String,
     pub why: String,
 }
@@ -42,21 +43,21 @@ pub struct ReceivedFile {
     pub bytes: usize,
     pub sha256: String,
     pub signed: bool,
-    /// By somebody's own certificate, not the system's.
+    /// The file was signed with a personal certificate rather than the system's.
     pub personal: bool,
 }
 
-/// One delivery to us.
+/// A log entry for one delivery to Okno.
 #[derive(Clone, Debug, Serialize)]
 pub struct Delivered {
     pub id: String,
     pub original: String,
     pub lie: Option<Lie>,
-    /// `accepted` of its Ack; none yet.
+    /// The `accepted` flag of the Ack; `None` until it is acknowledged.
     pub accepted: Option<bool>,
 }
 
-/// Since the start.
+/// Counters since the emulator started.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Counts {
     pub requests: u64,
@@ -67,7 +68,7 @@ pub struct Counts {
     pub rejected: u64,
     pub lost: u64,
     pub faults: BTreeMap<&'static str, u64>,
-    /// Somebody followed an external entity.
+    /// How often the URL of a forged external entity was fetched.
     pub entity_fetched: u64,
 }
 
@@ -101,7 +102,8 @@ impl Hub {
         Self { redeliver, charges: providers::gmp::USUAL_CHARGES, ..Self::default() }
     }
 
-    /// Does or notes an order. Gives the id of a request that it has put into our queue.
+    /// Applies a control command or stores it as pending. If it queues a request to Okno, returns that
+    /// request's id.
     pub fn order(&mut self, order: Order, store: &ftp::Store) -> Result<Option<String>, String> {
         order.check()?;
         match &order.what {
@@ -151,7 +153,7 @@ impl Hub {
         Ok(())
     }
 
-    /// Takes a message of ours, once.
+    /// Accepts a message from Okno, rejecting a duplicate id.
     pub fn take(&mut self, line: &Received) -> Result<(), Fault> {
         if self.ids.contains(&line.id) {
             return Err(Fault::new(
@@ -180,7 +182,7 @@ impl Hub {
         keep(&mut self.received, Received { fault: fault.name.into(), why: fault.why.clone(), ..line });
     }
 
-    /// Queues what a provider says to a request, or what it was ordered to say instead.
+    /// Queues a provider's answer to a request, or the scripted answer that replaces it.
     pub fn answer(&mut self, request: &Received, said: Said, store: &ftp::Store) {
         let kind = (request.namespace.clone(), request.root.clone());
         let message = |said| Message::new(&request.id, &kind, said);
@@ -247,7 +249,8 @@ impl Hub {
         }
     }
 
-    /// The next message of a queue, of one kind if that is named. A status has no id by which it could be acknowledged.
+    /// Delivers the next message of a queue, optionally of one kind. A status has no id, so it cannot be
+    /// acknowledged.
     pub fn next(&mut self, operation: Operation, kind: Option<(&str, &str)>) -> Option<Arc<Message>> {
         self.counts.polls += 1;
         let wanted = |message: &Message| kind.is_none_or(|kind| kind == (&message.kind.0, &message.kind.1));
@@ -281,7 +284,7 @@ impl Hub {
         Ok(())
     }
 
-    /// The counts, and what is in the queues now.
+    /// Returns the counters and the current queue lengths.
     pub fn figures(&self) -> serde_json::Value {
         let mut figures = serde_json::json!(self.counts);
         figures["waiting"] = (self.answers.waiting() + self.requests.waiting() + self.statuses.len()).into();

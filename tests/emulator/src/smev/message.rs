@@ -1,4 +1,4 @@
-//! A message that waits in a queue, and the signed envelope in which it is delivered: truthfully, or with a lie.
+//! A queued message and the signed envelope in which it is delivered, either genuine or forged.
 
 use crate::control::{Lie, Way};
 use crate::gost::{self, Keys};
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const HUGE_BYTES: usize = 50_000_000;
-/// What a changed message shows, so that a test can look for it.
+/// The marker text inserted into an altered message, so that tests can search for it.
 pub const FORGED: &str = "ПОДДЕЛКА";
 /// From the start of the Gregorian calendar to 1970, in 100 ns.
 const GREGORIAN: i128 = 0x01b2_1dd2_1381_4000;
@@ -30,7 +30,7 @@ pub fn made_at(id: &str) -> Option<jiff::Timestamp> {
     jiff::Timestamp::from_nanosecond((i128::from(ticks) - GREGORIAN) * 100).ok()
 }
 
-/// What a message says.
+/// The content of a message.
 #[derive(Clone, Debug)]
 pub enum Said {
     /// Primary content of an answer.
@@ -47,7 +47,7 @@ pub enum Said {
 #[derive(Clone, Debug)]
 pub struct File {
     pub way: Way,
-    /// Its folder in the file store, and the password of that.
+    /// The name of the file's folder in the file store, which is also the folder's password.
     pub uuid: String,
     pub bytes: Arc<Vec<u8>>,
 }
@@ -55,7 +55,7 @@ pub struct File {
 impl File {
     pub const NAME: &str = "attachment.txt";
 
-    /// The digits 0 to 9 again and again: whoever gets it can tell that it is whole.
+    /// Generates a file of repeated digits 0 to 9, so that the recipient can check that it is intact.
     pub fn made_up(way: Way, length: usize) -> Self {
         let mut bytes = b"0123456789".repeat(length.div_ceil(10));
         bytes.truncate(length);
@@ -74,7 +74,7 @@ pub struct Message {
     pub said: Said,
     pub lie: Option<Lie>,
     pub file: Option<File>,
-    /// Its acknowledgement is forgotten once.
+    /// The message is redelivered once after being acknowledged.
     pub repeats: bool,
 }
 
@@ -84,19 +84,19 @@ impl Message {
         Self { id: new_id(), original, kind, sent: now(), said, lie: None, file: None, repeats: false }
     }
 
-    /// How much longer than a small one it may stay unacknowledged: a second for every 2 MB.
+    /// Returns the extra time allowed for acknowledging a large message: one second per 2 MB.
     pub fn patience(&self) -> Duration {
         let file = self.file.as_ref().map_or(0, |file| file.bytes.len());
         let bytes = if self.lie == Some(Lie::Huge) { HUGE_BYTES } else { file };
         Duration::from_millis(bytes as u64 / 2_000)
     }
 
-    /// What an answer to this request must name as `To`.
+    /// Returns the value that a response to this request must give as `To`.
     pub fn reply_to(id: &str) -> String {
         gost::base(format!("{{\"mid\":\"{id}\"}}").as_bytes())
     }
 
-    /// A false copy, under an id of its own.
+    /// Returns a forged copy with a new id.
     pub fn falsified(&self, lie: Lie) -> Self {
         let mut copy = Self { id: new_id(), lie: Some(lie), repeats: false, ..self.clone() };
         match (lie, &mut copy.said) {
@@ -230,7 +230,8 @@ impl Message {
         )))
     }
 
-    /// The answer to `GetResponse` or `GetRequest`. `entity`: the address, of the emulator itself, that an external entity names.
+    /// Builds the response to `GetResponse` or `GetRequest`. `entity` is the emulator's own URL, for a forged
+    /// external entity.
     pub fn deliver(&self, version: Version, keys: &Keys, entity: &str) -> anyhow::Result<Reply> {
         let honest = self.signed_part(version, keys)?;
         let key = match self.lie {
@@ -259,7 +260,8 @@ impl Message {
                 format!("<!DOCTYPE soap:Envelope [<!ENTITY e SYSTEM \"{entity}\">]>"),
                 change(&honest, "&e;"),
             ),
-            // Blanks between elements are not signed: the signature stays good, and 50 MB cost next to nothing to make.
+            // Whitespace between elements is not signed, so the signature stays valid and 50 MB are cheap to
+            // generate.
             Some(Lie::Huge) => {
                 let (head, tail) = honest.split_at(honest.rfind("</").unwrap_or(0));
                 (String::new(), [head, &" ".repeat(HUGE_BYTES), tail].concat())
@@ -296,14 +298,14 @@ impl Message {
     }
 }
 
-/// Puts a word where an officer would read it, and the message stays well-formed.
+/// Inserts `word` where an officer would see it, keeping the message well-formed.
 fn change(signed: &str, word: &str) -> String {
     let places = [" purpose=\"", " НаимЮЛПолн=\"", " Фамилия=\"", "<HumanReadableName>"];
     let place = places.into_iter().find(|place| signed.contains(place)).unwrap_or_default();
     signed.replacen(place, &format!("{place}{word} "), 1)
 }
 
-/// Entities of which the last stands for 3 GB.
+/// Returns a DOCTYPE with nested entities, the last of which expands to 3 GB.
 fn bomb() -> String {
     let entities = (1..=9).map(|n| format!("<!ENTITY e{n} \"{}\">", format!("&e{};", n - 1).repeat(10)));
     format!("<!DOCTYPE soap:Envelope [<!ENTITY e0 \"lol\">{}]>", entities.collect::<String>())

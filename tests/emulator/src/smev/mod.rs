@@ -1,4 +1,5 @@
-//! The six operations of SMEV 3. A call is judged in this order: envelope, signature, sender, id, schema, files, repeat.
+//! The six operations of SMEV 3. A call is checked in this order: envelope, signature, sender, id, schema,
+//! files, duplicate.
 
 pub mod fault;
 mod files;
@@ -20,7 +21,8 @@ use roxmltree::{Document, Node};
 
 const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
 const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/";
-/// An id older than this is stale; one from so far ahead shows a wrong clock.
+/// A message id older than this is stale. One more than `ID_AHEAD_MAX_S` in the future indicates a wrong
+/// clock.
 const ID_AGE_MAX_S: i64 = 48 * 3600;
 const ID_AHEAD_MAX_S: i64 = 3600;
 const RECORDED_XML_MAX: usize = 16 << 10;
@@ -31,7 +33,7 @@ const OF_REQUEST: &str = "MessageID ReferenceMessageID TransactionCode NodeID EO
 const OF_RESPONSE: &str = "MessageID To b:MessagePrimaryContent PersonalSignature b:AttachmentHeaderList \
     b:RefAttachmentHeaderList RequestRejected RequestStatus AsyncProcessingStatus";
 
-/// The version of the envelopes. Everybody is answered in his own.
+/// The version of the SMEV envelope schema. Each call is answered in the version that it used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version(&'static str);
 
@@ -43,18 +45,18 @@ impl Version {
         ["1.1", "1.2", "1.3"].into_iter().find(|known| *known == version).map(Self)
     }
 
-    /// `part`: nothing, `basic/` or `faults/`.
+    /// Returns a namespace of this version; `part` is empty, `basic/` or `faults/`.
     pub fn namespace(self, part: &str) -> String {
         format!("{TYPES}{part}{}", self.0)
     }
 
-    /// The types as the default namespace, and the basic ones as `b`.
+    /// Returns `xmlns` attributes that make the types the default namespace and bind the basic types to `b`.
     pub fn declarations(self) -> String {
         format!("xmlns=\"{}\" xmlns:b=\"{}\"", self.namespace(""), self.namespace("basic/"))
     }
 }
 
-/// What goes back over HTTP: 200, or 500 for a fault.
+/// An HTTP response, sent with status 200, or 500 for a fault.
 pub struct Reply {
     pub fault: bool,
     pub content_type: String,
@@ -163,7 +165,7 @@ impl Call<'_> {
         }
     }
 
-    /// A loss or a fault that was ordered for this call.
+    /// Applies any scripted loss or fault to this call.
     fn ordered(&mut self, source: &str) -> Result<(), Fault> {
         let operation = self.line.operation;
         let order = self.emulator.hub.lock().rules.take(source, |what| match what {
@@ -179,7 +181,8 @@ impl Call<'_> {
         }
     }
 
-    /// Checks a signature and its certificate; gives that, unless it is the registered system's.
+    /// Verifies a signature and its certificate. Returns the certificate, or `None` if it is the registered
+    /// system's.
     fn signer(&self, holder: Option<Node<'_, '_>>, of: Node<'_, '_>) -> Result<Option<Certificate>, Fault> {
         let keys = &self.emulator.keys;
         let other =
@@ -221,7 +224,7 @@ impl Call<'_> {
         })
     }
 
-    /// What can be told of a signed part without the schemas: names, namespaces and order of its children.
+    /// Checks the names, namespaces and order of a signed part's children, which needs no schemas.
     fn in_order(&self, data: Node<'_, '_>, order: &str) -> Result<(), Fault> {
         let basic = self.version.namespace("basic/");
         let mut rest = order.split(' ').peekable();

@@ -1,6 +1,6 @@
 //! SOAP with its files beside it: `multipart/related`, as MTOM has it.
 
-/// Parts of one message.
+/// Limit on the number of MIME parts in one message.
 const PARTS_MAX: usize = 256;
 const BOUNDARY: &str = "uuid:0b7e2f52-emulator-boundary";
 
@@ -21,7 +21,8 @@ fn parameter<'a>(content_type: &'a str, name: &str) -> Option<&'a str> {
     })
 }
 
-/// Takes a body apart; one that is not multipart is all envelope. `None`: it is broken.
+/// Splits a body into its MIME parts; a body that is not multipart is just the envelope. Returns `None` if it
+/// is malformed.
 pub fn split<'a>(content_type: &str, body: &'a [u8]) -> Option<Parts<'a>> {
     if !content_type.to_ascii_lowercase().starts_with("multipart/related") {
         return Some(Parts { envelope: body, files: Vec::new() });

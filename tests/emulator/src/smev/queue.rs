@@ -1,4 +1,4 @@
-//! One queue of SMEV: what is not acknowledged comes again.
+//! A SMEV queue, which redelivers messages until they are acknowledged.
 
 use crate::smev::message::Message;
 use std::collections::{BTreeSet, HashMap, VecDeque};
@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 pub struct Queue {
     waiting: VecDeque<Arc<Message>>,
     out: HashMap<String, (Arc<Message>, Instant)>,
-    /// By the moment from which their time counts. An entry of what was acknowledged since is skipped.
+    /// Delivered messages, ordered by the start of their redelivery timer. Entries of messages acknowledged
+    /// since are skipped.
     went: BTreeSet<(Instant, String)>,
 }
 
@@ -18,8 +19,8 @@ impl Queue {
         self.waiting.push_back(message);
     }
 
-    /// The oldest that is wanted. Those whose time is over go to the end first, so that one that nobody can read does not
-    /// stop the others.
+    /// Delivers the oldest message that `wanted` accepts. Timed-out messages are first requeued at the end,
+    /// so that an unreadable one does not block the others.
     pub fn take(&mut self, again_after: Duration, wanted: impl Fn(&Message) -> bool) -> Option<Arc<Message>> {
         while let Some((since, id)) = self.went.first() {
             let still_out = self.out.get(id).is_some_and(|(_, latest)| latest == since);
@@ -39,7 +40,7 @@ impl Queue {
         Some(message)
     }
 
-    /// `None`: it is not out.
+    /// Removes a delivered message. Returns `None` if it is not awaiting acknowledgement.
     pub fn acknowledge(&mut self, id: &str) -> Option<Arc<Message>> {
         self.out.remove(id).map(|(message, _)| message)
     }

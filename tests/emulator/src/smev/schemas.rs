@@ -1,4 +1,4 @@
-//! The state's schemas, from a folder that is named: by their target namespace.
+//! The government XML schemas, loaded from a folder and indexed by target namespace.
 
 use anyhow::Context;
 use std::collections::HashMap;
@@ -35,7 +35,7 @@ impl Schemas {
         Ok(())
     }
 
-    /// The first thing that is wrong with an element. One of a namespace without a schema passes.
+    /// Returns the first validation error of an element. An element whose namespace has no schema passes.
     pub fn objection(&self, element: roxmltree::Node<'_, '_>) -> Option<String> {
         let validator = self.0.get(element.tag_name().namespace()?)?;
         let alone = match crate::xml::transform(element) {
@@ -66,8 +66,8 @@ fn copy(from: &Path, to: &Path, depth: usize, files: &mut Vec<PathBuf>) -> anyho
     Ok(())
 }
 
-/// Of several patterns in one restriction a value must match one (XML Schema 2, 4.3.4.3); uppsala 0.12 wants all. So each
-/// becomes the choice of them all.
+/// Rewrites each pattern of a restriction as the alternation of all its patterns. A value need match only one
+/// (XML Schema 2, 4.3.4.3), but uppsala 0.12 requires all.
 fn join_patterns(schema: &str) -> anyhow::Result<String> {
     let tree = roxmltree::Document::parse(schema)?;
     let (mut out, mut done) = (String::new(), 0);

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 const BACK: &str = "http://127.0.0.1:1/back";
 const SCOPE: &str = "openid snils";
 
-/// Signed parameters; `age`: of the timestamp, in seconds.
+/// Builds signed OAuth parameters with a timestamp `age` seconds old.
 fn signed(state: &State, current: bool, code: &str, back: &str, age: i64) -> String {
     let time = (jiff::Timestamp::now() - jiff::SignedDuration::from_secs(age))
         .strftime("%Y.%m.%d %H:%M:%S +0000")

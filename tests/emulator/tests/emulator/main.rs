@@ -1,6 +1,7 @@
-//! The emulator by itself: against recorded samples, and spoken to over its ports.
+//! Tests of the emulator itself, against recorded samples and through its ports.
 //!
-//! With `OKNO_VECTORS` naming the folder of the state's public schemas, it checks requests against them, and `xmllint` checks its answers.
+//! If `OKNO_VECTORS` names the folder of the public government schemas, the emulator validates requests
+//! against them and `xmllint` validates its answers.
 
 #![allow(
     clippy::unwrap_used,

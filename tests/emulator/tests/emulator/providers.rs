@@ -1,4 +1,4 @@
-//! What the made-up authorities answer.
+//! Tests the answers of the fictitious data providers.
 
 use crate::support::{State, lint, part, sample, text, with_engine};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Its transform and its check of signatures, against what other programs made.
+//! Tests the emulator's transform and signature verification against the output of other programs.
 
 use crate::support::{sample, with_engine};
 use okno_emulator::{dsig, xml};
