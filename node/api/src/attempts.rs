@@ -1,7 +1,11 @@
-//! How often somebody may guess: wrong tries by key, such as a browser's address or a case's number, in this node's memory.
+//! Limits guessing by counting failed attempts per key, such as a browser's address or a case number. The
+//! counts are in this node's memory only.
 //!
-//! Invariants: right answers cost nothing; a key that was wrong [`Tries::max`] times within [`WINDOW`] waits until the first of
-//! them is that old; the memory is bounded, and when it is full the keys that were wrong least often make room.
+//! Invariants:
+//! - Successful attempts are not counted.
+//! - A key with [`Tries::max`] failures within [`WINDOW`] is blocked until the first of those failures is
+//!   that old.
+//! - Memory is bounded. When the table is full, the keys with the fewest failures are evicted.
 
 use parking_lot::Mutex;
 use std::{
@@ -9,9 +13,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// What is counted together.
+/// The period over which a key's failures are counted, starting at its first failure.
 const WINDOW: Duration = Duration::from_secs(60 * 60);
-/// Keys that are remembered.
+/// The maximum number of keys that are tracked.
 const KEYS_MAX: usize = 50_000;
 
 #[derive(Debug)]
@@ -27,12 +31,12 @@ struct Wrong {
 }
 
 impl Tries {
-    /// `max` wrong tries of one key in an hour.
+    /// Creates a limiter that allows `max` failed attempts per key per hour.
     pub fn new(max: u32) -> Self {
         Self { max, wrong: Mutex::default() }
     }
 
-    /// `Err`: how long the key must wait.
+    /// Checks that `key` may make another attempt. If it is blocked, the error is the remaining wait.
     pub fn check(&self, key: &str, now: Instant) -> Result<(), Duration> {
         match self.wrong.lock().get(key) {
             Some(wrong) if wrong.times >= self.max && now < wrong.since + WINDOW => {

@@ -1,4 +1,5 @@
-//! What all services share: the way of a write, the way of a read, and how failures become answers.
+//! The state and helpers that all handlers share: the write path, the read path, and the conversion of their
+//! errors into a [`Failure`].
 
 use crate::{
     failure::Failure,
@@ -35,12 +36,12 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
-/// How long a read with a resume token waits for this node to catch up.
+/// The maximum time that a read with a resume token waits for this node to catch up.
 const RESUME_WAIT_MAX: Duration = Duration::from_secs(5);
-/// Calls that may say which version they rest on.
+/// The path prefix of the methods that accept `meta.seen_version` for optimistic concurrency control.
 const WITH_VERSIONS: &str = "/okno.v1.DirectoryService/";
 
-/// Everything a service needs.
+/// The resources that handlers use, on a node or on an office server.
 pub struct Backend {
     pub node_id: u64,
     pub started_at: SystemTime,
@@ -52,25 +53,26 @@ pub struct Backend {
     pub notices: Arc<Notices>,
     pub leases: Leases,
     pub press: crate::features::forms::renderer::Press,
-    /// Halls whose board somebody watches.
+    /// The halls whose queue board is currently being watched.
     pub boards: Boards,
     pub files: Arc<crate::features::files::store::Shelf>,
-    /// Pictures of pages and composed documents.
+    /// Renders page images and composed documents.
     pub easel: crate::features::scans::pictures::Easel,
     pub signer: Option<okno_signing::Signer>,
-    /// One permit per watch stream.
+    /// Limits the number of open watch streams. Each stream holds one permit.
     pub watches: Arc<Semaphore>,
-    /// Streams end when the node stops.
+    /// Cancelled when the node stops, which ends all streams.
     pub stop: CancellationToken,
 }
 
-/// The identity of a mutating call, checked.
+/// The validated metadata of a write: its caller, its request id, and the hash that detects reuse of that id
+/// for another request.
 pub struct WriteRequest {
     pub principal: Principal,
     pub request_id: Uuid,
     pub attempt: u32,
     pub workstation: String,
-    /// Version of the directory that the call rests on; 0: none.
+    /// The directory version on which the caller based its change, or 0 for an unconditional change.
     pub seen_version: u64,
     pub hash: [u8; 32],
 }
@@ -81,7 +83,8 @@ impl WriteRequest {
         Self { principal, request_id, attempt: 1, workstation: String::new(), seen_version: 0, hash }
     }
 
-    /// Takes `meta` apart; `body` is the message without it, which the hash covers together with the method.
+    /// Validates `meta` and builds the request. `body` is the message with `meta` removed. The hash covers
+    /// the method, the workstation and `body`.
     pub fn of(
         context: &CallContext,
         meta: Option<v1::RequestMeta>,
@@ -90,7 +93,8 @@ impl WriteRequest {
         Self::of_method(context, context.rule.method, meta, body)
     }
 
-    /// The same for a message on a stream that counts as a request of another method.
+    /// Like [`Self::of`], but hashes the request as a call of `method`. A stream message that is equivalent
+    /// to a unary call uses this.
     pub fn of_method(
         context: &CallContext,
         method: &str,
@@ -139,7 +143,7 @@ impl WriteRequest {
 }
 
 impl Backend {
-    /// Carries a command to an entity and waits for its outcome.
+    /// Sends a command to an entity and waits for its outcome.
     pub async fn command(
         &self,
         context: &CallContext,
@@ -148,7 +152,7 @@ impl Backend {
         command: AnyCommand,
     ) -> Result<(AnyReply, Option<v1::WriteMeta>), Failure> {
         let request_id = request.request_id;
-        // The leader may run the release before this one, which could not read the command.
+        // The leader may run the previous release, which could not decode a newer command.
         self.needs_level(context, command.row().level).await?;
         let call = Call {
             principal: request.principal,
@@ -163,8 +167,8 @@ impl Backend {
         };
         let known = self.platform.level();
         let mut result = self.platform.call(call.clone()).await;
-        // A node that lags cannot write for the leader what came with a level that it has not heard of. Only after a ReadIndex is
-        // that a refusal.
+        // A lagging node cannot encode data for the leader that needs a feature level it has not applied yet.
+        // The refusal is therefore final only after a ReadIndex.
         if matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code) {
             self.platform.read_index(context.deadline).await.map_err(read_failure)?;
             if self.platform.level() > known {
@@ -188,7 +192,7 @@ impl Backend {
         }
     }
 
-    /// The same for an entity of one kind, with a reply of that kind.
+    /// Like [`Self::command`], but with the command and reply types of the entity `E`.
     pub async fn command_to<E: Registered>(
         &self,
         context: &CallContext,
@@ -200,7 +204,8 @@ impl Backend {
         E::reply_from(reply).map(|reply| (reply, meta)).map_err(|_| wrong_reply())
     }
 
-    /// Gives a command that the node itself has reason for. Whoever repeats it gives a new one.
+    /// Sends a command in the node's own name. Each call uses a new request id, so retries are not
+    /// deduplicated.
     pub async fn own_command(
         &self,
         target: EntityRef,
@@ -233,17 +238,19 @@ impl Backend {
         })
     }
 
-    /// The time by which days are told. Replicated time stands still while nothing is written, as over a weekend.
+    /// Returns the time used to determine the current date: the later of replicated time and the local clock.
+    /// Replicated time alone does not advance while nothing is written, for example over a weekend.
     pub(crate) fn wall_ms(&self) -> i64 {
         self.query.applied().1.max(jiff::Timestamp::now().as_millisecond())
     }
 
-    /// The node that leads, as far as this one knows.
+    /// Returns the id of the leader, if this node knows one.
     pub fn leader(&self) -> Option<u64> {
         self.platform.leader(self.node_id)
     }
 
-    /// Makes this node's store fresh enough for the read, which then sees at least that state.
+    /// Waits until this node's store is fresh enough for a read with `options`. It waits for the index of the
+    /// resume token, if there is one, and performs a ReadIndex unless local consistency was requested.
     pub async fn read_point(
         &self,
         context: &CallContext,
@@ -273,8 +280,9 @@ impl Backend {
         Ok(())
     }
 
-    /// Refuses what the cluster's feature level does not allow. A node that lags may not have heard of a raised level,
-    /// and levels never fall: so it allows at once, and refuses only after a ReadIndex (refusals are reads).
+    /// Refuses the call if the cluster's feature level is below `needed`. Levels never decrease, so a
+    /// sufficient local level is accepted at once. A lagging node may have missed an increase, so it refuses
+    /// only after a ReadIndex (refusals are reads).
     pub async fn needs_level(&self, context: &CallContext, needed: u32) -> Result<(), Failure> {
         if level::allows(self.platform.level(), needed) {
             return Ok(());
@@ -288,7 +296,8 @@ impl Backend {
         if self.platform.applied_index() >= index {
             return Ok(());
         }
-        // An office has applied whatever it told anybody of.
+        // An office server has applied every index that it has issued a token for, so this token is not its
+        // own.
         let Platform::Node(member) = &self.platform else { return Err(Failure::page_token_stale()) };
         let deadline = context.deadline.min(Instant::now() + RESUME_WAIT_MAX);
         match member.cluster.wait_applied(index, deadline).await {
@@ -302,8 +311,9 @@ impl Backend {
         }
     }
 
-    /// Handles a store that cannot be read, and logs why. Rot closes the node, and the caller goes to another. Any
-    /// other error may be a fault of the program, which would close one node after the other as callers try them.
+    /// Logs a store read error and converts it into a failure. Corruption quarantines the node, and the
+    /// caller retries on another one. Other errors do not: they may be caused by a bug, which would
+    /// quarantine one node after another as callers retry.
     pub fn unreadable(&self, error: StorageError) -> Failure {
         let text = okno_infra::chain(&error);
         tracing::error!(error = text, "reading the store failed");
@@ -314,17 +324,19 @@ impl Backend {
         Failure::Internal { detail: "the store cannot be read".into() }
     }
 
-    /// A read that takes longer. The network thread's other work goes on meanwhile, above all heartbeats.
+    /// Runs a slow, blocking store read. The network thread's other tasks, above all heartbeats, continue in
+    /// the meantime.
     pub fn long_read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, Failure> {
         tokio::task::block_in_place(read).map_err(|error| self.unreadable(error))
     }
 
-    /// Call it before reading: the answer is at least as new as it says.
+    /// Returns the response metadata for a read. Call it before reading, so that the data is at least as new
+    /// as the reported index.
     pub fn read_meta(&self) -> Option<v1::ReadMeta> {
         self.read_meta_at(self.platform.applied_index())
     }
 
-    /// The same for an answer read at a known index.
+    /// Returns the response metadata for data that was read at `applied_index`.
     pub fn read_meta_at(&self, applied_index: u64) -> Option<v1::ReadMeta> {
         Some(v1::ReadMeta {
             served_by: self.node_id,
@@ -334,7 +346,8 @@ impl Backend {
     }
 }
 
-/// An office's copy has its own open cases and no others.
+/// Returns the refusal for a case that an offline office server cannot find. Its replica holds only that
+/// office's open cases.
 pub(crate) fn case_not_here() -> Failure {
     line_needed_for(
         "Среди открытых дел офиса такого нет. Закрытые дела и дела других офисов будут видны, когда восстановится связь",
@@ -352,7 +365,7 @@ pub(crate) fn not_applied(reason: String, retry_after_ms: u64) -> Failure {
 }
 
 pub(crate) fn unknown(context: &CallContext, request_id: Uuid, reason: String) -> Failure {
-    // Rare, and what an operator will ask about: always in the log.
+    // Unknown outcomes are rare and operators investigate them, so they are always logged.
     tracing::info!(
         target: "okno::request",
         method = context.rule.method,
@@ -375,7 +388,7 @@ fn read_failure(error: ReadError) -> Failure {
     }
 }
 
-/// A reply of another kind than its command: a fault of the program.
+/// Returns the internal error for a reply whose type does not match its command, which is a bug.
 pub fn wrong_reply() -> Failure {
     Failure::Internal { detail: "unexpected kind of reply".into() }
 }

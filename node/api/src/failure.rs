@@ -1,12 +1,13 @@
-//! How a call without a result is reported: gRPC status with `ErrorInfo` of domain `okno`.
+//! Reports a failed call as a gRPC status with an `ErrorInfo` in the domain `okno`.
 //!
-//! Three classes, never mixed: *refused* by a rule, *not applied* (safe to retry, with `RetryInfo`), and
-//! *unknown* (retry with the same request id). Texts are Russian first, English on request.
+//! There are three distinct classes of failure: *refused* by a rule, *not applied* (safe to retry, with
+//! `RetryInfo`), and *unknown* (retry with the same request id). Messages are in Russian, or in English on
+//! request.
 //!
-//! Invariant: whatever people typed and a refusal repeats, its status passes every client. It travels in
-//! headers, in which a Russian letter takes six bytes, and clients take 8 KiB of all headers together: what
-//! gRPC's own libraries do by default. Beyond, the caller would hear of a broken stream and try again for
-//! nothing.
+//! Invariant: a status fits every client's header limit, however much user input a refusal quotes. A status
+//! is sent in headers, where a Russian letter takes six bytes, and the standard gRPC libraries accept 8 KiB
+//! of headers in total by default. With a larger status, the caller would see a broken stream and retry in
+//! vain.
 
 use okno_domain::entity::{Refusal, RefusalClass};
 use okno_proto::metadata::{ERROR_DOMAIN, OUTCOME_UNKNOWN};
@@ -17,15 +18,16 @@ use std::{
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, FieldViolation, StatusExt};
 
-/// Most that message and details take, in bytes as sent; the rest of the 8 KiB is for other headers and those
-/// of proxies.
+/// The maximum encoded size of a status's message and details, in bytes. The rest of the 8 KiB is left for
+/// other headers, including those of proxies.
 const STATUS_BYTES_MAX: usize = 6_500;
-/// The message's part of it: some 300 Russian letters, or 950 English ones.
+/// The part of [`STATUS_BYTES_MAX`] that the message may use: about 300 Russian letters or 950 English ones.
 const MESSAGE_BYTES_MAX: usize = 3_500;
-/// Longest name or value of a fact, in bytes: any message has room for one fact beside it.
+/// The maximum length of a detail's name or value, in bytes. At least one detail therefore fits beside any
+/// message.
 const FACT_BYTES_MAX: usize = 400;
 
-/// Language of texts for people.
+/// The language of human-readable messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Language {
     #[default]
@@ -34,7 +36,8 @@ pub enum Language {
 }
 
 impl Language {
-    /// From `accept-language`: English when it is wanted before Russian, else Russian.
+    /// Parses an `accept-language` header. Returns English if it is listed before Russian, and Russian
+    /// otherwise.
     pub fn of_header(value: Option<&[u8]>) -> Self {
         let Some(value) = value else { return Self::Russian };
         for language in value.split(|byte| *byte == b',') {
@@ -65,20 +68,20 @@ impl Language {
     }
 }
 
-/// Why a call brought no result.
+/// The reason why a call returned no result.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Failure {
-    /// A rule said no.
+    /// A rule refused the call.
     Refused(Refusal),
-    /// Nothing happened; retry after the pause.
+    /// The call had no effect and can be retried after `retry_after`.
     NotApplied { reason: String, exhausted: bool, retry_after: Duration, detail: String },
-    /// It may have happened.
+    /// The call may or may not have taken effect.
     Unknown { reason: String },
     /// The caller has no valid identity.
     Unauthenticated { reason: &'static str, detail: String },
     /// The deadline passed before an outcome was known.
     DeadlineExceeded,
-    /// A fault of ours. Whether a write took effect is not known.
+    /// An internal server error. It is not known whether a write took effect.
     Internal { detail: String },
 }
 
@@ -87,7 +90,7 @@ impl Failure {
         Self::NotApplied { reason: reason.into(), exhausted: false, retry_after, detail: detail.into() }
     }
 
-    /// A bound is reached.
+    /// Returns a not-applied failure for a resource limit that has been reached.
     pub fn exhausted(reason: &str, detail: impl Into<String>) -> Self {
         Self::NotApplied {
             reason: reason.into(),
@@ -97,7 +100,8 @@ impl Failure {
         }
     }
 
-    /// A malformed field: `expected` says what should have stood there.
+    /// Returns the refusal for a malformed field at `path`. `russian` and `english` describe the expected
+    /// value.
     pub fn field(path: &str, russian: &str, english: &str) -> Self {
         let mut details = BTreeMap::new();
         details.insert(path.to_owned(), english.to_owned());
@@ -133,7 +137,7 @@ impl Failure {
         )
     }
 
-    /// For metrics and logs.
+    /// Returns the name of the failure's class, for metrics and logs.
     pub fn class(&self) -> &'static str {
         match self {
             Self::Refused(_) | Self::Unauthenticated { .. } => "refused",
@@ -153,7 +157,7 @@ impl Failure {
         }
     }
 
-    /// The status a client sees.
+    /// Converts the failure into the gRPC status that is sent to the client.
     pub fn status(&self, language: Language) -> Status {
         let mut details = ErrorDetails::new();
         let none = BTreeMap::new();
@@ -204,8 +208,8 @@ impl Failure {
     }
 }
 
-/// Completes a status with as much of its message and facts as clients take. What is left out is counted in
-/// the message.
+/// Builds a status with as much of the message and details as fits the size limit. If details are omitted,
+/// the message says how many are shown.
 fn finished(
     code: Code,
     (reason, facts): (&str, &BTreeMap<String, String>),
@@ -220,7 +224,7 @@ fn finished(
     in_order.sort_by_cached_key(|(name, _)| reading_order(name));
     for (name, value) in in_order {
         let [name, value] = [name, value].map(|text| cut(text, FACT_BYTES_MAX, char::len_utf8));
-        // Twice, each with a few bytes around it, and all of it in base64.
+        // Each detail is sent twice, with a few bytes of framing, and is base64-encoded.
         let bytes = (name.len() + value.len() + 12) * 2 * 4 / 3;
         let Some(rest) = left.checked_sub(bytes) else { break };
         left = rest;
@@ -238,12 +242,12 @@ fn finished(
         details.set_bad_request(violations.collect::<Vec<_>>());
     }
     details.set_error_info(reason, ERROR_DOMAIN, shown.into_iter().collect::<HashMap<_, _>>());
-    // The library's text is the message again, with its language named, as clients expect it.
+    // Clients expect a `LocalizedMessage`, which repeats the message and names its language.
     details.set_localized_message(language.tag(), message.clone());
     Status::with_error_details(code, message, details)
 }
 
-/// Sorts as people count: line 5 of a file before line 35.
+/// Returns a key for natural sort order, in which "line 5" comes before "line 35".
 fn reading_order(text: &str) -> String {
     let mut key = String::with_capacity(text.len());
     for part in text.split_inclusive(|letter: char| !letter.is_ascii_digit()) {
@@ -254,13 +258,14 @@ fn reading_order(text: &str) -> String {
     key
 }
 
-/// Bytes that a letter of the message takes: percent-encoded once, and twice in base64 among the details.
+/// Returns the bytes that one character of the message takes on the wire. It is sent once percent-encoded,
+/// and twice in base64 within the details.
 fn sent(letter: char) -> usize {
     let encoded = if letter.is_ascii_alphanumeric() { 1 } else { 3 * letter.len_utf8() };
     encoded + letter.len_utf8() * 2 * 4 / 3 + 1
 }
 
-/// The text, or its beginning when its letters are together larger than `most`.
+/// Truncates `text` and appends an ellipsis if the total `size` of its characters exceeds `most`.
 fn cut(text: &str, most: usize, size: impl Fn(char) -> usize) -> String {
     let mut left = most;
     let end = text.char_indices().find(|(_, letter)| match left.checked_sub(size(*letter)) {
@@ -312,7 +317,7 @@ mod tests {
         check(Failure::DeadlineExceeded, Code::DeadlineExceeded, "DEADLINE_EXCEEDED", false);
     }
 
-    /// Answers every call with one failure.
+    /// A service that fails every call with the same failure.
     #[derive(Clone)]
     struct Failing(Failure);
 
@@ -334,7 +339,7 @@ mod tests {
         }
     }
 
-    /// What a client hears that takes no more headers than gRPC's own libraries do.
+    /// Returns the error that a client with gRPC's default header limit receives for `failure`.
     async fn heard(failure: Failure) -> okno_client::CallError {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");

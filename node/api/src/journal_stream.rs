@@ -1,5 +1,6 @@
-//! The reader of a stream that is fed from the journal ([`super::watch`], [`super::queue_stream`]): what waits for it,
-//! when it last got anything, and why its stream ends.
+//! The sending side of a response stream that is fed from the event journal. Case watches
+//! (`features::cases::watch`) and queue watches (`features::queue::stream`) use it. It queues responses,
+//! tracks when the last one was sent, and reports why the stream ended.
 
 use crate::{
     backend::Backend,
@@ -20,12 +21,13 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-/// Responses that wait for one reader: one batch of the journal. Then the journal waits for the reader.
+/// The maximum number of responses queued for one client, which is one journal batch. When the queue is full,
+/// reading the journal pauses.
 const QUEUE_MAX: usize = 64;
-/// Pause before the journal is read, so that one read covers several commits.
+/// The delay before the journal is read, so that one read covers several commits.
 const GATHER: Duration = Duration::from_millis(10);
-/// Longest time without a message. Then progress is sent, so that resume tokens stay fresh although much may happen
-/// that does not concern the reader.
+/// The maximum time without a response. A progress message is then sent, which keeps the client's resume
+/// token fresh even if no commit concerns it.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
 pub struct Reader<R> {
@@ -34,16 +36,16 @@ pub struct Reader<R> {
     _permit: OwnedSemaphorePermit,
 }
 
-/// Why the wait is over.
+/// The reason why [`Reader::news`] returned.
 pub enum News {
-    /// Something has applied.
+    /// New commits have been applied.
     Applied,
-    /// Nothing was sent for long: it is time for progress.
+    /// Nothing has been sent for [`PROGRESS_EVERY`], so a progress message is due.
     Quiet,
 }
 
-/// Runs `run`, which feeds the reader. It returns why the stream has to end; `None`: the reader is gone or has
-/// everything.
+/// Spawns `run` to produce responses, and returns the stream of them. `run` returns the failure that ends the
+/// stream, or `None` if the client has disconnected or has received everything.
 pub fn stream<R, F>(
     permit: OwnedSemaphorePermit,
     language: Language,
@@ -58,10 +60,10 @@ where
     let told = run(Reader { responses, told_at: Instant::now(), _permit: permit });
     tokio::spawn(async move {
         let failure = told.await;
-        // The reader may be gone.
+        // The client may have disconnected.
         let _ = ended.send(failure);
     });
-    // The reason of the end comes after everything that was queued.
+    // The final error is sent after all queued responses.
     let end = futures::stream::once(end).filter_map(move |end| async move {
         end.ok().flatten().map(|failure: Failure| Err(failure.status(language)))
     });
@@ -69,7 +71,8 @@ where
 }
 
 impl<R> Reader<R> {
-    /// `Err`: the stream ends, with the reason for one that took nothing for long.
+    /// Queues a response. An error means that the stream must end: it holds a failure if the client has read
+    /// nothing for [`SLOW_MAX`], and `None` if the client has disconnected.
     pub async fn send(&mut self, response: R) -> Result<(), Option<Failure>> {
         self.told_at = Instant::now();
         match self.responses.send_timeout(response, SLOW_MAX).await {
@@ -82,7 +85,8 @@ impl<R> Reader<R> {
         }
     }
 
-    /// Waits until there may be something to tell.
+    /// Waits until new commits are applied or a progress message is due. An error means that the client has
+    /// disconnected (`None`) or the node is stopping.
     pub async fn news(
         &self,
         backend: &Backend,

@@ -67,7 +67,8 @@ impl NodeBackend {
         self.shared.clone()
     }
 
-    /// An administrator's command to one of the cluster's own entities.
+    /// Sends an administrator's system operation, such as raising the feature level, to the leader and waits
+    /// for its outcome.
     pub async fn system(
         &self,
         context: &CallContext,

@@ -1,16 +1,18 @@
-//! Page sizes and tokens.
+//! Pagination of list methods: validates page sizes, and converts between page tokens and list positions.
 
 use crate::{backend::Backend, failure::Failure, middleware::CallContext};
 use okno_runtime::ListCursor;
 
-/// The page that was asked for: its size, and the position after which it begins.
+/// A requested page: its size, and the position after which it starts (`None` for the first page).
 pub struct Page {
     pub size: usize,
     pub after: Option<Vec<u8>>,
 }
 
 impl Backend {
-    /// Reads size and token of a page. `filter` is the canonical form of what decides which rows are listed.
+    /// Validates a request's page size and page token. A size of 0 selects `default`. `filter` is the
+    /// canonical form of the parameters that select the rows, and must match the one that the token was
+    /// issued for.
     pub fn page(
         &self,
         context: &CallContext,
@@ -36,12 +38,13 @@ impl Backend {
         Ok(Page { size: size as usize, after })
     }
 
-    /// The token of the page behind `position`.
+    /// Returns the token for the page that starts after `position`.
     pub fn next_page(&self, context: &CallContext, filter: &[u8], position: &[u8]) -> String {
         self.tokens.page(context.rule.method, filter, position)
     }
 
-    /// Pages a list that is sorted by text keys: skips to the token's position and takes a page.
+    /// Returns one page of `items`, which must be sorted by `key`, and the token for the next page. The token
+    /// is empty on the last page.
     pub fn page_by_text<T>(
         &self,
         context: &CallContext,

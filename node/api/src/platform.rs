@@ -32,7 +32,7 @@ impl Platform {
         }
     }
 
-    /// The feature level.
+    /// Returns the cluster's feature level, as known locally.
     pub fn level(&self) -> u32 {
         match self {
             Self::Node(member) => member.cluster.level(),
@@ -47,7 +47,8 @@ impl Platform {
         }
     }
 
-    /// Milliseconds since the Unix epoch: by a node's clock, which the cluster watches; in an office by what it knows of that.
+    /// Returns the time in milliseconds since the Unix epoch. A node uses its own clock, which the cluster
+    /// monitors for skew. An office server uses its estimate of the cluster's time.
     pub fn now_ms(&self) -> i64 {
         match self {
             Self::Node(_) => crate::sessions::now_ms(),
@@ -55,7 +56,8 @@ impl Platform {
         }
     }
 
-    /// Returns when the store has everything that was acknowledged before. An office's has, as long as it decides.
+    /// Waits until the local store contains every write acknowledged before this call. An office server
+    /// returns at once, because it decides all commands itself while it is offline.
     pub async fn read_index(&self, deadline: Instant) -> Result<(), ReadError> {
         match self {
             Self::Node(member) => member.cluster.read_index(deadline).await.map(drop),
@@ -66,12 +68,12 @@ impl Platform {
     pub async fn call(&self, call: Call) -> CallResult {
         match self {
             Self::Node(member) => member.gateway.call(call).await,
-            // Boxed, so that a node's calls do not carry its size.
+            // The future is boxed, so that it does not enlarge the future of a node's calls.
             Self::Office(office) => Box::pin(office.call(call)).await,
         }
     }
 
-    /// The node that leads, as far as node `own` knows. An office knows of none.
+    /// Returns the leader known to this node, whose id is `own`. An office server returns `None`.
     pub fn leader(&self, own: u64) -> Option<u64> {
         let Self::Node(member) = self else { return None };
         match member.cluster.role().role {
@@ -81,7 +83,8 @@ impl Platform {
         }
     }
 
-    /// The term in which commands are decided here, if they are.
+    /// Returns the current term if commands are decided here, that is, on the leader or on an offline office
+    /// server.
     pub fn deciding_term(&self) -> Option<u64> {
         match self {
             Self::Node(member) => member.cluster.role().leading_term(),
@@ -89,7 +92,7 @@ impl Platform {
         }
     }
 
-    /// The store has rotted: a node closes itself, an office's program ends.
+    /// Handles a corrupt store: a node quarantines itself, and an office server exits.
     pub fn quarantine(&self, reason: &str) {
         match self {
             Self::Node(member) => member.cluster.quarantine(reason, REMEDY_REBUILD),
@@ -97,12 +100,13 @@ impl Platform {
         }
     }
 
-    /// Refuses what is about another office than the one whose copy this is.
+    /// Refuses the call if this is an office server and `office` is not the office that it replicates.
     pub fn holds(&self, office: &str) -> Result<(), Failure> {
         if self.office().is_some_and(|own| own.code() != office) { Err(line_needed()) } else { Ok(()) }
     }
 
-    /// `none` says that there is no such thing. An office only knows that its copy has none.
+    /// Returns the failure for a missing item. A node returns `none`, the not-found refusal. An office server
+    /// knows only that its replica lacks the item, so it reports that the link is needed.
     pub fn absent(&self, none: Failure) -> Failure {
         if self.office().is_some() { line_needed() } else { none }
     }
@@ -112,7 +116,7 @@ pub fn line_needed() -> Failure {
     Failure::Refused(refuse(LINE_NEEDED))
 }
 
-/// The same in words that say what is missing.
+/// Like [`line_needed`], but with a message that says what is unavailable offline.
 pub fn line_needed_for(russian: &str, english: &str) -> Failure {
     Failure::refused(LINE_NEEDED.class, LINE_NEEDED.code, russian, english)
 }

@@ -1,8 +1,10 @@
-//! Whose call it is that a web server makes: the sessions of accounts, checked at the node that receives the call (ADR 0016).
+//! Authenticates the person or device on whose behalf a web server calls. The node that receives the call
+//! checks the account's session (ADR 0016).
 //!
-//! A session that this node's own store knows as open counts, if the node has heard from the leader lately: so a session that
-//! ended is honoured for [`CONFIRMED_FOR`] at most, by a node that lags or is cut off. One that the store does not know is
-//! refused only after a ReadIndex, because it may have been opened at another node a moment ago (refusals are reads).
+//! A session that is open in the local store is accepted if the leader has recently confirmed that the store
+//! is current. A lagging or partitioned node therefore accepts an ended session for at most
+//! [`CONFIRMED_FOR`]. An unknown session is refused only after a ReadIndex, because it may just have been
+//! opened through another node (refusals are reads).
 
 use crate::{failure::Failure, platform::Platform};
 use http::HeaderMap;
@@ -26,31 +28,31 @@ use std::{
 
 /// How long a node trusts its own store without having heard from the leader.
 const CONFIRMED_FOR: Duration = Duration::from_secs(2);
-/// How often the session of an open stream is looked at.
+/// The interval at which the session of an open stream is checked again.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// What is allowed before the account is ready for work.
+/// The methods that a session may call while its account still needs a password change or a second factor.
 const UNFINISHED_MAY: [&str; 4] = [
     "/okno.v1.AccountService/GetSession",
     "/okno.v1.AccountService/SignOut",
     "/okno.v1.AccountService/SetPassword",
     "/okno.v1.AccountService/SetSecondFactor",
 ];
-/// Longest `okno-session` that is looked at.
+/// The maximum length of the `okno-session` header, in bytes.
 const TOKEN_BYTES_MAX: usize = 160;
-/// Hexadecimal digits of a session's secret.
+/// The length of a session secret, in hexadecimal digits.
 const SECRET_DIGITS: usize = 64;
 
-/// A session as a call names it.
+/// A parsed session token, which identifies an account and one of its sessions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Token {
     pub holder: Holder,
-    /// Of the person or device.
+    /// The id of the person or device.
     pub id: String,
-    /// What the cluster knows of its secret.
+    /// The session id, which is a hash of the secret. The cluster stores only this hash.
     pub session: String,
 }
 
-/// The name by which the cluster knows a session, from its secret. `None`: that is no secret.
+/// Derives the session id from a session secret. Returns `None` if the secret is malformed.
 pub fn session_id(secret: &str) -> Option<String> {
     if secret.len() != SECRET_DIGITS {
         return None;
@@ -60,7 +62,7 @@ pub fn session_id(secret: &str) -> Option<String> {
 }
 
 impl Token {
-    /// `<kind>.<id>.<secret>`; the id may hold dots.
+    /// Parses a token of the form `<kind>.<id>.<secret>`. The id may contain dots.
     pub fn parse(text: &str) -> Option<Self> {
         if text.len() > TOKEN_BYTES_MAX {
             return None;
@@ -71,11 +73,11 @@ impl Token {
     }
 }
 
-/// The session that a call was let in with; in the request's extensions.
+/// The session that authenticated a call. It is stored in the request's extensions.
 #[derive(Debug, Clone)]
 pub struct OpenSession(pub Arc<Token>);
 
-/// What is still to be done before an account may be used for work.
+/// The setup steps that an account's holder must complete before using it for work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Due {
     pub password: bool,
@@ -96,7 +98,9 @@ impl Sessions {
         Self { platform, query, second_factor, confirmed: Mutex::new(None) }
     }
 
-    /// The one a web server calls for, if it says so; `server` is the server's own identity. `None`: it calls for itself.
+    /// Returns the person or device that the session header identifies, and the session. `server` is the web
+    /// server's own identity. Returns `None` if there is no such header, which means that the server calls on
+    /// its own behalf.
     pub async fn caller(
         &self,
         headers: &HeaderMap,
@@ -127,7 +131,8 @@ impl Sessions {
         Ok(Some((Caller::of(&server.cluster, kind, &token.id), OpenSession(Arc::new(token)))))
     }
 
-    /// Returns when the session has ended, or when this node can no longer tell: then its caller asks another one.
+    /// Waits until the session ends or this node can no longer verify it, and returns the failure to report.
+    /// In the second case the client retries on another node.
     pub async fn ended(&self, session: &OpenSession) -> Failure {
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
@@ -144,7 +149,8 @@ impl Sessions {
         }
     }
 
-    /// What its holder has still to do; `None`: this node knows no such open session.
+    /// Returns the pending setup steps for a session, or `None` if the session is not open in this node's
+    /// store.
     fn due(&self, token: &Token) -> Result<Option<Due>, Failure> {
         let account = self.account(token.holder, &token.id).map_err(|error| {
             tracing::error!(%error, "an account cannot be read");
@@ -156,7 +162,8 @@ impl Sessions {
         Ok(open.and_then(|account| self.due_of(&account, &token.session, &world.directory)))
     }
 
-    /// What the holder of an account has still to do before work in this session; `None`: the directory no longer knows the person.
+    /// Returns the setup steps that the account's holder must complete before working in `session`. Returns
+    /// `None` if the person is no longer in the directory.
     pub fn due_of(&self, account: &Account, session: &str, directory: &Directory) -> Option<Due> {
         let (holder, id) = account.holder()?;
         if holder.is_device() {
@@ -179,7 +186,7 @@ impl Sessions {
     }
 
     async fn confirm(&self) -> Result<(), Failure> {
-        // What the leader confirms was true when it was asked.
+        // The confirmation is valid as of the time of the request, not of the response.
         let asked = Instant::now();
         self.platform.read_index(asked + CONFIRMED_FOR).await.map_err(|error| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), error.to_string())
@@ -190,13 +197,13 @@ impl Sessions {
     }
 }
 
-/// The browser's address, if the web server told it.
+/// Returns the browser's address if the web server forwarded it, and the address of `server` otherwise.
 pub fn address(headers: &HeaderMap, server: SocketAddr) -> SocketAddr {
     let told = headers.get(metadata::ADDRESS).and_then(|value| value.to_str().ok());
     told.and_then(|text| text.parse::<IpAddr>().ok()).map_or(server, |address| SocketAddr::new(address, 0))
 }
 
-/// Milliseconds since the epoch, by this machine's clock, which the cluster watches.
+/// Returns the milliseconds since the Unix epoch by this host's clock, which the cluster monitors for skew.
 pub fn now_ms() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)

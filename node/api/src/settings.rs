@@ -5,32 +5,33 @@ use okno_settings::{ByteSize, at_least, between, section};
 use std::{net::SocketAddr, time::Duration};
 
 section! {
-    /// The listener for clients.
+    /// The gRPC listener for clients.
     pub struct ClientsSection {
-        /// Where it listens.
+        /// The address and port to listen on.
         listen: SocketAddr = SocketAddr::from(([0, 0, 0, 0], 7400));
-        /// host:port clients reach this node at; `listen` if empty.
+        /// The host:port at which clients reach this node. If empty, `listen` is used.
         advertise: String = String::new();
         tls: TlsSection = TlsSection::default();
-        /// Connections beyond this are closed at once.
+        /// The maximum number of open connections. Further connections are closed at once.
         connections_max: usize = 4_096, at_least(1);
-        /// Handshakes at a time: they are the expensive part of a connection and come before authentication.
+        /// The maximum number of concurrent TLS handshakes. Handshakes are expensive and happen before the
+        /// client is authenticated.
         handshakes_max: usize = 64, at_least(1);
-        /// A handshake that takes longer is cut off.
+        /// The time limit for a TLS handshake.
         handshake_timeout: Duration = Duration::from_secs(5);
-        /// A connection is asked to end after this, so that new certificates reach every client.
+        /// The age at which a client is asked to reconnect, so that renewed certificates reach every client.
         connection_age_max: Duration = Duration::from_secs(3_600);
-        /// HTTP/2 streams of one connection at a time.
+        /// The maximum number of concurrent HTTP/2 streams on one connection.
         streams_per_connection_max: u32 = 256;
-        /// A request larger than this is refused.
+        /// The maximum size of a request. Larger requests are refused.
         message_size_max: ByteSize = ByteSize::mib(1), between(ByteSize::kib(64), ByteSize::mib(16));
-        /// For calls that carry no deadline.
+        /// The deadline for calls that do not set their own.
         deadline_default: Duration = Duration::from_secs(15);
-        /// Watch streams at a time, over all clients.
+        /// The maximum number of open watch streams, across all clients.
         watches_max: usize = 2_048;
-        /// Attached workstations at a time.
+        /// The maximum number of attached workstations.
         workstations_max: usize = 8_192;
-        /// A workstation is lost when nothing was heard of it for this long.
+        /// A workstation is considered lost after it has been silent for this long.
         workstation_lease: Duration = Duration::from_secs(15),
             // The leader needs the rest of the 30 s (R-R1).
             between(Duration::from_secs(1), Duration::from_secs(25))

@@ -1,8 +1,9 @@
-//! Opaque tokens handed to clients: where a page ended, and how far a reader has seen.
+//! Opaque tokens for clients. A page token marks where a page ended, and a resume token marks the log index
+//! that a client has seen.
 //!
-//! A token is bound by a tag to the cluster, to what it is for and to the filter it was made under; one that is
-//! foreign, damaged or of another filter is refused as `PAGE_TOKEN_STALE`. It is no
-//! secret and grants nothing: what a page shows is authorised anew each time.
+//! A hash tag binds each token to its cluster, purpose and filter. A token that is damaged or does not match
+//! them is refused with `PAGE_TOKEN_STALE`. Tokens are not secret and grant no access: every page is
+//! authorized separately.
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use sha2::{Digest, Sha256};
@@ -10,24 +11,24 @@ use uuid::Uuid;
 
 const VERSION: u8 = 1;
 const TAG_BYTES: usize = 8;
-/// Longest token looked at; ours stay far below.
+/// The maximum accepted length of a token, in bytes. Valid tokens are much shorter.
 const TEXT_BYTES_MAX: usize = 1_024;
 
-/// What a token is for.
+/// The use for which a token was issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Purpose {
     Page = 1,
-    /// A log index: of a read, a write or a watch.
+    /// The token holds the log index of a read, a write or a watch.
     Resume = 2,
 }
 
-/// The token is not one this cluster made for this use.
+/// The error for a token that this cluster did not issue for this use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the token is foreign, damaged or of another filter")]
 pub struct Stale;
 
-/// Makes and reads the tokens of one cluster.
+/// Issues and validates the tokens of one cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Tokens {
     cluster: Uuid,
@@ -38,7 +39,8 @@ impl Tokens {
         Self { cluster }
     }
 
-    /// A page's token: `filter` is the canonical form of everything that decides which rows are listed.
+    /// Returns a page token for `position`. `filter` is the canonical form of all parameters that select the
+    /// listed rows.
     pub fn page(&self, method: &str, filter: &[u8], position: &[u8]) -> String {
         self.seal(Purpose::Page, &binding(method, filter), position)
     }
@@ -47,7 +49,7 @@ impl Tokens {
         self.open(Purpose::Page, &binding(method, filter), token)
     }
 
-    /// A resume token of a log index.
+    /// Returns a resume token for a log index.
     pub fn resume(&self, index: u64) -> String {
         self.seal(Purpose::Resume, &[], &index.to_be_bytes())
     }

@@ -1,5 +1,5 @@
-//! Between the wire (`okno.v1`) and the domain. Conversions from the wire name the field that is wrong and what
-//! was expected; conversions to the wire cannot fail.
+//! Shared conversions between protobuf (`okno.v1`) and domain types. A failed conversion from protobuf names
+//! the invalid field and the expected value. Conversions to protobuf cannot fail.
 
 use crate::failure::Failure;
 use jiff::civil::Date;
@@ -14,13 +14,13 @@ use prost_types::Timestamp;
 
 pub type Converted<T> = Result<T, Failure>;
 
-/// Milliseconds since the Unix epoch as a timestamp.
+/// Converts milliseconds since the Unix epoch into a protobuf timestamp.
 pub fn timestamp(ms: i64) -> Option<Timestamp> {
     let nanos = i32::try_from(ms.rem_euclid(1_000)).unwrap_or_default() * 1_000_000;
     Some(Timestamp { seconds: ms.div_euclid(1_000), nanos })
 }
 
-/// A civil date; empty is none.
+/// Parses an optional calendar date. Blank text gives `None`.
 pub fn date_opt(path: &str, text: &str) -> Converted<Option<Date>> {
     if text.trim().is_empty() { Ok(None) } else { date(path, text).map(Some) }
 }
@@ -39,7 +39,7 @@ pub fn date_text(date: Option<Date>) -> String {
     date.map(|date| date.to_string()).unwrap_or_default()
 }
 
-/// A required text.
+/// Returns `text`, or a field error if it is blank.
 pub fn required<'a>(path: &str, text: &'a str) -> Converted<&'a str> {
     if text.trim().is_empty() {
         return Err(Failure::field(path, "обязательное поле", "required"));
@@ -56,7 +56,7 @@ pub fn actor(principal: &Principal, workstation: &str, window: &str) -> Option<v
     })
 }
 
-/// `<kind>/<id>` of a commit's origin.
+/// Builds an actor from the principal of a commit's origin, given as `<kind>/<id>`.
 pub fn actor_of_text(principal: &str, workstation: &str) -> Option<v1::Actor> {
     let (kind, id) = principal.split_once('/').unwrap_or((principal, ""));
     Some(v1::Actor {

@@ -1,8 +1,11 @@
-//! Which kind of identity may call which method: one rule per method; what has none is denied.
+//! The access rules that say which kinds of certificate may call each method. Every method has one rule, and
+//! a method without a rule is denied.
 //!
-//! The methods that give commands have their rules from the commands' own rows (`okno_domain::command`); here stand the
-//! others: reads, and what concerns the cluster itself. This is the coarse half, by certificate, where a call is received.
-//! The finer half — which person, which office, which command — is `Entity::authorise` on the leader when it decides.
+//! The rules of methods that send domain commands are derived from the command table
+//! (`okno_domain::command`). This file lists the others: reads and cluster operations.
+//!
+//! This is the coarse check, made by the node that receives the call. The fine-grained check by person,
+//! office and command is `Entity::authorise`, which the leader runs when it decides.
 
 pub(crate) mod audit;
 pub(crate) mod scope;
@@ -14,12 +17,12 @@ use std::{
     sync::LazyLock,
 };
 
-/// A set of kinds.
+/// A bit set of certificate kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KindSet(u16);
 
 impl KindSet {
-    /// By their names.
+    /// Builds a set from the names of kinds. Unknown names are ignored.
     fn named(kinds: &[&str]) -> Self {
         let known: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| kinds.contains(&kind.name())).collect();
         Self::of(&known)
@@ -40,27 +43,30 @@ impl KindSet {
     }
 }
 
-/// Where a method is served: the two listeners share nothing.
+/// The listener that serves a method. No method is served on both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Listener {
     Clients,
     Peers,
 }
 
-/// What the caller's kind decides about one method.
+/// The access rule of one method: who may call it, and how its calls are treated.
 #[derive(Debug, Clone, Copy)]
 pub struct Rule {
     pub method: &'static str,
     pub listener: Listener,
     pub kinds: KindSet,
-    /// Answers hold personal data: the read is recorded in the security log.
+    /// True if responses contain personal data, so that each read is recorded in the security log.
     pub personal: bool,
-    /// Answered also while the node is in quarantine or has not joined yet, so that an operator learns why.
+    /// True if the method is served even while the node is quarantined or has not joined yet, so that an
+    /// operator can find out why.
     pub always: bool,
-    /// Answers with a stream, which lives as long as its caller and has no deadline of ours.
+    /// True if the response is a stream. It stays open as long as the caller wants, and the server sets no
+    /// deadline.
     pub stream: bool,
-    /// Whether it begins or completes work, for a node that is short of power. `None`: it gives no command, and is always
-    /// served.
+    /// Says whether the method starts new work or completes work in progress, which determines if a node that
+    /// is short of power serves it. `None` means that the method sends no command and is served regardless of
+    /// power.
     pub class: Option<Class>,
 }
 
@@ -98,19 +104,19 @@ const fn peers(mut rule: Rule) -> Rule {
 
 use Kind::{Admin, Auditor, Board, Connector, Kiosk, Operator, Partner, Peer, Portal, Web, Workstation};
 
-/// Everybody who is a client.
+/// The kinds of ordinary clients.
 const CLIENTS: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin];
-/// The same, and a server of pages for somebody who has not signed in.
+/// The kinds in [`CLIENTS`], plus a web server that calls for a user who has not signed in.
 const ANYBODY: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Web];
-/// Who reads what is told to anybody who asks: clients, and a call centre.
+/// The kinds that may read public information: ordinary clients and a call centre.
 const INFORMED: &[Kind] =
     &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
-/// Those who read reports; the service knows whose figures each sees.
+/// The kinds that may read reports. The report service restricts which data each caller sees.
 const REPORTS: &[Kind] = &[Operator, Auditor, Admin, Partner];
-/// Those who work at or with a window.
+/// The kinds that work at a service window.
 const WINDOW: &[Kind] = &[Operator, Workstation];
 
-/// The methods that give no command of the domain.
+/// The rules of the methods that send no domain command.
 const OTHERS: &[Rule] = &[
     personal(rule("/okno.v1.CaseService/GetCase", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.CaseService/ListCases", &[Operator, Auditor, Admin])),
@@ -126,9 +132,9 @@ const OTHERS: &[Rule] = &[
         &[Operator, Workstation, Kiosk, Board, Connector, Auditor, Admin],
     ),
     rule("/okno.v1.QueueService/ListDesks", &[Operator, Workstation, Board, Connector, Auditor, Admin]),
-    // References are free texts of whoever booked.
+    // A booking's reference is free text, which may contain personal data.
     personal(rule("/okno.v1.QueueService/ListBookings", &[Operator, Connector, Portal, Auditor, Admin])),
-    // Notes are free texts, too.
+    // A consultation's note is also free text.
     personal(rule("/okno.v1.QueueService/ListConsultations", &[Operator, Auditor, Admin])),
     rule("/okno.v1.QueueService/ListSlots", CLIENTS),
     rule("/okno.v1.QueueService/GetQueueStatistics", &[Operator, Connector, Auditor, Admin]),
@@ -136,7 +142,7 @@ const OTHERS: &[Rule] = &[
         "/okno.v1.QueueService/WatchBoard",
         &[Operator, Workstation, Kiosk, Board, Connector, Auditor, Admin],
     )),
-    // A portal is told of its own bookings alone.
+    // A portal receives only its own bookings.
     stream(rule("/okno.v1.QueueService/WatchQueue", &[Operator, Connector, Portal, Auditor, Admin])),
     rule("/okno.v1.CatalogueService/GetService", INFORMED),
     rule("/okno.v1.CatalogueService/ListServices", INFORMED),
@@ -155,7 +161,7 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.ClusterService/MoveMember", &[Admin]),
     rule("/okno.v1.ClusterService/PromoteMember", &[Admin]),
     rule("/okno.v1.ClusterService/RemoveMember", &[Admin]),
-    // Shows an entity's state in full, personal data included.
+    // This returns an entity's full state, including personal data.
     personal(rule("/okno.v1.ClusterService/ShowEntity", &[Auditor, Admin])),
     rule("/okno.v1.ClusterService/ReleaseEntity", &[Admin]),
     rule("/okno.v1.ClusterService/PlaceMarker", &[Auditor, Admin]),
@@ -171,7 +177,7 @@ const OTHERS: &[Rule] = &[
     always(rule("/okno.v1.OperationsService/ListCallers", &[Auditor, Admin])),
     stream(always(rule("/okno.v1.OperationsService/GetSupportData", &[Admin]))),
     stream(rule("/okno.v1.WorkstationService/Attach", WINDOW)),
-    // Leases of messages. The channel decides which connector may work for it.
+    // These methods lease messages. A channel's settings determine which connectors may serve it.
     stream(rule("/okno.v1.Connectors/AttachConnector", &[Connector])),
     rule("/okno.v1.Connectors/AcknowledgeMessages", &[Connector]),
     personal(rule("/okno.v1.Connectors/FindCaseByNumber", &[Connector])),
@@ -223,7 +229,7 @@ const OTHERS: &[Rule] = &[
     rule("/okno.v1.FormService/RenderTicket", &[Operator, Workstation, Kiosk]),
     rule("/okno.v1.FormService/RenderConsultation", &[Operator]),
     personal(rule("/okno.v1.DraftService/GetDraft", &[Operator])),
-    // The node commits a file itself, once the bytes are on a quorum.
+    // The node itself commits a file, once the bytes are stored on a quorum.
     rule("/okno.v1.FileService/UploadPiece", &[Operator, Portal, Connector, Kind::Office]),
     rule("/okno.v1.FileService/FinishUpload", &[Operator, Portal, Connector, Kind::Office]),
     rule("/okno.v1.FileService/GetFile", &[Operator, Portal, Connector, Auditor, Admin]),
@@ -233,7 +239,8 @@ const OTHERS: &[Rule] = &[
     ))),
     personal(rule("/okno.v1.PictureService/GetPicture", &[Operator, Portal, Connector, Auditor, Admin])),
     always(rule("/okno.v1.FileService/GetFilesStatus", &[Auditor, Admin])),
-    // What an applicant may do with the receipt in hand. The web server's own right, beside signing people in.
+    // An applicant authorizes these calls with a receipt. The web server makes them under its own identity,
+    // as it does for sign-in.
     personal(rule("/okno.v1.ApplicantService/GetProgress", &[Web])),
     rule("/okno.v1.ApplicantService/ListVisitSlots", &[Web]),
     rule("/okno.v1.ApplicantService/BookVisit", &[Web]),
@@ -262,7 +269,7 @@ const OTHERS: &[Rule] = &[
     stream(always(rule("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", CLIENTS))),
 ];
 
-/// Methods that give a command and answer with personal data.
+/// The methods that send a command and return personal data.
 const PERSONAL_COMMANDS: &[&str] = &[
     "/okno.v1.FormService/PrintCaseForm",
     "/okno.v1.DeskService/AskKinds",
@@ -271,7 +278,7 @@ const PERSONAL_COMMANDS: &[&str] = &[
     "/okno.v1.DeskService/PrintPaymentDocument",
 ];
 
-/// The methods that give commands, as the commands' rows say.
+/// Derives the rules of the methods that send commands from the command table.
 fn commands() -> impl Iterator<Item = Rule> {
     let mut rules: BTreeMap<&str, Rule> = BTreeMap::new();
     for row in AnyCommand::rows() {
@@ -280,7 +287,8 @@ fn commands() -> impl Iterator<Item = Rule> {
                 Rule { kinds: KindSet::named(row.callers), class: Some(row.class), ..rule(method, &[]) };
             let known = rules.entry(method).or_insert(of_row);
             known.personal = PERSONAL_COMMANDS.contains(method);
-            // A method may give several commands. It is let in for those that complete work: the leader knows which it is.
+            // A method may send several commands. It is admitted if any of them completes work, and the
+            // leader checks the actual command.
             if row.class == Class::Completion {
                 known.class = Some(Class::Completion);
             }
@@ -289,13 +297,13 @@ fn commands() -> impl Iterator<Item = Rule> {
     rules.into_values()
 }
 
-/// The table. A method that is missing here is served to nobody.
+/// The access rules of all methods. A method that is not listed is denied to everyone.
 pub static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| commands().chain(OTHERS.iter().copied()).collect());
 
 static BY_METHOD: LazyLock<HashMap<&'static str, usize>> =
     LazyLock::new(|| RULES.iter().enumerate().map(|(place, rule)| (rule.method, place)).collect());
 
-/// The place of a method's rule in [`RULES`]; `None` for a method nobody may call.
+/// Returns the index of a method's rule in [`RULES`], or `None` if nobody may call the method.
 pub fn find(method: &str) -> Option<usize> {
     BY_METHOD.get(method).copied()
 }
@@ -311,7 +319,7 @@ mod tests {
     use prost::Message;
     use std::collections::BTreeSet;
 
-    /// Methods of the packages we serve, from their descriptors.
+    /// Returns the methods of all served packages, read from their descriptors.
     fn served() -> BTreeSet<String> {
         let mut methods = BTreeSet::new();
         for set in [

@@ -1,5 +1,5 @@
-//! Which cases, and which letters of channels, a caller may read (R-S1), by person and office. The table of methods is
-//! checked before.
+//! Determines which cases and channel messages a caller may read, based on the person's role and offices
+//! (R-S1). These checks run after the method's access rule has passed.
 
 use crate::failure::Failure;
 use okno_domain::{
@@ -8,17 +8,21 @@ use okno_domain::{
 };
 use okno_infra::identity::Kind;
 
-/// Letters that belong to no office, because a channel is the region's.
+/// A category of channel messages with restricted access. These messages have no owning office, because a
+/// channel serves the whole region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Letters {
-    /// Dead letters, of cases of all offices: for those who may redrive or discard them.
+    /// Dead letters, which may concern cases of any office. They are visible to those who may redrive or
+    /// discard them.
     Dead,
-    /// Parked letters, whose case is not known yet: for those who may assign them.
+    /// Parked inbound messages, whose case is not known yet. They are visible to those who may assign them to
+    /// a case.
     Parked,
 }
 
 impl Letters {
-    /// Allows those who handle them, and auditors; nobody else, whatever certificate they have.
+    /// Checks that the caller may read messages of this category. Only those who handle them and auditors
+    /// may, whatever certificate others have.
     pub fn check(self, kind: Kind, id: &str, directory: &Directory) -> Result<(), Failure> {
         let allowed = match kind {
             Kind::Admin | Kind::Auditor => true,
@@ -58,7 +62,9 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Operators may read the cases of their offices, auditors all; the table of methods has checked everybody else.
+    /// Returns the caller's scope. Officers and heads may read the cases of their own offices, auditors all
+    /// cases, and people with the administrator role none. Connector, portal, auditor and admin certificates
+    /// are limited only by the method's access rule. Other kinds are refused.
     pub fn of(kind: Kind, id: &str, directory: &Directory) -> Result<Self, Failure> {
         match kind {
             Kind::Operator => {
