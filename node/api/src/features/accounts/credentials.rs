@@ -1,8 +1,9 @@
-//! What passwords, codes of the second factor and recovery codes are checked against (R-S2).
+//! Credential records, against which passwords, one-time codes and recovery codes are verified (R-S2).
 //!
-//! A record holds no secret in clear. The password goes through Argon2id with a salt of the record's own. The first bytes of
-//! what comes out prove the password; the rest is a pad, as long as the secrets of the second factor, and used for them alone.
-//! So a backup or a copied disk gives away neither, and no key needs to be kept beside the cluster.
+//! A record contains no plaintext secret. The password is hashed with Argon2id and a per-record salt. The
+//! first bytes of the output verify the password. The rest is a one-time pad that encrypts the second
+//! factor's secrets and nothing else. A backup or a copied disk therefore reveals neither, and no key has to
+//! be stored outside the cluster.
 
 use argon2::{Algorithm, Argon2, Params, Version};
 use rand::{RngCore, rngs::OsRng};
@@ -10,22 +11,23 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use totp_rs::{Algorithm as CodeAlgorithm, TOTP};
 
-/// Memory in KiB and passes of Argon2id, as OWASP's password storage cheat sheet recommends for one lane.
+/// The Argon2id memory cost in KiB. It and [`PASSES`] follow OWASP's password storage cheat sheet for one
+/// lane.
 const MEMORY_KIB: u32 = 19 * 1_024;
 const PASSES: u32 = 2;
-/// Bytes that prove the password.
+/// The length of the password verifier, in bytes.
 const PROOF: usize = 32;
-/// Bytes of the authenticator's secret (RFC 4226 recommends 20).
+/// The length of the authenticator's secret, in bytes (RFC 4226 recommends 20).
 pub const SECRET: usize = 20;
-/// Recovery codes of a second factor.
+/// The number of recovery codes that a second factor has.
 pub const RECOVERY: usize = 10;
-/// Bytes of a recovery code's digest.
+/// The length of a recovery code's digest, in bytes.
 const DIGEST: usize = 16;
 const SEALED: usize = SECRET + RECOVERY * DIGEST;
-/// Seconds that one code of the authenticator lasts (RFC 6238).
+/// The validity period of one authenticator code, in seconds (RFC 6238).
 const PERIOD: u64 = 30;
 
-/// The stored form.
+/// A credential record, which is stored as JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
     form: u8,
@@ -35,7 +37,7 @@ struct Record {
     salt: [u8; 16],
     #[serde(with = "hex")]
     proof: [u8; PROOF],
-    /// Empty: no second factor.
+    /// The encrypted secrets of the second factor, or empty if there is none.
     #[serde(with = "hex")]
     sealed: Vec<u8>,
 }
@@ -44,20 +46,20 @@ struct Record {
 #[derive(Clone, PartialEq, Eq)]
 pub struct Factor {
     secret: [u8; SECRET],
-    /// Digests of the recovery codes; one of zeros was used.
+    /// The digests of the recovery codes. A used code's digest is all zeros.
     recovery: [[u8; DIGEST]; RECOVERY],
 }
 
-/// What a typed code was.
+/// The second-factor code that the user's input matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
-    /// The authenticator's code of this period.
+    /// The authenticator's code for this time period.
     Period(u64),
-    /// The recovery code at this place.
+    /// The recovery code with this index.
     Recovery(u8),
 }
 
-/// The record for a new password, and perhaps a second factor. Takes some tens of milliseconds.
+/// Creates the record for a password and an optional second factor. Takes tens of milliseconds.
 pub fn seal(password: &str, factor: Option<&Factor>) -> Vec<u8> {
     let mut salt = [0; 16];
     OsRng.fill_bytes(&mut salt);
@@ -68,11 +70,13 @@ pub fn seal(password: &str, factor: Option<&Factor>) -> Vec<u8> {
     serde_json::to_vec(&record).expect("numbers and texts")
 }
 
-/// Checks a password; `Some(None)`: it is right, and there is no second factor. Takes some tens of milliseconds.
+/// Verifies a password and decrypts the second factor. Returns `None` if the password is wrong or the record
+/// is malformed, and `Some(None)` if the password is correct and there is no second factor. Takes tens of
+/// milliseconds.
 pub fn open(record: &[u8], password: &str) -> Option<Option<Factor>> {
     let record: Record = serde_json::from_slice(record).ok()?;
     let (proof, pad) = derive(password, &record.salt, record.memory_kib, record.passes)?;
-    // The digests are compared and not the secrets: how long that takes tells nothing about the password.
+    // Comparing digests instead of the values keeps the timing from revealing anything about the password.
     if Sha256::digest(proof) != Sha256::digest(record.proof) {
         return None;
     }
@@ -83,7 +87,7 @@ pub fn open(record: &[u8], password: &str) -> Option<Option<Factor>> {
     }
 }
 
-/// Takes as long as checking a password, so that nobody learns by the clock which names there are.
+/// Spends as much time as a password check, so that response times do not reveal which accounts exist.
 pub fn pretend(password: &str) {
     let _ = derive(password, &[0; 16], MEMORY_KIB, PASSES);
 }
@@ -102,7 +106,7 @@ fn apply(pad: &[u8; SEALED], bytes: &[u8]) -> Vec<u8> {
     bytes.iter().zip(pad).map(|(byte, pad)| byte ^ pad).collect()
 }
 
-/// A recovery code as typed: separators and case do not count.
+/// Hashes a recovery code, ignoring separators and letter case.
 fn digest(code: &str) -> [u8; DIGEST] {
     let bare: String =
         code.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_uppercase()).collect();
@@ -114,7 +118,7 @@ impl Factor {
         Self { secret, recovery: std::array::from_fn(|at| digest(&codes[at])) }
     }
 
-    /// The same without the recovery codes that were used; a bit each.
+    /// Returns the factor without its used recovery codes. `used` has one bit per code.
     pub fn without(mut self, used: u32) -> Self {
         for (place, digest) in self.recovery.iter_mut().enumerate() {
             if used & (1 << place) != 0 {
@@ -124,7 +128,8 @@ impl Factor {
         self
     }
 
-    /// What a code proves at a moment; clocks may differ by a period.
+    /// Checks an authenticator code or a recovery code at the given time, and returns what it matched. The
+    /// clocks may differ by one period.
     pub fn check(&self, code: &str, now_seconds: u64) -> Option<Proof> {
         let digits: String = code.chars().filter(|c| !c.is_whitespace() && *c != '-').collect();
         if digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit()) {

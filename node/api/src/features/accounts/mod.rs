@@ -1,5 +1,6 @@
-//! `okno.v1.AccountService`: signing in, and the accounts of people and devices. The cluster decides what a wrong or right
-//! password means (`okno_domain::account`); here it is checked, on threads that serve nothing else.
+//! Handlers of `okno.v1.AccountService`: sign-in, and the accounts of people and devices. This module
+//! verifies passwords on blocking threads. The account entity (`okno_domain::account`) decides the
+//! consequences of a correct or wrong password.
 
 pub(crate) mod credentials;
 pub mod esia;
@@ -38,11 +39,12 @@ use tonic::{Request, Response, Status};
 const PAGE: (u32, u32) = (100, 500);
 const PASSWORD_CHARACTERS: std::ops::RangeInclusive<usize> = 10..=200;
 const CODE_CHARACTERS: std::ops::RangeInclusive<usize> = 8..=64;
-/// Wrong passwords from one address in an hour: an office of a hundred people may share one.
+/// The maximum number of wrong passwords per IP address per hour. An office of a hundred people may share one
+/// address.
 const TRIES_OF_ADDRESS: u32 = 100;
-/// Passwords checked at a time. Each takes a core and 19 MiB for tens of milliseconds.
+/// The maximum number of concurrent password checks. Each takes a core and 19 MiB for tens of milliseconds.
 const CHECKS_MAX: usize = 2;
-/// A session is marked as used at most this often within the time that it lasts without use.
+/// The maximum number of times per idle timeout that a session's last-use time is updated.
 const MARKS_OF_IDLE: i64 = 20;
 const OWN_COMMAND_WITHIN: Duration = Duration::from_secs(5);
 
@@ -53,8 +55,9 @@ struct Shared {
     checks: Arc<Semaphore>,
 }
 
-/// The right to check passwords. Whoever has it reads the account, checks, and counts what was wrong before the next one begins, so that
-/// many tries at once are no more than one after the other. Work that nobody waits for any more keeps it to its end.
+/// A permit to check passwords. Its holder reads the account, checks the password and records a failure
+/// before releasing it, so concurrent attempts get no more guesses than sequential ones. A hash computation
+/// keeps the permit until it finishes, even if its caller has gone.
 type Turn = Arc<OwnedSemaphorePermit>;
 
 fn holder_of(kind: i32) -> Result<Holder, Failure> {
@@ -76,7 +79,8 @@ fn kind_of(holder: Holder) -> v1::AccountKind {
     }
 }
 
-/// A person's id as the directory has it: people begin it with a capital, as phones do.
+/// Returns an account id as the directory spells it. A person's id is normalized, because people and phone
+/// keyboards often capitalize its first letter.
 fn known(backend: &Backend, holder: Holder, id: String) -> String {
     if holder == Holder::Operator { backend.person_typed(&id) } else { id }
 }
@@ -105,7 +109,7 @@ fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>)
     ))
 }
 
-/// The account's record, and which one it is.
+/// An account with its credential record and that record's number.
 struct Held {
     account: Account,
     number: u64,
@@ -113,7 +117,8 @@ struct Held {
 }
 
 impl Shared {
-    /// What passwords of an account are checked against; `None`: nobody can sign in there.
+    /// Loads an account and its credential record. Returns `None` if either is missing, in which case nobody
+    /// can sign in to it.
     fn held(&self, backend: &Backend, holder: Holder, id: &str) -> Result<Option<Held>, Failure> {
         let read = || {
             let snapshot = backend.query.snapshot()?;
@@ -135,7 +140,7 @@ impl Shared {
         permit.map(Arc::new).map_err(|_| Failure::Internal { detail: "closed".into() })
     }
 
-    /// Does work that takes a core for tens of milliseconds, on a thread of its own.
+    /// Runs CPU-heavy `work` on a blocking thread, and holds the permit until it finishes.
     async fn work<T: Send + 'static>(
         &self,
         turn: &Turn,
@@ -152,7 +157,7 @@ impl Shared {
             .map_err(|error| Failure::Internal { detail: format!("checking a password: {error}") })
     }
 
-    /// Refuses whoever has guessed too often.
+    /// Refuses the attempt if the caller's address or the account is locked after too many failures.
     fn may_try(
         &self,
         backend: &Backend,
@@ -173,7 +178,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Checks a password, and tells the account of a wrong one.
+    /// Verifies a password, and returns the credentials and the second factor, if any. A wrong password is
+    /// counted against the address and the account.
     async fn prove(
         &self,
         backend: &Backend,
@@ -197,7 +203,7 @@ impl Shared {
         }
     }
 
-    /// Somebody gave a wrong password or code: the account counts it.
+    /// Counts a wrong password or code against the address and the account, and returns the refusal.
     async fn failed(
         &self,
         backend: &Backend,
@@ -208,13 +214,15 @@ impl Shared {
         self.tries.failed(&context.connection.remote.ip().to_string(), Instant::now());
         backend.record_denial(context, &format!("SIGN_IN_WRONG {}", target.id));
         let command = AnyCommand::Account(Command::Fail { record });
-        // The answer is the same whether it was counted or not; the address has been.
+        // The response is the same even if this command fails. The attempt has already been counted against
+        // the address.
         backend.own_command(target.clone(), command, "", OWN_COMMAND_WITHIN).await;
         wrong()
     }
 }
 
-/// Through an office's machine only its own people and devices sign in. It is said to those who have proven who they are.
+/// Refuses a sign-in through an office server unless the account belongs to that office. Call it only after
+/// the caller has proven its identity.
 fn expect_own_account(backend: &Backend, context: &CallContext, target: &EntityRef) -> Result<(), Failure> {
     office_proxy::expect_own_account(&backend.query.world().directory, &target.id)
         .inspect_err(|failure| backend.record_denial(context, &format!("{} {}", failure.reason(), target.id)))
@@ -228,12 +236,12 @@ fn seconds_now(backend: &Backend) -> u64 {
     u64::try_from(backend.platform.now_ms() / 1_000).unwrap_or_default()
 }
 
-/// The id of the calling session, if there is one.
+/// Returns the id of the caller's session, or an empty string if there is none.
 fn own_session(context: &CallContext) -> String {
     context.session.as_ref().map(|session| session.0.session.clone()).unwrap_or_default()
 }
 
-/// The caller's own account.
+/// Returns the holder kind and id of the caller's own account.
 fn own(context: &CallContext) -> Result<(Holder, String), Failure> {
     let caller = context.caller();
     let holder =
@@ -266,7 +274,7 @@ async fn sign_in(
     let id = message.id.trim().to_owned();
     expect_code("id", &id, 64).map_err(|_| wrong())?;
     let session = session_id(&message.secret).ok_or_else(no_secret)?;
-    // Secrets stay out of the digest by which the request is remembered.
+    // Secrets are excluded from the request hash, which is stored for deduplication.
     let (password, code) = (std::mem::take(&mut message.password), std::mem::take(&mut message.code));
     let secret = std::mem::replace(&mut message.secret, session.clone());
     let meta = message.meta.take();
@@ -277,7 +285,8 @@ async fn sign_in(
     let id = known(&backend, holder, id);
     let target = target(holder, &id);
     let session_of = || format!("{}.{id}.{secret}", holder.name());
-    // An answer was lost, and the call made again, perhaps at another node: who knows the secret has signed in.
+    // If the session exists, this is a retry after a lost response, possibly on another node. Knowing the
+    // secret proves that the caller has signed in.
     let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
     if account.is_some_and(|account| account.session(&session, backend.platform.now_ms()).is_some()) {
         office_proxy::rests_on(backend.query.applied().0);
@@ -356,7 +365,7 @@ async fn get_session(
         if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / MARKS_OF_IDLE {
             let command = AnyCommand::Account(Command::Use { session });
             let (backend, target) = (backend.clone(), target(holder, &id));
-            // The next call of the session tries again.
+            // If this fails, the session's next call tries again.
             tokio::spawn(async move {
                 backend.own_command(target, command, "", OWN_COMMAND_WITHIN).await;
             });
@@ -384,7 +393,8 @@ async fn set_password(
     backend.read_point(&context, None).await?;
     let held = shared.held(&backend, holder, &id)?;
     shared.may_try(&backend, &context, held.as_ref(), &target)?;
-    // An answer was lost, and the call made again: the new password is in force. A guess this way counts below.
+    // If the new password is already in force, this is a retry after a lost response. A wrong guess made this
+    // way is counted below.
     if let Some(held) = held.as_ref().filter(|held| !held.account.head().first) {
         let (record, new) = (held.record.clone(), new.clone());
         if shared.work(&turn, move || credentials::open(&record, &new)).await?.is_some() {
@@ -517,7 +527,8 @@ async fn list_accounts(
     Ok(v1::ListAccountsResponse { meta, accounts, next_page_token })
 }
 
-/// What the directory says of a person or a device.
+/// Builds the part of a `GetSession` response that comes from the directory: the name, role, offices and
+/// window of a person or device.
 fn about(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessionResponse {
     let mut answer =
         v1::GetSessionResponse { kind: kind_of(holder).into(), id: id.to_owned(), ..Default::default() };
@@ -539,7 +550,8 @@ fn about(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessionRespo
             let at = directory.offices().filter(|office| office.kiosks.iter().any(|kiosk| kiosk == id));
             answer.offices = at.map(|office| office.code.clone()).collect();
         }
-        // A board is told which office it shows.
+        // The directory does not assign boards to offices. A board is configured with the office that it
+        // displays.
         Holder::Board => {}
     }
     let offices = answer.offices.iter().filter_map(|code| directory.office(code));
@@ -564,7 +576,8 @@ fn shown(account: &Account, now: i64) -> Option<v1::Account> {
 }
 
 impl Backend {
-    /// Lets in those who keep the directory, and auditors.
+    /// Refuses an operator who is neither an administrator nor an auditor, and records the denial. Other
+    /// kinds of caller are limited only by the method's access rule.
     fn keeps_directory(&self, context: &CallContext) -> Result<(), Failure> {
         use okno_domain::directory::Role;
         let caller = context.caller();

@@ -1,4 +1,5 @@
-//! `okno.v1.ApplicantService`: an applicant at home proves a case with its number and the code beside it on the receipt.
+//! Handlers of `okno.v1.ApplicantService`, with which applicants track a case and book visits from home. An
+//! applicant authenticates with the case number and the code printed beside it on the receipt.
 
 use crate::{
     attempts::Tries,
@@ -29,19 +30,20 @@ use std::{
 };
 use tonic::{Request, Response, Status};
 
-/// Wrong codes for one number in an hour and node: with a million codes, a year of guessing finds one in twelve times.
+/// The maximum number of wrong codes per case number, per hour and node. With a million possible codes, a
+/// year of guessing succeeds with a chance of about one in twelve.
 const TRIES_OF_NUMBER: u32 = 3;
-/// Wrong receipts from one address in an hour and node.
+/// The maximum number of invalid receipts per IP address, per hour and node.
 const TRIES_OF_ADDRESS: u32 = 30;
 
-/// Wrong tries by case number and by address.
+/// The limiters of failed receipt checks: the first by case number, the second by IP address.
 pub type ReceiptTries = Arc<(Tries, Tries)>;
 
 pub fn receipt_tries() -> ReceiptTries {
     Arc::new((Tries::new(TRIES_OF_NUMBER), Tries::new(TRIES_OF_ADDRESS)))
 }
 
-/// The refusal of who has guessed too often; it is recorded.
+/// Records a denial and returns the refusal for a caller who has made too many failed attempts.
 pub(crate) fn exhausted(backend: &Backend, context: &CallContext, wait: Duration) -> Failure {
     let minutes = wait.as_secs() / 60 + 1;
     backend.record_denial(context, "TRIES_EXHAUSTED");
@@ -62,7 +64,8 @@ pub(crate) fn wrong() -> Failure {
     )
 }
 
-/// The case that a receipt proves.
+/// Verifies a receipt's number and code, and returns its case. A failure counts against the address and, if
+/// the case exists, against the number.
 pub(crate) fn proved(
     backend: &Backend,
     context: &CallContext,
@@ -95,13 +98,14 @@ pub(crate) fn proved(
     }
 }
 
-/// Applicants speak through the region's own portal: these pages are part of it.
+/// Attributes a request to the principal `portal/receipt`, because the applicants' pages are part of the
+/// region's own portal.
 fn as_portal(request: WriteRequest) -> WriteRequest {
     WriteRequest { principal: Principal { kind: "portal".to_owned(), id: "receipt".to_owned() }, ..request }
 }
 
 impl Backend {
-    /// The accepted case with this number.
+    /// Returns the accepted case with this number, if there is one.
     pub(crate) fn numbered_case(&self, number: CaseNumber) -> Result<Option<Case>, Failure> {
         let found = self.long_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
         Ok(found.cases.into_iter().next().map(|read| read.value))
@@ -191,7 +195,7 @@ async fn book_visit(
     backend.read_point(&context, None).await?;
     let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
     let office = &case.head().office;
-    // A repeated call meets its own booking.
+    // A retry skips this check, because it would find the booking made by its first attempt.
     if request.attempt == 1 && !backend.visits(office, number)?.is_empty() {
         return Err(Failure::refused(
             RefusalClass::FailedPrecondition,

@@ -1,4 +1,4 @@
-//! `okno.v1.CaseService`.
+//! Handlers of `okno.v1.CaseService`, which opens, changes, lists and watches cases.
 
 pub(crate) mod convert;
 pub(crate) mod corrections;
@@ -33,13 +33,14 @@ use std::{pin::Pin, sync::Arc};
 use tonic::{Request, Response, Status};
 
 const CASES_PAGE: (u32, u32) = (50, 200);
-/// Commits, each with a few events.
+/// The default and maximum number of commits on a history page. Each commit has a few events.
 const HISTORY_PAGE: (u32, u32) = (100, 500);
 
-/// The id of a case as it stands in its key: checked here, so that a malformed one is a clear refusal.
+/// Parses a case id into an entity reference with the canonical form of the UUID. A malformed id gets a clear
+/// field error.
 pub fn case_ref(id: &str) -> Result<EntityRef, Failure> {
     required("case_id", id)?;
-    // Pasted from a letter, it may have other hyphens.
+    // An id pasted from a document may contain typographic hyphens.
     let uuid = uuid::Uuid::try_parse(id).or_else(|_| uuid::Uuid::try_parse(&typed::code(id)));
     let uuid = uuid.ok().map(|uuid| uuid.to_string());
     match uuid {
@@ -53,7 +54,8 @@ pub fn case_unknown() -> Failure {
 }
 
 impl Backend {
-    /// Nothing was found. Could it be otherwise? What the directory has no more may still have cases, so this is asked last.
+    /// Refuses a filter that names an unknown office or officer. Call it only after the list came back empty,
+    /// because an entry removed from the directory may still have cases.
     async fn expect_known(&self, context: &CallContext, filter: &CaseFilter) -> Result<(), Failure> {
         if let Some(office) = office_of(filter) {
             return self.expect_office(context, office).await;
@@ -69,7 +71,8 @@ impl Backend {
         }
     }
 
-    /// In an office, refuses a list of what its copy does not have: closed cases, and those of other offices.
+    /// On an office server, refuses a filter that needs cases missing from the replica: closed cases and
+    /// those of other offices.
     fn expect_copied(&self, filter: &CaseFilter, scope: &Scope) -> Result<(), Failure> {
         let Some(own) = self.platform.office() else { return Ok(()) };
         let only_own =
@@ -89,7 +92,7 @@ impl Backend {
             .inspect_err(|failure| self.record_denial(context, failure.reason()))
     }
 
-    /// A case the caller may read, recorded as read.
+    /// Loads a case, checks that the caller may read it, and records the read in the security log.
     pub fn readable_case(&self, context: &CallContext, id: &str) -> Result<Read<Case>, Failure> {
         let scope = self.scope(context)?;
         let case = self.query.case(id).map_err(|error| self.unreadable(error))?.ok_or_else(case_unknown)?;
@@ -252,7 +255,8 @@ async fn list_cases(
     }
     if found.cases.is_empty() && after.is_none() {
         backend.expect_known(&context, &filter).await?;
-        // Not by an applicant's number: a reception asks so of every visitor, and must go on.
+        // An empty search by applicant number is not refused: reception runs it for every visitor and must be
+        // able to continue.
         let sought = matches!(
             filter,
             CaseFilter::Number(_)
@@ -307,8 +311,8 @@ async fn watch_cases(
     context: CallContext,
     mut message: v1::WatchCasesRequest,
 ) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>, Failure> {
-    // A node that lags must not call a new case unknown, or a newly assigned office foreign. So it first
-    // catches up with the token, or with everything acknowledged before the call.
+    // A lagging node must not report a new case as unknown, or a newly assigned office as foreign. It
+    // therefore first catches up with the resume token, or with all writes acknowledged before the call.
     let consistency = match message.resume_token.is_empty() {
         true => v1::Consistency::Linearizable,
         false => v1::Consistency::Local,
@@ -319,7 +323,7 @@ async fn watch_cases(
         backend.read_point(&context, Some(&options)).await?;
         if !message.office.is_empty() {
             message.office = backend.office_typed(&message.office);
-            // Of an office that has neither a place in the directory nor cases nothing would ever come.
+            // An office that is not in the directory and has no cases would never produce an event.
             let of_office = CaseFilter::Office(message.office.clone());
             let found = backend.long_read(|| backend.query.list_cases(&of_office, None, 1))?;
             if found.cases.is_empty() {
@@ -355,7 +359,7 @@ fn advanced_response(advanced: Advanced, meta: Option<v1::WriteMeta>) -> v1::Adv
     }
 }
 
-/// A commit's events in words.
+/// Converts a commit's events into human-readable journal events.
 fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
     (0_u32..).zip(&entry.events).map(move |(number, event)| {
         let told = history::tell(event, language);
@@ -372,7 +376,8 @@ fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Ite
 }
 
 impl Backend {
-    /// An applicant's number in the form in which there are cases under it.
+    /// Resolves a filter by applicant number. The typed text may have several forms, and the first one that
+    /// has cases is used. If none has, or for another kind of filter, `filter` is returned unchanged.
     fn taken_in_as(&self, filter: CaseFilter, told: Option<&v1::CaseFilter>) -> Result<CaseFilter, Failure> {
         let Some(v1::case_filter::By::Applicant(text)) = told.and_then(|told| told.by.as_ref()) else {
             return Ok(filter);
@@ -387,7 +392,7 @@ impl Backend {
     }
 }
 
-/// The filter, and the canonical form that page tokens are bound to.
+/// Converts a protobuf filter. Also returns its canonical form, to which page tokens are bound.
 fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), Failure> {
     use v1::case_filter::By;
     let by = filter.and_then(|filter| filter.by.as_ref()).ok_or_else(|| {
@@ -400,7 +405,7 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
     match by {
         By::Applicant(text) => {
             let text = typed::applicant_number(text);
-            // Every number has digits: without one it is a name, and nothing would be found by it.
+            // Text without a digit is a name, not a number, and would match nothing.
             let number = Some(&text).filter(|text| text.contains(|letter: char| letter.is_ascii_digit()));
             let key = number.and_then(|number| applicant_key(number)).ok_or_else(|| {
                 Failure::field(
@@ -475,7 +480,7 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
     }
 }
 
-/// The feature level with which a list came.
+/// Returns the feature level that introduced this kind of filter.
 fn level_of(filter: &CaseFilter) -> u32 {
     match filter {
         CaseFilter::Name { .. } | CaseFilter::Phone { .. } | CaseFilter::Officer(_) => level::NUMBERS,
@@ -497,7 +502,8 @@ fn office_of(filter: &CaseFilter) -> Option<&str> {
     }
 }
 
-/// What the security log says was listed. Numbers, names and telephones of applicants appear as digests only.
+/// Describes a list query for the security log. Applicants' numbers, names and phone numbers appear only as
+/// digests.
 fn subject_of(filter: &CaseFilter) -> String {
     let digest = |text: &str| applicant_key(text).map(hex::encode).unwrap_or_default();
     match filter {

@@ -1,4 +1,5 @@
-//! `okno.v1.EsiaService`: signing in through ESIA, and the links that it rests on.
+//! Handlers of `okno.v1.EsiaService`: sign-in through ESIA, the state identity provider, and the links
+//! between accounts and ESIA person ids (oids) that it requires.
 
 pub mod protocol;
 pub mod settings;
@@ -36,15 +37,18 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 const CODE_BYTES_MAX: usize = 4_096;
-/// Signatures that one address may have us make in an hour, two a sign-in: a hundred people may share it.
+/// The maximum number of signatures that one IP address may trigger per hour. A sign-in needs two, and a
+/// hundred people may share an address.
 const SIGNATURES_OF_ADDRESS: u32 = 2_000;
-/// Codes that are exchanged at a time.
+/// The maximum number of concurrent authorization code exchanges.
 const EXCHANGES_MAX: usize = 32;
-/// A code is good once, but a call is repeated when ESIA is slow or the leader changes. So many exchanges are kept for that, for so long.
+/// The number of code exchanges that are cached, each for [`REMEMBERED_FOR`]. A code can be used only once,
+/// but a call is retried when ESIA is slow or the leader changes.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
 const REMEMBERED_FOR: Duration = Duration::from_secs(60);
 
-/// Of a code for an oid. It goes on when its caller gives up, and the next attempt joins it.
+/// An exchange of an authorization code for an oid. It continues if its caller gives up, and a retry awaits
+/// the same exchange.
 type Exchange = futures::future::Shared<BoxFuture<'static, Result<u64, Fault>>>;
 
 struct Door {
@@ -52,12 +56,14 @@ struct Door {
     web: WebSection,
     signatures: Tries,
     exchanges: Arc<Semaphore>,
-    /// By the session that is opened or the account that links, and the code.
+    /// Recent exchanges and their start times. The key is the session being opened or the account being
+    /// linked, and the code.
     people: Mutex<LruCache<(String, String), (Exchange, Instant)>>,
 }
 
 impl Door {
-    /// The way to ESIA, for a caller who may use it once more.
+    /// Returns the ESIA client if ESIA is configured and the caller's address is within its rate limit. Each
+    /// call counts against that limit.
     async fn esia<'a>(&'a self, backend: &'a Backend, context: &CallContext) -> Result<Esia<'a>, Failure> {
         backend.needs_level(context, level::STATE).await?;
         let signer = backend.signer().filter(|_| self.web.esia.is_on()).ok_or_else(|| {
@@ -74,7 +80,7 @@ impl Door {
         Ok(Esia { settings: &self.web.esia, signer })
     }
 
-    /// Whose code it is.
+    /// Exchanges an authorization code for the person's oid, or awaits the cached exchange of the same code.
     async fn person(
         &self,
         backend: &Backend,
@@ -110,7 +116,7 @@ impl Door {
 fn refused(backend: &Backend, context: &CallContext, fault: &Fault) -> Failure {
     tracing::warn!(%fault, "a sign-in through ESIA has failed");
     let failure = match fault {
-        // No repetition helps once the code may be spent.
+        // This is a refusal because the code may already be spent, so a retry would not help.
         Fault::Away(_) => Failure::refused(
             FailedPrecondition,
             "ESIA_AWAY",
@@ -134,7 +140,7 @@ fn refused(backend: &Backend, context: &CallContext, fault: &Fault) -> Failure {
     failure
 }
 
-/// The people whose accounts are linked to an oid, as the leader knows them.
+/// Returns the ids of the people whose accounts are linked to `oid`, using a linearizable read.
 async fn linked(backend: &Backend, context: &CallContext, oid: u64) -> Result<Vec<String>, Failure> {
     backend.read_point(context, None).await?;
     let accounts = backend.query.accounts_of_esia(oid).map_err(|error| backend.unreadable(error))?;
@@ -150,7 +156,8 @@ fn taken() -> Failure {
     )
 }
 
-/// Two links made at the same moment both pass here; then neither signs in.
+/// Refuses if `oid` is linked to an account other than `id`. Two concurrent requests can both pass this
+/// check, and then neither account can sign in through ESIA.
 async fn expect_free(backend: &Backend, context: &CallContext, oid: u64, id: &str) -> Result<(), Failure> {
     if linked(backend, context, oid).await?.iter().all(|other| other == id) { Ok(()) } else { Err(taken()) }
 }
@@ -185,7 +192,7 @@ async fn sign_in_by_esia(
     mut message: v1::SignInByEsiaRequest,
 ) -> Result<v1::SignInByEsiaResponse, Failure> {
     let session = session_id(&message.secret).ok_or_else(super::no_secret)?;
-    // Secrets stay out of the digest by which the request is remembered.
+    // Secrets are excluded from the request hash, which is stored for deduplication.
     let code = std::mem::take(&mut message.code);
     let secret = std::mem::replace(&mut message.secret, session.clone());
     let meta = message.meta.take();
@@ -227,7 +234,7 @@ async fn link_esia(
     let request = WriteRequest::of(&context, meta, &message)?;
     let (holder, id) = own(&context)?;
     let target = target(holder, &id);
-    // The password first: a slip of the finger must not spend the code.
+    // The password is checked first, so that a typo does not spend the single-use code.
     let turn = door.accounts.turn().await?;
     backend.read_point(&context, None).await?;
     let held = door.accounts.held(&backend, holder, &id)?;
@@ -249,7 +256,7 @@ async fn set_esia_link(
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
     let id = known(&backend, Holder::Operator, message.id);
     if message.oid != 0 {
-        // Nobody else learns which oids are linked.
+        // Only administrators and auditors may learn which oids are linked.
         backend.keeps_directory(&context)?;
         expect_free(&backend, &context, message.oid, &id).await?;
     }

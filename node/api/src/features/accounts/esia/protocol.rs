@@ -1,4 +1,5 @@
-//! ESIA's protocol of signing in, in both generations (docs/operator/esia.md): the signed address of its page, and who stands behind a code.
+//! The client for both generations of ESIA's sign-in protocol (docs/operator/esia.md). It builds the signed
+//! URL of ESIA's sign-in page, and exchanges an authorization code for the person's id (oid).
 
 use super::{settings::EsiaSection, token::Token};
 use crate::sessions::now_ms;
@@ -12,20 +13,20 @@ use okno_signing::Signer;
 use serde::Deserialize;
 use uuid::Uuid;
 
-/// Three tokens with all scopes take some 6 KB.
+/// The maximum size of a response from ESIA. Three tokens with all scopes take about 6 KB.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const FORM: &str = "application/x-www-form-urlencoded";
 
-/// Why nobody has signed in. The texts are for the log; they hold no code and no token.
+/// The reason why a sign-in through ESIA failed. The messages are for the log and contain no codes or tokens.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Fault {
-    /// ESIA, the signer or a file of the settings is not there.
+    /// ESIA, the signer or a file named in the settings is unavailable.
     #[error("{0}")]
     Away(String),
-    /// ESIA does not take the code, or our request.
+    /// ESIA rejected the code or the request.
     #[error("{0}")]
     Refused(String),
-    /// What came is not ESIA's word for us.
+    /// The response failed validation: it is not an authentic, current token from ESIA for this request.
     #[error("{0}")]
     Untrue(String),
 }
@@ -39,21 +40,21 @@ struct Tokens {
     error_description: String,
 }
 
-/// Speaks for the region's system.
+/// An ESIA client that acts as the region's registered system.
 pub struct Esia<'a> {
     pub settings: &'a EsiaSection,
     pub signer: &'a Signer,
 }
 
 impl Esia<'_> {
-    /// The address to which a browser is sent.
+    /// Returns the signed URL of ESIA's sign-in page, to which the browser is redirected.
     pub async fn page(&self, state: Uuid) -> Result<String, Fault> {
         let more = [("response_type", "code"), ("access_type", "online")];
         let query = self.signed(state, "", &more).await?;
         Ok(format!("{}?{query}", self.address("/aas/oauth2/ac", "/aas/oauth2/v2/ac")))
     }
 
-    /// The oid of whom ESIA gave this code. The code is spent by asking.
+    /// Exchanges an authorization code for the oid of the person it was issued to. This spends the code.
     pub async fn person(&self, code: &str) -> Result<u64, Fault> {
         let own = self.settings.clone();
         let url = self.address("/aas/oauth2/te", "/aas/oauth2/v3/te");
@@ -88,7 +89,7 @@ impl Esia<'_> {
         token.person(&self.settings.issuer, &self.settings.client_id, now_ms() / 1_000).map_err(untrue)
     }
 
-    /// Is it signed with one of ESIA's certificates, and is that one good?
+    /// Verifies that the token is signed with one of ESIA's certificates and that this certificate is valid.
     async fn check(&self, token: &Token<'_>, certificates: &[Vec<u8>]) -> Result<(), Fault> {
         let mut reasons = Vec::new();
         for certificate in certificates {
@@ -106,7 +107,8 @@ impl Esia<'_> {
         format!("{}{path}", self.settings.url.trim_end_matches('/'))
     }
 
-    /// The parameters of a request with their signature, as a form. `code` is empty for the page.
+    /// Returns a request's parameters and their signature, form-encoded. `code` is empty for the sign-in
+    /// page.
     async fn signed(&self, state: Uuid, code: &str, more: &[(&str, &str)]) -> Result<String, Fault> {
         let EsiaSection { client_id, scope, redirect_uri, key, .. } = self.settings;
         let timestamp = jiff::Timestamp::now().strftime("%Y.%m.%d %H:%M:%S +0000").to_string();
@@ -138,7 +140,7 @@ fn away(error: impl ToString) -> Fault {
     Fault::Away(error.to_string())
 }
 
-/// ESIA's certificates, DER. `Err` names the setting and the file.
+/// Reads ESIA's certificates and returns them as DER. An error names the setting and the file.
 pub fn certificates(settings: &EsiaSection) -> Result<Vec<Vec<u8>>, String> {
     let mut all = Vec::new();
     for path in &settings.certificates {

@@ -3,36 +3,42 @@
 use okno_settings::{Wrong, between, section};
 use std::{path::PathBuf, time::Duration};
 
-/// Where ESIA sends the browser back to, at any node.
+/// The path to which ESIA redirects the browser after sign-in. Any node can serve it.
 pub const BACK: &str = "/esia/back";
 
 section! {
-    /// Officers sign in through ESIA, beside their password (docs/operator/esia.md). It needs a signer.
+    /// Lets officers sign in through ESIA as an alternative to their password (docs/operator/esia.md). This
+    /// requires a signer.
     pub struct EsiaSection {
-        /// ESIA's address, e.g. "https://esia.gosuslugi.ru"; plain HTTP only on loopback. Empty: no such sign-in.
+        /// ESIA's URL, e.g. "https://esia.gosuslugi.ru". Plain HTTP is allowed only on loopback. If empty,
+        /// sign-in through ESIA is disabled.
         url: String = String::new();
-        /// The mnemonic under which the region's system is registered there.
+        /// The mnemonic under which the region's system is registered with ESIA.
         client_id: String = String::new();
-        /// The registered address to come back to: that of the pages with "/esia/back".
+        /// The redirect URL registered with ESIA: the address of the web pages followed by "/esia/back".
         redirect_uri: String = String::new();
-        /// Of the protocol, as the registration says. 2: /aas/oauth2/v2/ac and v3/te; 1: the older /aas/oauth2/ac and te.
+        /// The protocol generation stated in the registration. 2 uses /aas/oauth2/v2/ac and v3/te; 1 uses the
+        /// older /aas/oauth2/ac and te.
         generation: u32 = 2, between(1, 2);
-        /// For generation 2: the hash of our certificate as ESIA knows it (`cpverify -mk FILE -alg GR3411_2012_256`).
+        /// The hash of the system's certificate as registered with ESIA (`cpverify -mk FILE -alg
+        /// GR3411_2012_256`). Required for generation 2.
         client_certificate_hash: String = String::new();
-        /// The signer's name of the key that is registered there.
+        /// The name, in the signer, of the key that is registered with ESIA.
         key: String = "system".to_owned();
-        /// What is asked for. Only "openid" is needed.
+        /// The scopes to request. Only "openid" is needed.
         scope: String = "openid".to_owned();
-        /// ESIA's own certificates, PEM or DER: only their tokens count. Name the next one before ESIA changes to it. They are read
-        /// at every sign-in.
+        /// The files with ESIA's signing certificates, PEM or DER. Only tokens signed with one of them are
+        /// accepted. Add the next certificate before ESIA switches to it. The files are read at every
+        /// sign-in.
         certificates: Vec<PathBuf> = Vec::new();
-        /// What tokens must name as their issuer.
+        /// The issuer that tokens must name.
         issuer: String = "http://esia.gosuslugi.ru/".to_owned();
-        /// Authorities for the TLS of `url`, PEM.
+        /// The PEM file with the certificate authorities that are trusted for TLS connections to `url`.
         ca: PathBuf = PathBuf::from("/etc/ssl/certs/ca-certificates.crt");
-        /// How long ESIA may take to connect, and again to answer.
+        /// The time limit for connecting to ESIA and, separately, for its response.
         timeout: Duration = Duration::from_secs(4), between(Duration::from_millis(100), Duration::from_secs(30));
-        /// Take ESIA's word for the second factor. If not, whoever has or needs one signs in with the password.
+        /// Treat a sign-in through ESIA as including the second factor. If false, people who have or need a
+        /// second factor must sign in with their password.
         counts_as_second_factor: bool = false;
     }
     check = sound;

@@ -1,4 +1,5 @@
-//! ESIA's identity token: a JWT, signed by GOST R 34.10-2012. Here it is read and judged; the signer checks the signature.
+//! ESIA's identity token, a JWT signed with GOST R 34.10-2012. This module parses it and validates its
+//! claims. The signer verifies the signature.
 
 use base64::{
     Engine, alphabet,
@@ -7,23 +8,23 @@ use base64::{
 use serde_json::Value;
 
 const ALGORITHM: &str = "GOST3410_2012_256";
-/// By so much ESIA's clock may differ from ours, in seconds.
+/// The tolerated difference between ESIA's clock and the local one, in seconds.
 const SKEW: i64 = 120;
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::URL_SAFE,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// A token whose signature nobody has checked yet.
+/// A parsed token whose signature has not been verified yet.
 pub struct Token<'a> {
-    /// What is signed.
+    /// The part of the token that the signature covers: the encoded header and claims.
     pub signed: &'a str,
     pub signature: Vec<u8>,
     claims: Value,
 }
 
 impl<'a> Token<'a> {
-    /// `Err`: why it is none, for the log.
+    /// Parses a token and checks its algorithm. The error is a message for the log.
     pub fn read(text: &'a str) -> Result<Self, &'static str> {
         let read = || {
             let json = |part: &str| serde_json::from_slice::<Value>(&BASE64.decode(part).ok()?).ok();
@@ -39,7 +40,8 @@ impl<'a> Token<'a> {
         Ok(token)
     }
 
-    /// The person's oid, if the token is of this issuer, for this client, and good at `now` (seconds since the epoch).
+    /// Returns the person's oid if the token is from `issuer`, is addressed to `client` only, and is valid at
+    /// `now` (seconds since the Unix epoch).
     pub fn person(&self, issuer: &str, client: &str, now: i64) -> Result<u64, &'static str> {
         let claims = &self.claims;
         if claims["iss"] != issuer {
