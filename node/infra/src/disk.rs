@@ -13,7 +13,8 @@ pub fn free_and_total_bytes(directory: &Path) -> io::Result<(u64, u64)> {
     let path = CString::new(directory.as_os_str().as_bytes()).map_err(io::Error::other)?;
     // SAFETY: an all-zero statvfs is a valid value of that plain C structure.
     let mut found: libc::statvfs = unsafe { std::mem::zeroed() };
-    // SAFETY: `path` ends with a NUL and `found` is a statvfs; both live beyond the call.
+    // SAFETY: `path` is NUL-terminated, the second argument points to a valid statvfs, and both outlive the
+    // call.
     if unsafe { libc::statvfs(path.as_ptr(), &raw mut found) } != 0 {
         return Err(io::Error::last_os_error());
     }

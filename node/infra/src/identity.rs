@@ -1,39 +1,43 @@
-//! Who a certificate says its holder is: `okno://<cluster>/<kind>/<id>` in a URI SAN.
+//! Caller identities. A certificate names its holder in a subject alternative name (SAN) of the form
+//! `okno://<cluster>/<kind>/<id>`.
 //!
-//! Authentication happens where a call is received. What an identity may do is in [`crate::access`].
+//! The node that receives a call authenticates it. The permissions of each identity are defined in
+//! `okno_api::access`.
 
 use std::{fmt, sync::Arc};
 use x509_parser::{extensions::GeneralName, prelude::FromDer};
 
-/// Kinds of callers. The order is the bit order of [`crate::access::KindSet`].
+/// The kind of caller that a certificate names. The order of the variants is the bit order of
+/// `okno_api::access::KindSet`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Kind {
     /// Another node of the cluster.
     Peer,
-    /// A person who works at a centre.
+    /// A person who works at a service centre.
     Operator,
-    /// A program at a window.
+    /// A client program at a service window.
     Workstation,
-    /// Hands out tickets.
+    /// A kiosk that issues queue tickets.
     Kiosk,
-    /// Shows the queue in the hall.
+    /// A display board that shows the queue in the hall.
     Board,
-    /// Exchanges with one outside system.
+    /// A connector, which exchanges messages with one external system.
     Connector,
-    /// The public portal's side.
+    /// The public services portal.
     Portal,
-    /// Reads everything, changes nothing.
+    /// An auditor, who can read everything and change nothing.
     Auditor,
-    /// Runs the cluster.
+    /// An administrator of the cluster.
     Admin,
-    /// Serves pages. What it does for a person or a device, it does with their session.
+    /// A web server. It acts for a person or a device only with that user's session.
     Web,
-    /// A call centre: tells a caller how a case stands whose receipt they have, and reads what is public.
+    /// A call centre. It can read public data, and the status of a case for a caller who has the receipt.
     Telephone,
-    /// A partner organisation: reads the reports that it was granted, and nothing else.
+    /// A partner organisation. It can read only the reports that it was granted.
     Partner,
-    /// An office's own machine; the id is the office's code. With its pass it calls as a server of pages.
+    /// An office server; the id is the office's code. When it presents its pass, its calls count as those of
+    /// a web server.
     Office,
 }
 
@@ -77,13 +81,13 @@ impl Kind {
     }
 }
 
-/// A caller's identity; cheap to clone, one per connection.
+/// The authenticated identity of a caller. It is created once per connection and is cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     pub cluster: Arc<str>,
     pub kind: Kind,
     pub id: Arc<str>,
-    /// `<kind>/<id>`, as commits record it.
+    /// The identity as `<kind>/<id>`, the form in which commits record it.
     pub principal: Arc<str>,
 }
 
@@ -93,7 +97,7 @@ impl fmt::Display for Caller {
     }
 }
 
-/// Why a certificate that its authority vouches for names nobody we know.
+/// The reason why a certificate from a trusted authority does not yield an acceptable identity.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityError {
     #[error("the certificate cannot be read")]
@@ -111,7 +115,7 @@ pub enum IdentityError {
 }
 
 impl IdentityError {
-    /// Reason code of the refusal.
+    /// Returns the reason code with which the call is refused.
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Unreadable | Self::Count { .. } | Self::Form { .. } => "CERTIFICATE_WITHOUT_IDENTITY",
@@ -122,11 +126,11 @@ impl IdentityError {
 }
 
 const SCHEME: &str = "okno://";
-/// Longest id: with its kind it stays below an entity key's bound.
+/// The maximum length of an id. It keeps `<kind>/<id>` below the size limit of an entity key.
 const ID_BYTES_MAX: usize = 64;
 const CLUSTER_BYTES_MAX: usize = 63;
 
-/// The form of a cluster's name; the error says what was expected.
+/// Validates a cluster name. The error describes the expected form.
 pub fn check_cluster_name(name: &str) -> Result<(), String> {
     let form_ok = name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
     if name.is_empty() || name.len() > CLUSTER_BYTES_MAX || !form_ok {
@@ -137,7 +141,8 @@ pub fn check_cluster_name(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// The identities that a certificate names; `None`: it cannot be read.
+/// Returns the `okno://` URIs among a certificate's subject alternative names, or `None` if the certificate
+/// cannot be parsed.
 fn uris(der: &[u8]) -> Option<Vec<String>> {
     let (_, certificate) = x509_parser::certificate::X509Certificate::from_der(der).ok()?;
     let names = certificate.subject_alternative_name().ok()?;
@@ -149,14 +154,15 @@ fn uris(der: &[u8]) -> Option<Vec<String>> {
     Some(names.filter_map(uri).collect())
 }
 
-/// Whom a certificate that nobody vouches for names, for the log.
+/// Returns the identity that an unverified certificate claims, truncated to 200 characters. Use it only for
+/// logging.
 pub fn claimed(der: &[u8]) -> String {
     let found = uris(der).and_then(|uris| uris.into_iter().next());
     found.map_or_else(|| "nobody of Okno".to_owned(), |uri| uri.chars().take(200).collect())
 }
 
 impl Caller {
-    /// The identity of a kind and id, whose form was checked before.
+    /// Builds an identity from parts that the caller has already validated.
     pub fn of(cluster: &str, kind: Kind, id: &str) -> Self {
         Self {
             cluster: cluster.into(),
@@ -166,7 +172,7 @@ impl Caller {
         }
     }
 
-    /// Reads an identity URI.
+    /// Parses and validates an identity URI.
     pub fn parse(uri: &str) -> Result<Self, IdentityError> {
         let form = |detail| IdentityError::Form { uri: uri.chars().take(200).collect(), detail };
         let rest = uri.strip_prefix(SCHEME).ok_or_else(|| form("another scheme"))?;
@@ -189,7 +195,8 @@ impl Caller {
         Ok(Self::of(cluster, kind, id))
     }
 
-    /// Reads the identity of a certificate and checks its cluster.
+    /// Extracts the identity from a DER certificate, which must name exactly one, and checks that it belongs
+    /// to `cluster`.
     pub fn of_certificate(der: &[u8], cluster: &str) -> Result<Self, IdentityError> {
         let uris = uris(der).ok_or(IdentityError::Unreadable)?;
         let [uri] = &uris[..] else { return Err(IdentityError::Count { found: uris.len() }) };
@@ -203,7 +210,8 @@ impl Caller {
         Ok(caller)
     }
 
-    /// Checks that this node may present the certificate, to clients as to members.
+    /// Checks that the certificate names `node` as a peer of `cluster`. A node may present only such a
+    /// certificate, both to clients and to other members.
     pub fn check_own(der: &[u8], cluster: &str, node: u64) -> Result<(), String> {
         let own = Self::of_certificate(der, cluster).map_err(|error| error.to_string())?;
         if own.node_id() == Some(node) {
@@ -212,7 +220,7 @@ impl Caller {
         Err(format!("expected okno://{cluster}/peer/{node}, found {own}"))
     }
 
-    /// The node id of a peer.
+    /// Returns the node id if the caller is a peer.
     pub fn node_id(&self) -> Option<u64> {
         if self.kind == Kind::Peer { self.id.parse().ok() } else { None }
     }

@@ -16,7 +16,8 @@ pub mod traces;
 
 use std::error::Error;
 
-/// An error with its causes, for logs: `Display` of our errors never repeats its source.
+/// Formats an error and all its causes as one line for the log. Okno's errors do not repeat their source in
+/// `Display`, so nothing appears twice.
 pub fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();

@@ -1,5 +1,6 @@
-//! Logs of the process: JSON in production, text on a terminal, always on standard error. The newest lines stay in
-//! memory as well, for those who look for a fault, and what is logged can be changed while the node runs.
+//! Process logging. Logs always go to standard error, as JSON in production or as text for a terminal. The
+//! newest lines are also held in memory for troubleshooting, and the log filter can be changed while the node
+//! runs.
 
 use okno_cluster::shell::raft_log;
 use okno_settings::{Wrong, plain, section};
@@ -24,15 +25,16 @@ use tracing_subscriber::{
     util::SubscriberInitExt,
 };
 
-/// Lines kept in memory: hours of a calm node, minutes of one in trouble.
+/// The maximum number of log lines held in memory. It covers hours on a healthy node and minutes on a failing
+/// one.
 const RING_LINES_MAX: usize = 4_000;
-/// Bytes of these lines, whatever their number.
+/// The maximum total size of the log lines held in memory.
 const RING_BYTES_MAX: usize = 2 * 1024 * 1024;
-/// A value in a line kept; what is longer is cut.
+/// The maximum length of a field value in an in-memory log line. Longer values are truncated.
 const VALUE_CHARS_MAX: usize = 1_000;
-/// Longest time for which a changed filter holds before it returns to the settings by itself.
+/// The maximum duration of a temporary log filter, after which the configured filter is restored.
 pub const LASTS_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// A filter is a line of directives.
+/// The maximum length of a log filter, which is one line of directives.
 const FILTER_BYTES_MAX: usize = 4_096;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,12 +47,13 @@ pub enum LogFormat {
 plain! { LogFormat: "json or text"; }
 
 section! {
-    /// The log of the process, on standard error.
+    /// The process log, which is written to standard error.
     pub struct LogSection {
-        /// JSON for machines, or text for people.
+        /// The log format: JSON for programs, or text for people.
         format: LogFormat = LogFormat::Json;
-        /// Directives of `tracing`, for example `info,okno_cluster=debug`. Requests are logged one by one from
-        /// `okno::request=debug` on. The raft library tells every vote; the cluster part tells what follows from them.
+        /// The log filter, as `tracing` directives, for example `info,okno_cluster=debug`.
+        /// `okno::request=debug` logs every request. The `raft` library logs every vote, and `okno_cluster`
+        /// logs the outcomes.
         filter: String = "info,raft=warn".into();
     }
     check = good_filter;
@@ -61,10 +64,11 @@ fn good_filter(log: &LogSection) -> Result<(), Wrong> {
     parse(&log.filter).map(drop).map_err(|error| Wrong::new("filter", expected(error)))
 }
 
-/// Changes the subscriber's filter; the error says why it could not.
+/// A callback that replaces the subscriber's filter, or returns an error message.
 type Apply = Box<dyn Fn(EnvFilter) -> Result<(), String> + Send + Sync>;
 
-/// What is logged now. Invariant: `current` is what the subscriber was last given.
+/// A handle to the active log filter and the in-memory log. Invariant: `current` is the filter that the
+/// subscriber last received.
 pub struct Logs {
     configured: String,
     apply: Apply,
@@ -76,11 +80,12 @@ pub struct Logs {
 struct Current {
     filter: String,
     until: Option<SystemTime>,
-    /// Counts changes, so that only the last one returns by itself.
+    /// The number of filter changes so far. An expiring timer restores the configured filter only if its own
+    /// change is still the latest.
     change: u64,
 }
 
-/// What is logged, as told.
+/// The active log filter, the configured one, and the time at which the active one expires.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Filter {
     pub filter: String,
@@ -88,7 +93,7 @@ pub struct Filter {
     pub until: Option<SystemTime>,
 }
 
-/// Libraries that may stand in a filter without a level, which then means all they say.
+/// Library names that a filter may list without a level, which enables all their output.
 const LIBRARIES: &[&str] = &[
     "actix",
     "axum",
@@ -107,8 +112,8 @@ const LIBRARIES: &[&str] = &[
     "webpki",
 ];
 
-/// What is wrong with one of the directives. The filter itself takes any word for a part of the program: `infos` would show all that a
-/// part of that name says, and nothing of the others.
+/// Returns an error message for the first directive that looks misspelt. `EnvFilter` accepts any word as a
+/// target, so `infos` would enable only a module of that name and silence everything else.
 pub fn misspelt(directives: &str) -> Option<String> {
     directives.split(',').find_map(misspelt_directive)
 }
@@ -127,11 +132,11 @@ fn misspelt_directive(directive: &str) -> Option<String> {
     })
 }
 
-/// The filter that these directives ask for; the error says what is wrong with them.
+/// Parses filter directives, or returns an error message.
 ///
-/// Raft's lines have the target `raft`. Settings may also name them `slog`, or by a module of the library such as
-/// `raft::raft`; where a filter has a directive for `raft` itself, that one counts. A directive for `okno_node`
-/// also applies to the libraries that the node consists of, unless the filter names them.
+/// The Raft library logs under the target `raft`. The target `slog` and module paths such as `raft::raft` are
+/// accepted as aliases, but an explicit directive for `raft` takes precedence. A directive for `okno_node`
+/// also applies to `okno_api` and `okno_infra`, unless the filter names them.
 fn parse(directives: &str) -> Result<EnvFilter, String> {
     let other_name = |directive: &str| {
         let (target, level) = directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()));
@@ -147,7 +152,8 @@ fn parse(directives: &str) -> Result<EnvFilter, String> {
     EnvFilter::try_new(all.join(",")).map_err(|error| error.to_string())
 }
 
-/// Installs the subscriber; the error says what is wrong with the filter.
+/// Installs the global `tracing` subscriber. Fails if the filter is invalid or a subscriber is already
+/// installed.
 pub fn install(section: &LogSection) -> Result<Arc<Logs>, String> {
     let filter = parse(&section.filter).map_err(|error| format!("log.filter: {error}"))?;
     let colours = std::io::stderr().is_terminal();
@@ -181,8 +187,9 @@ impl Logs {
         Filter { filter: current.filter, configured: self.configured.clone(), until: current.until }
     }
 
-    /// Changes the filter, for a while if `lasts` says so; empty: what the settings say. The error says what is wrong
-    /// with it. Call it within a tokio runtime.
+    /// Replaces the log filter, or returns why the new one is invalid. An empty `filter` selects the
+    /// configured one. If `lasts` is given, the configured filter is restored after that time, at most
+    /// [`LASTS_MAX`]. Must be called within a tokio runtime.
     pub fn set(self: &Arc<Self>, filter: &str, lasts: Option<Duration>) -> Result<Filter, String> {
         if filter.len() > FILTER_BYTES_MAX {
             return Err(format!("longer than {FILTER_BYTES_MAX} bytes"));
@@ -209,7 +216,7 @@ impl Logs {
         Ok(self.filter())
     }
 
-    /// Returns to the settings, unless something else was set since.
+    /// Restores the configured filter, unless the filter has been changed again since change number `change`.
     fn give_back(&self, change: u64) {
         let mut current = self.current.lock();
         if current.change != change {
@@ -226,7 +233,8 @@ impl Logs {
     }
 }
 
-/// The newest lines, oldest first, as JSON. Bounded by lines and bytes.
+/// A ring buffer of the newest log lines, as JSON, oldest first. It is limited by line count and by total
+/// size.
 #[derive(Default)]
 pub struct Ring {
     lines: Mutex<Lines>,
@@ -249,7 +257,7 @@ impl Ring {
         }
     }
 
-    /// All lines kept.
+    /// Returns all buffered lines, each ending with a newline.
     pub fn text(&self) -> String {
         let lines = self.lines.lock();
         let mut text = String::with_capacity(lines.bytes + lines.kept.len());
@@ -261,13 +269,13 @@ impl Ring {
     }
 }
 
-/// Puts what passes the filter into the ring.
+/// A `tracing` layer that copies the events that pass the filter into the ring buffer.
 struct Keep(Arc<Ring>);
 
 impl<S: Subscriber> Layer<S> for Keep {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let metadata = event.metadata();
-        // Lines about single requests and messages would push out what an engineer looks for.
+        // Trace lines about individual requests and messages would evict the useful ones.
         if *metadata.level() == Level::TRACE {
             return;
         }
@@ -339,7 +347,7 @@ mod tests {
         logs.set("debug", Some(Duration::from_secs(3_600))).expect("good");
         let change = logs.current.lock().change;
         logs.set("warn", None).expect("good");
-        // As the task does when its time has come.
+        // Simulate the expiry of the earlier filter's timer.
         logs.give_back(change);
         assert_eq!(logs.filter().filter, "warn");
         logs.set("", None).expect("good");
@@ -376,7 +384,7 @@ mod tests {
         }
     }
 
-    /// What raft says passes the filter of the settings, and one set later, as any other line does.
+    /// A directive for `okno_node` also applies to the node's library crates, unless the filter names them.
     #[test]
     fn a_directive_for_the_node_covers_its_libraries() {
         let filter = parse("warn,okno_node=debug,okno_infra=error").expect("valid").to_string();

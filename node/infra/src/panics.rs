@@ -1,19 +1,20 @@
-//! What a panic leaves behind: one line in the log.
+//! A panic hook that writes each panic as one log line.
 //!
-//! A panic of an entity is caught and told, so it is an event like others and belongs in the log. The
-//! standard hook writes to the terminal, and with `RUST_BACKTRACE` in the environment it looks up names for a
-//! backtrace while the shard stands: a quarter of a second in which the neighbours wait. Here only
-//! `OKNO_BACKTRACE=1` asks for one.
+//! A panic in an entity is caught and reported, so it belongs in the log like any other event. The standard
+//! hook writes to the terminal instead. With `RUST_BACKTRACE` set, it also resolves symbols, which blocks the
+//! shard and its other entities for a quarter of a second. This hook captures a backtrace only if
+//! `OKNO_BACKTRACE=1`.
 
 use std::{
     backtrace::Backtrace,
     panic::{self, PanicHookInfo},
 };
 
-/// The variable that asks for backtraces; for whoever looks for a fault and accepts that shards stand meanwhile.
+/// The environment variable that enables backtraces when set to `1`. A shard is blocked while its backtrace
+/// is captured.
 pub const BACKTRACE: &str = "OKNO_BACKTRACE";
 
-/// Takes the place of the standard hook, for the whole process. Call it when logs are installed.
+/// Replaces the standard panic hook for the whole process. Call it after logging is installed.
 pub fn install() {
     let backtrace = std::env::var_os(BACKTRACE).is_some_and(|value| value == "1");
     panic::set_hook(Box::new(move |panic| tell(panic, backtrace)));
@@ -32,7 +33,8 @@ fn tell(panic: &PanicHookInfo<'_>, backtrace: bool) {
     }
 }
 
-/// What the panic said; panics of other types than text are not ours.
+/// Returns the panic's message, or a placeholder if the payload is not a string. Okno's own panics always
+/// carry a string.
 fn message_of<'a>(panic: &'a PanicHookInfo<'_>) -> &'a str {
     panic.payload_as_str().unwrap_or("not a text")
 }

@@ -1,5 +1,6 @@
-//! Log lines that a fault would repeat several times a second, such as those of a client that is turned away
-//! and comes again: each is said once a minute, with how often it was held back.
+//! Rate limiting for log lines that a fault could repeat several times a second, for example when a rejected
+//! client keeps reconnecting. Each distinct line is logged at most once a minute, with the number of
+//! suppressed repeats.
 
 use parking_lot::Mutex;
 use std::{
@@ -7,25 +8,26 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a line that was said is held back.
+/// The time for which repeats of a logged line are suppressed.
 const QUIET: Duration = Duration::from_secs(60);
-/// Different lines that are remembered. When there are more, all that are older than [`QUIET`] are forgotten,
-/// and if none is, all.
+/// The maximum number of distinct lines tracked. At the limit, lines older than [`QUIET`] are dropped. If
+/// that frees no space, all are dropped.
 const LINES_MAX: usize = 1_024;
 
-/// Which lines were said lately.
+/// A rate limiter that tracks when each distinct log line was last written.
 #[derive(Debug, Default)]
 pub struct Seldom(Mutex<HashMap<String, Said>>);
 
 #[derive(Debug)]
 struct Said {
     at: Instant,
-    /// Times it was held back since.
+    /// The number of repeats suppressed since the line was last logged.
     held: u64,
 }
 
 impl Seldom {
-    /// How often a line was held back since it was said last, if it is to be said now.
+    /// Returns `None` if `line` must be suppressed. Otherwise marks it as logged at `now` and returns the
+    /// number of repeats suppressed since the previous time.
     pub fn due(&self, line: String, now: Instant) -> Option<u64> {
         let mut lines = self.0.lock();
         if let Some(said) = lines.get_mut(&line)

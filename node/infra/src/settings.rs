@@ -1,7 +1,8 @@
-//! Reading settings from their sources, and errors that say where to look.
+//! Loads settings from a file, environment variables and flags, with errors that name the offending source.
 //!
-//! Each source is checked alone before they are merged, so that an error can name its place; the merged table
-//! then only has to pass the checks between keys. (The `config` crate merges first and forgets lines.)
+//! Each source is validated separately before the merge, so that an error can name its file and line,
+//! variable or flag. The merged table then only has to pass the checks that involve several keys. The
+//! `config` crate is not used because it merges first and loses line numbers.
 
 pub use okno_settings::ENV_PREFIX;
 use okno_settings::{Wrong, read_text};
@@ -12,24 +13,24 @@ use std::{
 };
 use toml::{Table, Value};
 
-/// Far above any real settings.
+/// The maximum size of a settings file, far above that of any real one.
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Variables with the prefix that are not settings.
+/// Environment variables that start with [`ENV_PREFIX`] but are not settings.
 const ENV_RESERVED: &[&str] = &["OKNO_CONFIG", "OKNO_BIN", crate::panics::BACKTRACE];
-/// Further variables of the build with planted faults (`okno-faulty`).
+/// Additional reserved variables of the fault-injection build, `okno-faulty`.
 const ENV_FAULTS: &[&str] =
     if cfg!(feature = "test-faults") { &["OKNO_MUTANT", "OKNO_NEXT_RELEASE"] } else { &[] };
 
-/// One `key = value` from outside the file.
+/// A setting given by an environment variable or a flag, which overrides the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Override {
     pub place: Source,
-    /// Dotted path.
+    /// The setting's dotted path, such as `node.data_dir`.
     pub key: String,
     pub value: String,
 }
 
-/// Where a setting stands.
+/// The origin of a setting's value, for error messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
     File {
@@ -38,7 +39,7 @@ pub enum Source {
     },
     Variable(String),
     Flag(String),
-    /// Nowhere: a default, or a required key that is missing.
+    /// No source sets the key: it has its default value, or it is required and missing.
     Default,
 }
 
@@ -62,13 +63,13 @@ pub enum SettingsError {
         #[source]
         source: std::io::Error,
     },
-    /// `detail` says what was expected.
+    /// A setting is invalid; `detail` describes what was expected.
     #[error("{place}: {key}: {detail}")]
     Invalid { place: Source, key: String, detail: String },
 }
 
 impl Override {
-    /// `key=value` of a `--set` flag.
+    /// Parses the `key=value` argument of a `--set` flag.
     pub fn from_flag(text: &str) -> Result<Self, SettingsError> {
         let place = Source::Flag(format!("--set {text}"));
         match text.split_once('=') {
@@ -83,7 +84,7 @@ impl Override {
         }
     }
 
-    /// The settings among environment variables, in order of their names.
+    /// Extracts the settings from environment variables, sorted by key.
     pub fn from_environment(variables: impl Iterator<Item = (String, String)>) -> Vec<Self> {
         let mut found: Vec<Self> = variables
             .filter(|(name, _)| name.starts_with(ENV_PREFIX))
@@ -97,7 +98,8 @@ impl Override {
         found
     }
 
-    /// The value as TOML if it reads as such, else as text: `7`, `true`, `["a"]`, `/var/lib/okno`.
+    /// Converts the override into nested TOML tables. The value is parsed as TOML if possible (`7`, `true`,
+    /// `["a"]`), and is otherwise taken as a string (`/var/lib/okno`).
     fn table(&self) -> Table {
         let parsed = toml::from_str::<Table>(&format!("v = {}", self.value))
             .ok()
@@ -126,7 +128,7 @@ where
     of_text(path.unwrap_or(Path::new("settings")), &text, overrides)
 }
 
-/// Like [`load_as`], for the content `text` of the file at `path`.
+/// Parses `text` as a settings file and applies `overrides`, like [`load_as`]. `path` is used only in errors.
 pub fn of_text<S>(path: &Path, text: &str, overrides: &[Override]) -> Result<S, SettingsError>
 where
     S: okno_settings::Value + Default + Serialize + DeserializeOwned,
@@ -141,7 +143,8 @@ where
         }
     };
     toml::from_str::<S>(text).map_err(|error| file_error(&error))?;
-    // What a table leaves out has the default of its place: that of `disk.warn` is another one than that of `disk.stop`.
+    // Start from the full defaults, because an omitted key's default depends on its table: `disk.warn` and
+    // `disk.stop` have different ones.
     let mut merged = Table::try_from(S::default()).expect("settings are values that TOML can hold");
     merge(&mut merged, toml::from_str(text).map_err(|error| file_error(&error))?);
     for one in overrides {
@@ -181,13 +184,15 @@ fn merge(into: &mut Table, from: Table) {
     }
 }
 
-/// What of `key` comes after `table`: nothing if they are the same; `None`: it does not lie there.
+/// Returns the part of the dotted `key` after the prefix `table`. The result is empty if the two are equal,
+/// and `None` if `key` is not inside `table`.
 fn below<'a>(key: &'a str, table: &str) -> Option<&'a str> {
     let rest = key.strip_prefix(table)?;
     if rest.is_empty() { Some(rest) } else { rest.strip_prefix('.') }
 }
 
-/// The place that gave `key` its value: the last override that names it or a table around it, else its line in the file.
+/// Returns the source that set `key`: the last override of the key or of an enclosing table, otherwise its
+/// line in the file, otherwise [`Source::Default`].
 fn place_of(path: &Path, text: &str, overrides: &[Override], key: &str) -> Source {
     if let Some(found) = overrides.iter().rev().find(|one| below(key, &one.key).is_some()) {
         return found.place.clone();
@@ -202,7 +207,8 @@ fn line_of(text: &str, offset: usize) -> usize {
     text.as_bytes().iter().take(offset).filter(|byte| **byte == b'\n').count() + 1
 }
 
-/// Line of a dotted key; of a key in a list of tables, the list's. A name of the file's own may have dots in it.
+/// Returns the line number of a dotted key. For a key inside an array of tables, returns the line of the
+/// array. A user-defined name in the file may itself contain dots.
 fn line_of_key(text: &str, key: &str) -> Option<usize> {
     let document = toml::de::DeTable::parse(text).ok()?;
     let (mut table, mut key) = (document.get_ref(), key);
@@ -216,7 +222,7 @@ fn line_of_key(text: &str, key: &str) -> Option<usize> {
     }
 }
 
-/// The dotted key whose name or value stands at `offset`.
+/// Returns the dotted key whose name or value covers the byte `offset` of `text`.
 fn key_at(text: &str, offset: usize) -> Option<String> {
     fn walk(table: &toml::de::DeTable<'_>, offset: usize, path: &str) -> Option<String> {
         for (name, value) in table {

@@ -1,11 +1,13 @@
-//! Spans of calls for a collector of traces (OpenTelemetry, OTLP over gRPC): one where a call comes in, and one on the leader
-//! when it was forwarded, both under the caller's `traceparent` if it sent one.
+//! Distributed tracing with OpenTelemetry (OTLP over gRPC). A call gets one span on the node that receives
+//! it, and another on the leader if it is forwarded. Both belong to the caller's `traceparent` if it sent
+//! one.
 //!
-//! A collector that is down or slow costs spans and nothing else: a span that ends goes into a bounded queue or is dropped
-//! and counted, one task sends batches, each within [`EXPORT_WITHIN`], and no call ever waits for it.
+//! A slow or unavailable collector causes only the loss of spans, and no call ever waits for it. A finished
+//! span enters a bounded queue, or is dropped and counted. One task exports the queue in batches, each with
+//! the timeout [`EXPORT_WITHIN`].
 //!
-//! A span tells the method, how the call ended, the kind of its caller and the node. No id of a person, a case or a request:
-//! what is in a trace has left the cluster.
+//! A span records the method, the status code, the kind of caller and the node. It contains no id of a
+//! person, case or request, because traces leave the cluster.
 
 use anyhow::{Context as _, Result};
 use http::HeaderValue;
@@ -33,26 +35,27 @@ use std::{
 use tokio::{sync::mpsc, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
-/// Spans that wait to be sent: some seconds of a busy node at full sampling, a few megabytes.
+/// The capacity of the export queue. It holds a few seconds of spans from a busy node at full sampling, which
+/// take a few megabytes.
 const QUEUE_MAX: usize = 8_192;
-/// Spans sent together.
+/// The maximum number of spans in one export request.
 const BATCH_MAX: usize = 512;
-/// A batch that is not full leaves after this.
+/// The time after which a partial batch is exported.
 const BATCH_EVERY: Duration = Duration::from_secs(1);
-/// Longest time for sending a batch. After that it is dropped, and the next one is sent.
+/// The timeout for exporting one batch. A batch that times out is dropped.
 const EXPORT_WITHIN: Duration = Duration::from_secs(3);
-/// Longest time for the last batch when the node stops.
+/// The time allowed for exporting the remaining spans at shutdown.
 const FINISH_WITHIN: Duration = Duration::from_secs(1);
-/// Longest `traceparent` that is looked at; the form we know has 55 characters.
+/// The maximum accepted length of a `traceparent` header. Version 00 has 55 characters.
 pub const TRACEPARENT_MAX: usize = 128;
 
 section! {
-    /// Spans of calls for a collector of traces.
+    /// Export of call traces to an OpenTelemetry collector.
     pub struct TracingSection {
-        /// Where a collector takes OTLP over gRPC, as `http://host:port`. Without TLS: the collector's agent is on this machine
-        /// or on the servers' own network. Empty: no spans are made.
+        /// The collector's OTLP/gRPC endpoint, as `http://host:port`. The connection has no TLS, so run the
+        /// collector's agent on this host or on the servers' private network. If empty, tracing is off.
         otlp_endpoint: String = String::new();
-        /// The part of calls that get a span when their caller does not say.
+        /// The fraction of calls that are traced when the caller sends no sampling decision.
         sample_ratio: f64 = 0.01, between(0.0, 1.0);
     }
     check = plain_endpoint;
@@ -67,7 +70,7 @@ fn plain_endpoint(tracing: &TracingSection) -> Result<(), Wrong> {
     Err(Wrong::new("otlp_endpoint", format!("expected http://host:port, found {endpoint}")))
 }
 
-/// Figures for metrics.
+/// Counters of spans that were exported, dropped because the queue was full, or lost in a failed export.
 #[derive(Debug, Default)]
 pub struct Figures {
     sent: AtomicU64,
@@ -86,7 +89,7 @@ impl Figures {
     }
 }
 
-/// Where spans go that have ended: the queue, or nowhere.
+/// A span processor that queues finished spans for export, and drops them if the queue is full.
 #[derive(Debug)]
 struct Queue {
     send: mpsc::Sender<SpanData>,
@@ -113,13 +116,14 @@ impl SpanProcessor for Queue {
 
 struct On {
     tracer: SdkTracer,
-    // Spans hold it weakly.
+    // Keeps the provider alive, because spans hold only weak references to it.
     _provider: SdkTracerProvider,
     stop: CancellationToken,
     task: parking_lot::Mutex<Option<JoinHandle<()>>>,
 }
 
-/// Makes spans. Off, it makes none, and the caller's trace context goes on as it came.
+/// Creates spans for calls. If tracing is off, it creates none, and the caller's trace context is passed on
+/// unchanged.
 #[derive(Default)]
 pub struct Traces {
     on: Option<On>,
@@ -127,7 +131,7 @@ pub struct Traces {
 }
 
 impl Traces {
-    /// Must be called within a tokio runtime.
+    /// Starts the exporter if an endpoint is configured. Must be called within a tokio runtime.
     pub fn start(settings: &TracingSection, cluster: &str, node: u64) -> Result<Self> {
         let endpoint = &settings.otlp_endpoint;
         if endpoint.is_empty() {
@@ -166,7 +170,8 @@ impl Traces {
         self.figures.clone()
     }
 
-    /// A call came in.
+    /// Starts the span of an incoming call, under the caller's `traceparent` header if it is valid. Returns
+    /// `None` if tracing is off.
     pub fn call(
         &self,
         method: &'static str,
@@ -188,7 +193,8 @@ impl Traces {
         Some(CallSpan(builder.start_with_context(&on.tracer, &context_of(parent))))
     }
 
-    /// A span on the leader for a call that another node received. Without a trace there is none.
+    /// Starts a span on the leader for a call that node `from` forwarded. Returns `None` if tracing is off or
+    /// `parent` is not a valid trace context.
     pub fn forwarded(&self, from: u64, parent: &str) -> Option<CallSpan> {
         let on = self.on.as_ref()?;
         remote(parent)?;
@@ -199,7 +205,7 @@ impl Traces {
         Some(CallSpan(builder.start_with_context(&on.tracer, &context_of(parent))))
     }
 
-    /// Sends what waits, within a bound.
+    /// Stops the exporter and waits up to [`FINISH_WITHIN`] for it to send the queued spans.
     pub async fn finish(&self) {
         let Some(on) = &self.on else { return };
         on.stop.cancel();
@@ -212,34 +218,35 @@ impl Traces {
     }
 }
 
-/// The span of a call under way; dropped, it ends as cancelled.
+/// The span of a call in progress. If the call is cancelled, dropping the span ends it without a status code.
 pub struct CallSpan(Span);
 
 impl CallSpan {
-    /// For what follows from the call.
+    /// Returns the W3C `traceparent` value that makes further work a child of this span.
     pub fn traceparent(&self) -> String {
         let context = self.0.span_context();
         let flags = context.trace_flags().to_u8();
         format!("00-{}-{}-{flags:02x}", context.trace_id(), context.span_id())
     }
 
-    /// How the call ended, as a gRPC code.
+    /// Ends the span with the call's gRPC status code.
     pub fn end(mut self, code: u8) {
         self.0.set_attribute(KeyValue::new("rpc.grpc.status_code", i64::from(code)));
-        // Outcomes that are the server's fault: unknown, deadline, unimplemented, internal, unavailable, data loss.
+        // These codes are server faults: unknown, deadline exceeded, unimplemented, internal, unavailable and
+        // data loss.
         if matches!(code, 2 | 4 | 12 | 13 | 14 | 15) {
             self.0.set_status(Status::error(""));
         }
         self.0.end();
     }
 
-    /// The leader has answered.
+    /// Ends the span of a forwarded call, once the leader has responded.
     pub fn done(mut self) {
         self.0.end();
     }
 }
 
-/// Reads a W3C trace context; a form that is not ours is no context.
+/// Parses a W3C `traceparent` value. Returns `None` if it is malformed.
 fn remote(traceparent: &str) -> Option<SpanContext> {
     if traceparent.len() > TRACEPARENT_MAX {
         return None;
@@ -273,7 +280,8 @@ fn context_of(traceparent: &str) -> Context {
     }
 }
 
-/// Sends batches until the node stops. What cannot be sent is given up: the next batch is newer.
+/// Exports spans in batches until the node stops. A failed batch is not retried, because the next one has
+/// newer spans.
 async fn export(
     mut queue: mpsc::Receiver<SpanData>,
     exporter: SpanExporter,
@@ -303,7 +311,7 @@ async fn export(
             };
             let counter = if fault.is_none() { &figures.sent } else { &figures.failed };
             counter.fetch_add(count, Relaxed);
-            // Logged once, not for every batch.
+            // Log only changes between success and failure, not every batch.
             match &fault {
                 Some(reason) if well => tracing::warn!(reason, "the collector of traces does not take spans"),
                 None if !well => tracing::info!("the collector of traces takes spans again"),
@@ -311,7 +319,7 @@ async fn export(
             }
             well = fault.is_none();
         }
-        // When the node stops, what waits gets one more chance, but a collector that hangs does not.
+        // At shutdown, drain the queue, but give up as soon as an export fails.
         if queue.is_empty() && (stop.is_cancelled() || queue.is_closed()) || stop.is_cancelled() && !well {
             return;
         }
@@ -355,7 +363,7 @@ mod tests {
     async fn off_it_makes_nothing_and_on_it_goes_on_with_the_callers_trace() {
         let off = Traces::start(&TracingSection::default(), "region", 1).expect("off");
         assert!(off.call("/okno.v1.CaseService/GetCase", "operator", None).is_none());
-        // Nobody listens there.
+        // Nothing listens on this port.
         let on = Traces::start(&settings("http://127.0.0.1:9"), "region", 1).expect("on");
         let parent = HeaderValue::from_static(PARENT);
         let span = on.call("/okno.v1.CaseService/GetCase", "operator", Some(&parent)).expect("a span");
@@ -371,8 +379,8 @@ mod tests {
         assert_eq!(on.figures.failed.load(Relaxed), 2, "nobody took them, and that is all");
     }
 
-    /// A collector that takes connections and never answers: calls go on at their speed, memory is bounded, and what does
-    /// not fit is counted.
+    /// A collector that accepts connections but never responds does not slow calls down. Memory stays
+    /// bounded, and dropped spans are counted.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_collector_that_hangs_slows_nobody() {
         let socket = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback");

@@ -1,14 +1,16 @@
-//! The table of alarms: how bad each is, what people read, whether workstations are told, and its runbook.
+//! The table of alarm kinds. Each row has a severity, a Russian text, a flag for notifying workstations, and
+//! a runbook.
 //!
-//! A new alarm is a constant, a row in [`KINDS`] and a page in `docs/runbooks/` (a test looks for it).
+//! A new alarm needs a row in [`KINDS`], which also defines its constant, and a page in `docs/runbooks/`. A
+//! test checks that the page exists.
 
-/// How bad it is; the numbers travel between nodes.
+/// The urgency of an alarm. The numeric values are sent between nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Severity {
-    /// Look at it in working hours.
+    /// The alarm can wait until working hours.
     Warning = 2,
-    /// Look at it now.
+    /// The alarm needs attention immediately.
     Alarm = 3,
 }
 
@@ -20,29 +22,30 @@ impl Severity {
         }
     }
 
-    /// From the number that another node sent. A newer release may have worse ones: they become the worst known here.
+    /// Decodes a severity received from another node. A higher value from a newer release maps to the highest
+    /// known severity.
     pub const fn of_number(number: u8) -> Self {
         if number <= Self::Warning as u8 { Self::Warning } else { Self::Alarm }
     }
 }
 
-/// A row of the table.
+/// The definition of one kind of alarm.
 #[derive(Debug)]
 pub struct Kind {
     pub kind: &'static str,
     pub severity: Severity,
-    /// For people at the windows. Without figures, which are in the reason.
+    /// The Russian text for clerks. It has no measured values, which are in the alarm's reason.
     pub text_ru: &'static str,
-    /// Told to every attached workstation, on whichever node the alarm stands.
+    /// If true, every attached workstation is notified, whichever node raised the alarm.
     pub tell: bool,
-    /// Page in `docs/runbooks/`, without `.md`.
+    /// The name of the alarm's page in `docs/runbooks/`, without `.md`.
     pub runbook: &'static str,
 }
 
 macro_rules! kinds {
     ($($name:ident: $severity:ident, $tell:literal, $runbook:literal, $text:literal;)*) => {
         $(pub const $name: &str = stringify!($name);)*
-        /// Every kind.
+        /// The definitions of all kinds of alarm.
         pub const KINDS: &[Kind] = &[$(Kind {
             kind: $name,
             severity: Severity::$severity,
@@ -99,21 +102,22 @@ kinds! {
     // Integration channels (R-I1).
     CONNECTOR_FAILS: Warning, false, "connector-fails", "Программа обмена с внешней системой завершается снова и снова: запросы этой системе ждут";
     FEED_BEHIND: Warning, false, "feed-behind", "Статусы для портала или факты для мониторинга давно не уходят";
-    // Offices' own machines (R-R8).
+    // Office servers (R-R8).
     OFFICE_WORKS_ALONE: Warning, false, "office-alone", "Офис работает без связи с центром, или его сервер выключен";
     OFFICE_NUMBERS_LOW: Warning, false, "office-alone", "У офисного сервера мало номеров дел для работы без связи";
     OFFICE_TASKS_WAIT: Warning, false, "office-tasks", "Расхождения после работы офиса без связи не разобраны больше трёх дней";
-    // The node's own records.
+    // The security log.
     SECURITY_LOG: Alarm, false, "security-log", "Журнал событий безопасности не записывается: чтение персональных данных не выполняется";
     SECURITY_LOG_FILES: Warning, false, "security-log", "Заполненные файлы журнала событий безопасности не уходят в архив";
 }
 
-/// The row of a kind.
+/// Looks up the definition of an alarm kind by its name.
 pub fn find(kind: &str) -> Option<&'static Kind> {
     KINDS.iter().find(|row| row.kind == kind)
 }
 
-/// The row of what the cluster part says as `KIND: words`; the table's name, so that it lives for ever.
+/// Splits a text of the form `KIND: reason` from `okno-cluster` into the kind's static definition and the
+/// reason. If the kind is unknown, returns `None` and the whole text.
 pub fn of_text(text: &str) -> (Option<&'static Kind>, &str) {
     match text.split_once(": ") {
         Some((kind, words)) => match find(kind) {

@@ -1,8 +1,8 @@
-//! Standing alarms: conditions an operator must see until they are gone. Each clears by itself when its cause is
-//! gone; nothing is acknowledged by hand.
+//! Alarms: conditions that an operator must see for as long as they last. An alarm clears itself when its
+//! cause is gone, and is never acknowledged by hand.
 //!
-//! What kinds there are, and who learns of each, stands in [`kinds`]. An alarm goes to `/metrics`, to the other
-//! members, and, if its kind says so, to every attached workstation.
+//! [`kinds`] lists the kinds of alarm and who is notified of each. An alarm is reported in `/metrics` and to
+//! the other members. Some kinds are also sent to every attached workstation.
 
 pub mod kinds;
 
@@ -11,25 +11,28 @@ pub use kinds::{KINDS, Kind, Severity};
 use parking_lot::Mutex;
 use std::{borrow::Cow, collections::BTreeMap, time::SystemTime};
 
-/// Reasons are a line or two; what is longer is cut, because alarms travel with every gossip.
+/// The maximum length of an alarm's texts. Longer ones are truncated, because every gossip message carries
+/// the alarms.
 const REASON_CHARS_MAX: usize = 500;
-/// Kinds that stand at a time. [`KINDS`] has fewer; the bound is for kinds that are not in the table.
+/// The maximum number of active alarms. [`KINDS`] has fewer rows, so this only limits kinds that are not in
+/// that table.
 const STANDING_MAX: usize = 64;
 
-/// A condition that stands.
+/// A condition that needs an operator's attention.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alarm {
-    /// Stable name in capitals; one alarm of a kind stands at a time.
+    /// A stable upper-case name, such as `DISK_FULL`. At most one alarm of each kind is active at a time.
     pub kind: Cow<'static, str>,
     pub severity: Severity,
-    /// For engineers, with the figures.
+    /// The description for engineers, including measured values.
     pub reason: String,
-    /// For people at the windows and for operators.
+    /// The Russian description for clerks and operators.
     pub text_ru: String,
 }
 
 impl Alarm {
-    /// An alarm with the severity and Russian text of its kind; a kind that is not in the table is a warning.
+    /// Creates an alarm with the severity and Russian text that [`KINDS`] defines for `kind`. An unknown kind
+    /// becomes a warning with `reason` as its text.
     pub fn new(kind: impl Into<Cow<'static, str>>, reason: impl Into<String>) -> Self {
         let (kind, reason) = (kind.into(), reason.into());
         let (severity, text_ru) = match kinds::find(&kind) {
@@ -39,7 +42,7 @@ impl Alarm {
         Self { kind, severity, reason, text_ru }
     }
 
-    /// With a Russian text of its own.
+    /// Replaces the alarm's Russian text.
     #[must_use]
     pub fn russian(mut self, text: impl Into<String>) -> Self {
         self.text_ru = text.into();
@@ -53,22 +56,22 @@ impl<K: Into<Cow<'static, str>>, R: Into<String>> From<(K, R)> for Alarm {
     }
 }
 
-/// An alarm with the time it began.
+/// An active alarm and the time at which it was raised.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
     pub alarm: Alarm,
     pub since: SystemTime,
 }
 
-/// The alarms of this node. Invariants: one per kind, at most [`STANDING_MAX`]; `since` is when the kind began to
-/// stand, whatever its reason became meanwhile.
+/// The active alarms of this node. Invariants: there is at most one per kind, and at most [`STANDING_MAX`] in
+/// total. `since` is when the kind was raised, even if its reason has changed since.
 #[derive(Debug, Default)]
 pub struct Alarms {
     standing: Mutex<BTreeMap<Cow<'static, str>, Standing>>,
 }
 
 impl Alarms {
-    /// The condition holds; raising what stands already brings its words up to date.
+    /// Raises an alarm. If one of the same kind is already active, updates it and retains its start time.
     pub fn raise(&self, alarm: impl Into<Alarm>) {
         let mut alarm: Alarm = alarm.into();
         cut(&mut alarm.reason);
@@ -84,14 +87,14 @@ impl Alarms {
         }
     }
 
-    /// The condition holds no more.
+    /// Clears the alarm of this kind, if it is active.
     pub fn clear(&self, kind: &str) {
         if self.standing.lock().remove(kind).is_some() {
             tracing::info!(alarm = kind, "alarm over");
         }
     }
 
-    /// Raises or clears, by whether there is a reason.
+    /// Raises the alarm if `reason` is given, and clears it otherwise.
     pub fn set(&self, kind: &'static str, reason: Option<String>) {
         match reason {
             Some(reason) => self.raise((kind, reason)),
@@ -103,7 +106,7 @@ impl Alarms {
         self.standing.lock().contains_key(kind)
     }
 
-    /// What stands, by kind.
+    /// Returns the active alarms, sorted by kind.
     pub fn list(&self) -> Vec<Standing> {
         self.standing.lock().values().cloned().collect()
     }

@@ -1,5 +1,6 @@
-//! Every family of figures: its name by Prometheus' conventions, what it is, and what it means. `docs/operator/metrics.md` is
-//! made from here; alert rules and dashboards may name nothing else.
+//! The catalogue of metric families, with the name, type and help text of each. Names follow the Prometheus
+//! conventions. `docs/operator/metrics.md` is generated from it, and alert rules and dashboards may use only
+//! these names.
 
 use super::Sample;
 use std::{borrow::Cow, fmt::Write};
@@ -25,7 +26,7 @@ impl Kind {
     }
 }
 
-/// A row of the table.
+/// The name, type and help text of one metric family.
 #[derive(Debug)]
 pub struct Described {
     pub name: &'static str,
@@ -33,11 +34,11 @@ pub struct Described {
     pub help: &'static str,
 }
 
-/// HELP text of a family that is missing in the table; a test finds it.
+/// The help text of a family that is missing from the catalogue. A test fails if it appears.
 pub const UNDESCRIBED: &str = "Not described yet";
 
-/// Names of sources that are not shown as they are: (derived name, shown name and factor; `None`: not shown, because
-/// another family tells more).
+/// Metrics that are exported under a different name than their source gives them. Each entry maps the derived
+/// name to the exported name and a scale factor, or to `None` if a more detailed family replaces the metric.
 pub const RENAMED: &[(&str, Option<(&str, f64)>)] = &[
     ("okno_storage_rocksdb_writes", Some(("okno_storage_rocksdb_writes_total", 1.0))),
     ("okno_storage_rocksdb_syncs", Some(("okno_storage_rocksdb_syncs_total", 1.0))),
@@ -55,7 +56,7 @@ pub const RENAMED: &[(&str, Option<(&str, f64)>)] = &[
     ),
     ("okno_peers_certificate_ends_seconds", Some(("okno_peers_certificate_expiry_timestamp_seconds", 1.0))),
 ];
-/// The figures by level contain these, too.
+/// The prefix of metrics that are not exported, because the table file counts per level include them.
 const NOT_SHOWN: &str = "okno_storage_rocksdb_l0_files_";
 
 macro_rules! described {
@@ -250,7 +251,7 @@ described! {
     Gauge "okno_workstations_attached" "Workstations attached to this node";
 }
 
-/// What the `prometheus` library's process collector shows.
+/// The metrics that the `prometheus` library's process collector exports.
 pub const OF_THE_PROCESS: &[&str] = &[
     "process_cpu_seconds_total",
     "process_max_fds",
@@ -265,7 +266,8 @@ pub fn find(family: &str) -> Option<&'static Described> {
     DESCRIBED.iter().find(|row| row.name == family)
 }
 
-/// The family a sample belongs to.
+/// Returns the family name of a sample, by removing the `_bucket`, `_sum` or `_count` suffix of a known
+/// histogram.
 pub fn family_of(sample: &str) -> &str {
     ["_bucket", "_sum", "_count"]
         .iter()
@@ -274,7 +276,8 @@ pub fn family_of(sample: &str) -> &str {
         .unwrap_or(sample)
 }
 
-/// A source's figure as it is shown.
+/// Converts a source's metric into a sample with its exported name and scale. Returns `None` if the metric is
+/// not exported.
 pub fn sample(prefix: &str, name: &str, value: f64) -> Option<Sample> {
     let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
     let derived = format!("okno_{prefix}_{name}");
@@ -288,7 +291,7 @@ pub fn sample(prefix: &str, name: &str, value: f64) -> Option<Sample> {
     }
 }
 
-/// The list as Markdown, for `docs/operator/metrics.md`.
+/// Renders the catalogue as a Markdown table for `docs/operator/metrics.md`.
 pub fn markdown() -> String {
     let mut text = String::from("| Family | Type | Means |\n|---|---|---|\n");
     for row in DESCRIBED {

@@ -1,7 +1,9 @@
-//! Figures for Prometheus. Labels are methods, codes and names fixed in the program; never an entity or a person.
+//! Prometheus metrics. Label values are methods, codes and other fixed names, and never identify an entity or
+//! a person.
 //!
-//! Two ways in: families registered with the `prometheus` library, and sources, which are asked at each scrape. What a
-//! family is called, is and means stands in [`super::described`]; a test holds a running node's page against it.
+//! A metric is either registered with the `prometheus` library or comes from a source, which is a callback
+//! that runs at each scrape. [`catalogue`] defines the name, type and meaning of every metric family, and a
+//! test compares it with a running node's output.
 
 pub mod catalogue;
 
@@ -11,10 +13,11 @@ use prometheus::{
 };
 use std::{borrow::Cow, collections::BTreeMap, fmt::Write, sync::Arc, time::Duration};
 
-/// Highest gRPC code.
+/// The number of gRPC status codes (0 to 16).
 const CODES: usize = 17;
 
-/// Per method: how long, and how it ended. Handles are resolved once, so that a call costs two atomics.
+/// A latency histogram and status code counters for each gRPC method. Labels are resolved once, at
+/// registration, so recording a call takes only atomic updates.
 #[derive(Clone)]
 pub struct MethodFigures {
     methods: Arc<Vec<(Histogram, [IntCounter; CODES])>>,
@@ -26,7 +29,7 @@ impl MethodFigures {
         registry: &Registry,
         methods: impl Iterator<Item = &'a str>,
     ) -> prometheus::Result<Self> {
-        // From a commit on a fast disk to a failover.
+        // The buckets range from a commit on a fast disk to a failover.
         let buckets = vec![
             0.0005, 0.001, 0.002, 0.004, 0.008, 0.015, 0.03, 0.06, 0.12, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 15.0,
         ];
@@ -59,12 +62,13 @@ impl MethodFigures {
     }
 }
 
-/// One sample with its full name.
+/// One Prometheus sample: a full metric name, labels and a value.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sample {
-    /// As shown; a histogram's ends in `_bucket`, `_sum` or `_count`.
+    /// The exported name. For a histogram it ends in `_bucket`, `_sum` or `_count`.
     pub name: Cow<'static, str>,
-    /// Inside the braces, e.g. `family="log",level="0"`; values come from the program's text and the member list.
+    /// The labels without braces, such as `family="log",level="0"`. Values come from constants in the program
+    /// and from the member list.
     pub labels: String,
     pub value: f64,
 }
@@ -79,12 +83,12 @@ impl Sample {
     }
 }
 
-/// Where figures of the other crates come from: called at each scrape.
+/// A callback that returns a component's metrics as short names and values. It runs at each scrape.
 pub type Source = Box<dyn Fn() -> Vec<(&'static str, f64)> + Send + Sync>;
-/// The same with full names and labels.
+/// A callback that returns samples with full names and labels. It runs at each scrape.
 pub type SampleSource = Box<dyn Fn() -> Vec<Sample> + Send + Sync>;
 
-/// Everything `/metrics` shows.
+/// All metrics that `/metrics` exports.
 pub struct Metrics {
     pub registry: Registry,
     sources: Vec<SampleSource>,
@@ -97,7 +101,8 @@ impl Metrics {
         Ok(Self { registry, sources: Vec::new() })
     }
 
-    /// Adds a source whose figures appear as `okno_<prefix>_<name>`, unless [`described::RENAMED`] knows better.
+    /// Adds a source whose metrics are exported as `okno_<prefix>_<name>`, unless [`catalogue::RENAMED`]
+    /// gives another name.
     pub fn add(&mut self, prefix: &'static str, source: Source) {
         self.add_samples(Box::new(move || {
             source().into_iter().filter_map(|(name, value)| catalogue::sample(prefix, name, value)).collect()
@@ -110,12 +115,12 @@ impl Metrics {
 
     pub fn render(&self) -> String {
         let mut bytes = Vec::new();
-        // Encoding into memory fails only for malformed families, which registering would have refused.
+        // Encoding into memory fails only for malformed families, which registration would have rejected.
         let mut text = match TextEncoder::new().encode(&self.registry.gather(), &mut bytes) {
             Ok(()) => String::from_utf8(bytes).unwrap_or_default(),
             Err(error) => format!("# {error}\n"),
         };
-        // A family stands in one piece, whichever sources its samples come from.
+        // The samples of a family must be contiguous, even if they come from different sources.
         let mut families: BTreeMap<String, Vec<Sample>> = BTreeMap::new();
         for sample in self.sources.iter().flat_map(|source| source()) {
             families.entry(catalogue::family_of(&sample.name).to_owned()).or_default().push(sample);
