@@ -1,7 +1,7 @@
-//! The program `okno`. It wires storage, Raft, the runtime and the API together, and runs a node.
+//! The `okno` program. It wires storage, Raft, the runtime and the API together, and runs a node.
 //!
-//! [`cli`] is the entry point, `node` has the order of start and stop, and `tasks` has the background tasks. [`data`], `moves` and
-//! `verify` work on the data directory of a stopped node.
+//! [`cli`] is the entry point, `node` defines the startup and shutdown order, and `tasks` has the background
+//! tasks. [`data`], `moves` and `verify` work on the data directory of a stopped node.
 
 mod certificates;
 pub mod cli;

@@ -1,8 +1,9 @@
-//! The security log's full files: they leave for an archive, and those that stay are bounded.
+//! Archiving and retention of the security log's rotated files.
 //!
-//! A thread of its own, because an archive may be slow or away, and records must not wait for it. Nothing leaves before its
-//! copy is on the archive's disk. Without an archive the oldest are removed beyond the bound, but not before an alarm has
-//! stood for [`WARNED_FOR`]: [`WARNED`] says since when, over restarts.
+//! The archiver has its own thread, because the archive may be slow or unavailable and recording must not
+//! wait for it. A file is deleted locally only after its copy is synced to the archive. If no archive is
+//! configured, the oldest files above the size limit are deleted, but only after an alarm has been active for
+//! [`WARNED_FOR`]. The marker file [`WARNED`] preserves the alarm's start time across restarts.
 
 use super::{SecurityLogError, SecuritySection, chain::closed_files};
 use crate::chain as words;
@@ -19,21 +20,21 @@ use std::{
     time::Duration,
 };
 
-/// An archive that was away is tried again after this.
+/// The interval at which the archiver runs without a rotation, for example to retry an unavailable archive.
 const RETRY: Duration = Duration::from_secs(60);
-/// How long people have to take files away before any is removed.
+/// The time that operators have to move rotated files away before any is deleted.
 pub(super) const WARNED_FOR: Duration = Duration::from_secs(14 * 24 * 3_600);
-/// Was made when the alarm began to stand.
+/// The name of a marker file whose modification time is when the size alarm was raised.
 pub(super) const WARNED: &str = "security.warned";
 
-/// What an operator should know of the full files; `None`: all is well.
+/// The current warning about rotated files, or `None` if there is no problem.
 pub(super) type Concern = Arc<Mutex<Option<String>>>;
 
 pub(super) struct Closed {
     pub directory: PathBuf,
-    /// `None`: they stay where they are.
+    /// The directory to which rotated files are moved. If `None`, they stay in place.
     pub archive: Option<PathBuf>,
-    /// Bytes that may stay; `None`: any number.
+    /// The maximum total size of the rotated files that stay in place, or `None` for no limit.
     pub bytes_max: Option<u64>,
     pub concern: Concern,
 }
@@ -44,7 +45,7 @@ impl Closed {
         Self { directory: directory.to_owned(), archive: settings.archive_of(node), bytes_max, concern }
     }
 
-    /// Looks after them until the log ends; told of each file that is closed.
+    /// Calls [`Self::tidy`] after each rotation and every [`RETRY`], until the log's writer exits.
     pub fn run(self, closed: &Receiver<()>) {
         loop {
             let concern = self.tidy().unwrap_or_else(|error| Some(words(&error)));
@@ -55,7 +56,9 @@ impl Closed {
         }
     }
 
-    /// Takes to the archive what can be taken; without one, removes the oldest beyond the bound.
+    /// Moves rotated files to the archive. Without an archive, deletes the oldest files above the size limit
+    /// once the grace period has passed. Returns a warning if a move fails or the files exceed three quarters
+    /// of the limit.
     pub fn tidy(&self) -> Result<Option<String>, SecurityLogError> {
         let files = closed_files(&self.directory)?;
         if let Some(archive) = &self.archive {
@@ -105,8 +108,8 @@ impl Closed {
     }
 }
 
-/// Moves a file to a directory that may be on another medium. The node's own folder is made there; what holds it must be
-/// there, or nothing is mounted.
+/// Moves a file into `archive`, which may be on another file system. Creates `archive` but not its parent,
+/// because a missing parent means that the volume is not mounted.
 fn take(path: &Path, archive: &Path) -> io::Result<()> {
     match fs::create_dir(archive) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
@@ -115,7 +118,7 @@ fn take(path: &Path, archive: &Path) -> io::Result<()> {
     let name = path.file_name().unwrap_or_default();
     let (there, unfinished) = (archive.join(name), archive.join(format!("{}.part", name.to_string_lossy())));
     if there.exists() {
-        // A crash came between the copy and the removal.
+        // A crash may have happened between the copy and the removal.
         if fs::read(&there)? != fs::read(path)? {
             let detail = "there is another file of this name, perhaps of another cluster";
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, detail));

@@ -1,7 +1,9 @@
-//! The chain of the security log's lines, over all files: where it goes on, and whether it is whole.
+//! The hash chain that links the security log's lines across all its files: resuming it at startup, and
+//! verifying it.
 //!
-//! Full files may lie elsewhere, in an archive. So that the chain goes on without them, [`END`] holds the end of the last
-//! full one. Releases before it had no such file, and what they left is taken as it stands.
+//! Rotated files may be moved to an archive. The file [`END`] therefore stores the chain's head as of the
+//! last rotation, so that the chain can continue without them. A log written by an older release has no such
+//! file, and its first available line is trusted.
 
 use super::{Event, FILE, SecurityLogError};
 use serde::{Deserialize, Serialize};
@@ -13,7 +15,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Holds the end of the last full file.
+/// The name of the file that stores the chain's head at the end of the last rotated file.
 const END: &str = "security.end";
 const MISSING: &str = "a line is missing or doubled";
 
@@ -26,18 +28,18 @@ pub(super) struct Line {
     pub previous: String,
 }
 
-/// A chain's end.
+/// The head of the hash chain: the sequence number and hash of its last line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
     pub sequence: u64,
     pub hash: String,
-    /// Bytes of whole lines in the last file.
+    /// The total size of the complete lines in the last file.
     #[serde(skip)]
     pub(super) bytes: u64,
 }
 
 impl Head {
-    /// Before the first line.
+    /// Returns the head of an empty chain.
     pub(super) fn start() -> Self {
         Self { sequence: 0, hash: "0".repeat(64), bytes: 0 }
     }
@@ -47,22 +49,24 @@ pub(super) fn hash(line: &[u8]) -> String {
     hex::encode(Sha256::digest(line))
 }
 
-/// What is held of a chain.
+/// The result of verifying the chain: its head and the ranges that could not be checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Held {
     pub head: Head,
-    /// Lines from `.0` to `.1` that are in no file looked at: they were taken to an archive, or are lost.
+    /// Inclusive ranges of sequence numbers that are in none of the checked files. These lines were archived
+    /// or lost.
     pub elsewhere: Vec<(u64, u64)>,
 }
 
-/// Where a log goes on after a start: checks the newest file only.
+/// Returns the head from which the log continues after a restart. Verifies only the newest file.
 pub(super) fn resume(directory: &Path) -> Result<Head, SecurityLogError> {
     let path = directory.join(FILE);
     let (first, end) = (first_sequence(&path)?, read_end(directory)?);
     let reaches = |end: &Head| first == Some(end.sequence + 1);
     let mut before = end.clone();
     if !end.as_ref().is_some_and(reaches) {
-        // A crash came right behind the closing of the last file, or a release closed it that notes no end.
+        // Either the node crashed right after a rotation, or an older release rotated the file without
+        // storing the head.
         let last = closed_files(directory)?.pop().map(|last| follow(&last, None)).transpose()?;
         before = before.into_iter().chain(last).max_by_key(|head| head.sequence);
     }
@@ -78,7 +82,7 @@ pub(super) fn resume(directory: &Path) -> Result<Head, SecurityLogError> {
     }
 }
 
-/// Checks the whole chain, over the files in `directory` and, if one is named, in the archive.
+/// Verifies the whole chain across the files in `directory` and, if given, in `archive`.
 pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<Held, SecurityLogError> {
     let mut files = closed_files(directory)?;
     let here: Vec<_> = files.iter().filter_map(|path| path.file_name()).map(ToOwned::to_owned).collect();
@@ -106,7 +110,7 @@ pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<Held, Security
         }
         head = follow(&path, follows.then_some(&head))?;
     }
-    // Nothing was written since the last file was closed, and that one is not here.
+    // Nothing was written since the last rotation, and the last rotated file is absent.
     if let Some(end) = read_end(directory)?.filter(|end| end.sequence > head.sequence) {
         elsewhere.push((head.sequence + 1, end.sequence));
         head = end;
@@ -114,7 +118,7 @@ pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<Held, Security
     Ok(Held { head, elsewhere })
 }
 
-/// Notes where the chain goes on behind the file that was just closed.
+/// Atomically stores the chain's head in [`END`], so that the chain can continue without the rotated files.
 pub(super) fn write_end(directory: &Path, end: &Head) -> std::io::Result<()> {
     let beside = directory.join(format!("{END}.new"));
     let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&beside)?;
@@ -134,7 +138,7 @@ fn read_end(directory: &Path) -> Result<Option<Head>, SecurityLogError> {
     }
 }
 
-/// The closed files, oldest first: their names order like their sequences.
+/// Lists the rotated files, oldest first. Their names sort in sequence order.
 pub(super) fn closed_files(directory: &Path) -> Result<Vec<PathBuf>, SecurityLogError> {
     let io = |source| SecurityLogError::Io { path: directory.to_owned(), source };
     let mut found = Vec::new();
@@ -149,7 +153,8 @@ pub(super) fn closed_files(directory: &Path) -> Result<Vec<PathBuf>, SecurityLog
     Ok(found)
 }
 
-/// Sequence of the first whole line; `None` when there is none.
+/// Returns the sequence number of the file's first line, or `None` if the file is missing or has no complete
+/// line.
 pub(super) fn first_sequence(path: &Path) -> Result<Option<u64>, SecurityLogError> {
     let io = |source| SecurityLogError::Io { path: path.to_owned(), source };
     let file = match File::open(path) {
@@ -173,8 +178,8 @@ fn broken(path: &Path, line: u64, detail: &str) -> SecurityLogError {
     SecurityLogError::Broken { path: path.to_owned(), line, detail: detail.to_owned() }
 }
 
-/// Checks the lines of one file, which follow `before` if it is given; returns their end. A last line without its end (torn
-/// by a power cut) is not counted.
+/// Verifies the lines of one file and returns the resulting head. If `before` is given, the first line must
+/// continue it. A last line without a newline, torn by a power cut, is ignored.
 fn follow(path: &Path, before: Option<&Head>) -> Result<Head, SecurityLogError> {
     let io = |source| SecurityLogError::Io { path: path.to_owned(), source };
     let mut head = before.map(|before| Head { bytes: 0, ..before.clone() });

@@ -1,16 +1,22 @@
-//! The node's log of security events that change nothing: denials, and reads of personal data (R-S3).
+//! The node's log of security events that produce no commit, such as denied calls and reads of personal data
+//! (R-S3).
 //!
-//! A JSON line per event, each with the hash of the line before it, so that an edited or cut line shows. One
-//! thread writes; what gathers is written and synced together. Nothing that must be recorded is served when it
-//! cannot be: see [`SecurityLog::record`].
+//! Each event is a JSON line that includes the hash of the previous line, so an edited or removed line is
+//! detectable. One thread writes and syncs the events in batches. A call that must be recorded is refused if
+//! it cannot be: see [`SecurityLog::record`].
 //!
-//! `security.log` is written; full ones are `security-<first sequence>.log`. They may be taken away at any time (see `closed`):
-//! the chain goes on without them, and how long they are kept is for whoever answers for the journal (R-S3).
+//! The active file is `security.log`. When it is full, it is rotated to `security-<first sequence>.log`.
+//! Rotated files may be moved away at any time (see `archive`), and the chain continues without them. The
+//! person responsible for the log decides how long they are retained (R-S3).
 //!
-//! Invariants: line n's `previous` is the SHA-256 of line n−1 (zeroes for the first), over all files; `sequence`
-//! counts from 1 without gaps; after a failed write or sync the log takes nothing more until the node is started
-//! again, because nobody knows what the medium then holds. A full disk is no such failure: the file is cut back to its
-//! last whole batch, what was taken in waits, nothing more is taken in, and all goes on once there is room.
+//! Invariants:
+//!
+//! - Across all files, `previous` in line n is the SHA-256 of line n−1, or zeroes in the first line.
+//! - `sequence` counts from 1 without gaps.
+//! - After a failed write or sync, the log rejects events until the node restarts, because the disk's
+//!   contents are then unknown.
+//! - A full disk is not such a failure. The file is truncated to its last complete batch, accepted events
+//!   wait, and new ones are rejected until there is space again.
 
 mod archive;
 mod chain;
@@ -36,34 +42,38 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// Events that wait for the writer. When it is full the disk does not keep up, and recording refuses.
+/// The maximum number of events that wait for the writer. A full queue means that the disk cannot keep up,
+/// and new events are rejected.
 const QUEUE_MAX: usize = 16_384;
-/// Size at which a file is closed. A start checks the newest file only, which takes less than a second.
+/// The size at which the active file is rotated. Startup verifies only the newest file, which takes less than
+/// a second.
 const FILE_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// Pause before the disk is checked for room again.
+/// The delay before a write is retried on a full disk.
 const ROOM_LOOK_EVERY: Duration = Duration::from_millis(500);
-/// The file that is written.
+/// The name of the active log file.
 pub const FILE: &str = "security.log";
 
 section! {
     /// The log of security events.
     pub struct SecuritySection {
-        /// Record reads of personal data too, and refuse them when they cannot be recorded.
+        /// If true, reads of personal data are recorded too, and are refused when they cannot be recorded.
         record_reads: bool = true;
-        /// Records written are synced together at least this often.
+        /// The interval at which new records are written and synced to disk as one batch.
         sync_interval: Duration = Duration::from_millis(200);
-        /// Directory that full files of the log are taken to, by its full path and best on another medium. Each node has a folder
-        /// `node-<id>` in it. Empty: they stay with the data until somebody takes them away.
+        /// The absolute path of a directory to which full log files are moved, preferably on another disk.
+        /// Each node uses a subdirectory `node-<id>`. If empty, full files stay in the data directory until
+        /// you move them.
         archive: PathBuf = PathBuf::new();
-        /// Full files that may lie with the data, together, where there is no archive. Beyond it the oldest are removed, but not
-        /// before an alarm has stood for 14 days.
+        /// The maximum total size of full log files in the data directory when no archive is set. Above it,
+        /// the oldest files are deleted, but only after an alarm has been active for 14 days.
         closed_max: ByteSize = ByteSize::gib(16), at_least(ByteSize::mib(128)).or(ByteSize(0), "unbounded");
     }
     check = own_archive;
 }
 
 impl SecuritySection {
-    /// Where full files of a node are taken to; `None`: they stay.
+    /// Returns the directory to which the rotated files of `node` are moved, or `None` if no archive is
+    /// configured.
     pub fn archive_of(&self, node: u64) -> Option<PathBuf> {
         (!self.archive.as_os_str().is_empty()).then(|| self.archive.join(format!("node-{node}")))
     }
@@ -81,20 +91,20 @@ fn own_archive(security: &SecuritySection) -> Result<(), Wrong> {
 pub enum EventKind {
     Denied,
     PersonalRead,
-    /// Somebody changed how this node runs, for example what it logs.
+    /// An operator changed how this node runs, for example its log filter.
     Operated,
-    /// What happened to the machine's power (R-R4).
+    /// The state of the host's power supply changed (R-R4).
     Power,
 }
 
-/// What happened; texts are short and hold no personal data beyond ids.
+/// A security event. Its fields are short and contain no personal data other than ids.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Event {
     pub kind: EventKind,
     pub principal: String,
     pub remote: String,
     pub method: String,
-    /// Entity or filter read, or the reason of a denial.
+    /// The entity or filter that was read, or the reason for a denial.
     pub subject: String,
 }
 
@@ -110,12 +120,12 @@ pub enum SecurityLogError {
     Broken { path: PathBuf, line: u64, detail: String },
 }
 
-/// The event was not taken in, so the action that it belongs to must be refused.
+/// The log rejected an event, so the action that caused it must be refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the security log cannot be written")]
 pub struct NotRecorded;
 
-/// Figures and the state of the writer.
+/// The state and counters that the log's handles share with its writer.
 #[derive(Debug, Default)]
 struct Shared {
     failed: AtomicBool,
@@ -124,7 +134,7 @@ struct Shared {
     concern: Concern,
 }
 
-/// Where events are recorded; cheap to clone.
+/// A handle for recording security events. It is cheap to clone.
 #[derive(Clone)]
 pub struct SecurityLog {
     queue: mpsc::SyncSender<Event>,
@@ -132,8 +142,8 @@ pub struct SecurityLog {
 }
 
 impl SecurityLog {
-    /// Opens or creates the log in `directory`, checks the chain of its newest file, and starts the writer. A torn
-    /// last line (power cut) is cut off.
+    /// Opens or creates the log in `directory`, verifies the hash chain of its newest file, and starts the
+    /// writer and archiver threads. An incomplete last line, left by a power cut, is truncated.
     pub fn open(directory: &Path, node: u64, settings: &SecuritySection) -> Result<Self, SecurityLogError> {
         Self::open_with(directory, node, settings, FILE_BYTES_MAX)
     }
@@ -175,14 +185,16 @@ impl SecurityLog {
         Ok(Self { queue, shared })
     }
 
-    /// A log without a file, for an office, whose disk holds nothing readable: whoever has the other end keeps the events.
+    /// Creates a log without a file, and the receiver that must store its events. An office server uses this,
+    /// because its disk may hold no unencrypted data.
     pub fn kept_elsewhere() -> (Self, Taken) {
         let (queue, events) = mpsc::sync_channel(QUEUE_MAX);
         let shared = Arc::new(Shared::default());
         (Self { queue, shared: shared.clone() }, Taken { events, shared })
     }
 
-    /// Takes an event in; it is on stable storage within the sync interval.
+    /// Queues an event, which reaches stable storage within the sync interval. Fails if the queue is full or
+    /// the log cannot be written.
     pub fn record(&self, event: Event) -> Result<(), NotRecorded> {
         if self.shared.failed.load(Ordering::Acquire) {
             return Err(NotRecorded);
@@ -197,25 +209,26 @@ impl SecurityLog {
         self.shared.failed.load(Ordering::Acquire)
     }
 
-    /// What an operator should know of the log's full files.
+    /// Returns the current warning about rotated files, for example that the archive is unreachable.
     pub fn concern(&self) -> Option<String> {
         self.shared.concern.lock().clone()
     }
 
-    /// Events written and events that found no room.
+    /// Returns the number of events written and the number rejected because the queue was full.
     pub fn figures(&self) -> (u64, u64) {
         (self.shared.written.load(Ordering::Relaxed), self.shared.dropped.load(Ordering::Relaxed))
     }
 }
 
-/// The other end of [`SecurityLog::kept_elsewhere`].
+/// The receiver of the events of a log created by [`SecurityLog::kept_elsewhere`].
 pub struct Taken {
     events: mpsc::Receiver<Event>,
     shared: Arc<Shared>,
 }
 
 impl Taken {
-    /// All events that wait, after blocking so long at most for the first. `None`: the log is gone.
+    /// Waits up to `within` for an event, and returns all queued events, which are none after a timeout.
+    /// Returns `None` once the log has been dropped.
     pub fn next(&self, within: Duration) -> Option<Vec<Event>> {
         match self.events.recv_timeout(within) {
             Ok(first) => Some([first].into_iter().chain(self.events.try_iter().take(QUEUE_MAX)).collect()),
@@ -224,7 +237,7 @@ impl Taken {
         }
     }
 
-    /// While there is no room, the log takes nothing.
+    /// Reports whether the receiver's storage is full. While it is, the log rejects new events.
     pub fn set_full(&self, full: bool) {
         self.shared.failed.store(full, Ordering::Release);
     }
@@ -234,13 +247,13 @@ struct Writer {
     directory: PathBuf,
     file: File,
     file_bytes_max: u64,
-    /// Sequence of the file's first line.
+    /// The sequence number of the active file's first line.
     first: u64,
     head: Head,
     events: mpsc::Receiver<Event>,
     shared: Arc<Shared>,
     sync_interval: Duration,
-    /// Told of each file that is closed.
+    /// Notifies the archiver that a file was rotated.
     closed: mpsc::SyncSender<()>,
 }
 
@@ -250,7 +263,7 @@ impl Writer {
             let mut batch = Vec::new();
             let mut count = 1;
             self.line(first, &mut batch);
-            // Bounded by the queue; everything waiting goes together.
+            // Add all queued events to the batch, up to the queue's capacity.
             while count < QUEUE_MAX as u64
                 && let Ok(event) = self.events.try_recv()
             {
@@ -263,15 +276,15 @@ impl Writer {
                 return;
             }
             self.shared.written.fetch_add(count, Ordering::Relaxed);
-            // Groups what comes meanwhile into one sync; the queue has room for it.
+            // Let events accumulate in the queue, so that they share one sync.
             std::thread::sleep(self.sync_interval);
         }
     }
 
-    /// Writes and syncs a batch; waits for room while there is none.
+    /// Writes and syncs a batch. If the disk is full, retries until there is space.
     fn append(&mut self, batch: &[u8]) -> std::io::Result<()> {
         while let Err(error) = self.file.write_all(batch) {
-            // Nobody else uses the log any more: the node ends, and does not wait for room.
+            // If all handles are gone, the node is shutting down and must not wait for space.
             let alone = Arc::strong_count(&self.shared) == 1;
             if error.kind() != std::io::ErrorKind::StorageFull || alone {
                 return Err(error);
@@ -291,7 +304,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Closes the file when it is full, and begins the next.
+    /// Rotates the active file if it has reached its size limit.
     fn close_full(&mut self) -> std::io::Result<()> {
         if self.head.bytes < self.file_bytes_max {
             return Ok(());
@@ -303,7 +316,8 @@ impl Writer {
         self.file.sync_all()?;
         (self.first, self.head.bytes) = (self.head.sequence + 1, 0);
         sync_directory(&self.directory)?;
-        // One notice is enough for all that wait, while an archive holds its thread up. Without the thread the files stay.
+        // If the archiver is busy, one pending notification covers all rotated files. If it has exited, the
+        // files stay in place.
         let _ = self.closed.try_send(());
         Ok(())
     }

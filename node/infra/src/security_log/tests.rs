@@ -1,4 +1,4 @@
-//! The log over restarts, full files and damage.
+//! Tests of the security log across restarts, rotation and corruption.
 
 use super::{chain::closed_files, *};
 
@@ -67,7 +67,7 @@ fn full_files_are_closed_and_the_chain_goes_on() {
     let closed = closed_files(directory).expect("listed");
     assert!(closed.len() >= 2, "{closed:?}");
     assert_eq!(whole(directory), 7);
-    // As after a crash right behind the closing of a file.
+    // Simulate a crash right after a rotation.
     let last = std::fs::read_to_string(directory.join(FILE)).expect("read");
     let count = last.lines().count() as u64;
     std::fs::remove_file(directory.join(FILE)).expect("removed");
@@ -75,7 +75,7 @@ fn full_files_are_closed_and_the_chain_goes_on() {
     assert_eq!(whole(directory), 7 - count + 1);
 }
 
-/// People take full files away, some or all, with the node running or not.
+/// Operators may move some or all rotated files away, whether or not the node is running.
 #[test]
 fn the_chain_goes_on_without_the_files_that_were_taken_away() {
     let (directory, archive) =
@@ -96,7 +96,7 @@ fn the_chain_goes_on_without_the_files_that_were_taken_away() {
         assert_eq!((all.head.sequence, all.elsewhere), (6 * round, Vec::new()));
     }
     assert!(taken > 4);
-    // The files of the release before had nothing that says where the chain goes on.
+    // Older releases did not write `security.end`.
     std::fs::remove_file(directory.join("security.end")).expect("removed");
     write(directory, 1, FILE_BYTES_MAX);
     assert!(verify(directory, None).is_ok());
@@ -115,7 +115,7 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
         bytes_max,
         concern: Concern::default(),
     };
-    // An archive that is away keeps nothing from going on, and is told.
+    // An unavailable archive produces a warning and blocks nothing.
     let away = archive.join("not mounted/node-1");
     let concern = keeper(Some(&away), None).tidy().expect("tidied").expect("told");
     assert!(concern.contains("not mounted"), "{concern}");
@@ -124,7 +124,7 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
     assert_eq!(closed_files(directory).expect("listed"), Vec::<PathBuf>::new());
     assert_eq!(closed_files(archive).expect("listed").len(), closed);
     assert_eq!(verify(directory, Some(archive)).expect("whole").elsewhere, []);
-    // Another node's file of the same name is not written over.
+    // Another node's file with the same name is not overwritten.
     let theirs = &closed_files(archive).expect("listed")[0];
     std::fs::write(directory.join(theirs.file_name().expect("named")), "another node's").expect("written");
     let concern = keeper(Some(archive), None).tidy().expect("tidied").expect("told");
@@ -134,7 +134,7 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
     write(directory, 9, 600);
     let before = closed_files(directory).expect("listed");
     let last = std::fs::metadata(before.last().expect("some")).expect("there").len();
-    // Nobody has been warned yet.
+    // Nothing is deleted before the grace period has passed.
     let bounded = keeper(None, Some(last + 10));
     let concern = bounded.tidy().expect("tidied").expect("told");
     assert!(concern.contains("security.archive"), "{concern}");
@@ -143,7 +143,7 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
     warned.set_modified(SystemTime::now() - closed::WARNED_FOR).expect("set");
     assert!(bounded.tidy().expect("tidied").is_some());
     assert_eq!(closed_files(directory).expect("listed"), before[before.len() - 1..], "the newest stays");
-    // With an archive nothing is removed, however long that is away.
+    // If an archive is configured, nothing is deleted, however long it is unavailable.
     write(directory, 9, 600);
     let before = closed_files(directory).expect("listed");
     assert!(keeper(Some(&away), Some(1)).tidy().expect("tidied").is_some());
@@ -173,6 +173,6 @@ fn changed_and_missing_lines_show() {
     let mut without = lines.clone();
     without.remove(2);
     check(format!("{}\n", without.join("\n")), 3);
-    // Also the first ones, which follow the file that was closed before.
+    // Removing the first line is detected too, because it must continue the previous file.
     check(format!("{}\n", lines[1..].join("\n")), 1);
 }

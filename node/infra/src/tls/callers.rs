@@ -1,40 +1,44 @@
-//! The certificates that callers of this node have shown: whose end soon, and who still uses an old one.
+//! Tracks the certificates that callers have presented to this node, to show which expire soon and who still
+//! uses an old one.
 //!
-//! A node knows only whom it has met since it was started; connections end after an hour, so it has soon met everybody who
-//! calls it. `oknoctl certificate list` puts together what all nodes know.
+//! A node knows only the certificates that it has seen since it started. Connections are closed after an
+//! hour, so regular callers soon present theirs again. `oknoctl certificate list` merges the lists of all
+//! nodes.
 
 use okno_pki::{Validity, moment, serial_of};
 use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Certificates remembered: those of a region's people and devices with some renewals, a few megabytes. Beyond it the one
-/// that was not seen for longest is forgotten.
+/// The maximum number of tracked certificates. It covers a region's people and devices with some renewals,
+/// and takes a few megabytes. At the limit, the least recently seen one is evicted.
 const MET_MAX: usize = 16_384;
-/// Seconds without a call after which a certificate raises no alarm: it was replaced, or its holder is gone.
+/// The time without a connection after which a certificate raises no expiry alarm, because it was replaced or
+/// its holder is gone.
 const IN_USE_SECONDS: i64 = 24 * 3_600;
 
-/// A certificate, and when it was used; moments are seconds since the Unix epoch.
+/// A certificate that a caller has presented, with its first and last use in seconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Met {
-    /// `<kind>/<id>`.
+    /// The caller's identity, as `<kind>/<id>`.
     pub caller: Arc<str>,
-    /// In hexadecimal digits.
+    /// The certificate's serial number, in hexadecimal.
     pub serial: Arc<str>,
     pub validity: Validity,
     pub first_seen: i64,
     pub last_seen: i64,
 }
 
-/// Invariant: at most [`MET_MAX`] certificates, each once.
+/// The certificates that callers have presented. Invariant: it holds at most [`MET_MAX`] entries, one per
+/// certificate.
 #[derive(Debug, Default)]
 pub struct Callers(Mutex<BTreeMap<Name, Met>>);
 
-/// Caller and serial number.
+/// The key of a tracked certificate: the caller's identity and the serial number.
 type Name = (Arc<str>, Arc<str>);
 
 impl Callers {
-    /// A connection of `caller` was accepted.
+    /// Records that `caller` connected with `certificate` at `now`.
     pub fn meet(&self, caller: &Arc<str>, certificate: &CertificateDer<'_>, now: i64) {
         let Some(validity) = Validity::of(certificate) else { return };
         let serial: Arc<str> = serial_of(certificate).into();
@@ -52,13 +56,13 @@ impl Callers {
         met.insert(key, Met { caller: caller.clone(), serial, validity, first_seen: now, last_seen: now });
     }
 
-    /// All of them, by caller.
+    /// Returns all tracked certificates, sorted by caller.
     pub fn list(&self) -> Vec<Met> {
         self.0.lock().values().cloned().collect()
     }
 
-    /// Why the alarm stands, if any certificate in use ends soon. One that was not used any more once its holder had a later
-    /// one does not count.
+    /// Returns the text of an alarm if a certificate in use expires soon. A certificate is ignored if its
+    /// holder has switched to one that expires later and has not used the old one since.
     pub fn ending(&self, now: i64) -> Option<String> {
         let met = self.0.lock();
         let renewed = |old: &Met| {
@@ -91,7 +95,7 @@ mod tests {
 
     const DAY: i64 = 24 * 3_600;
 
-    /// A certificate that lasts this many days from now.
+    /// Issues a certificate that is valid for `days` from now.
     fn certificate(days: u64) -> CertificateDer<'static> {
         let authority = Authority::create("Sample", "Sample CA", Duration::from_secs(3_600)).expect("made");
         let wanted = Wanted {
@@ -121,7 +125,7 @@ mod tests {
         assert!(told.contains("kiosk/k1 ends on") && told.contains("and 1 more"), "{told}");
         callers.meet(&kiosk, &new, late + 60);
         assert!(callers.ending(late + 60).expect("the other one").contains("kiosk/k10 ends on"));
-        // Somebody has put the old one back, or there is a second device.
+        // The old certificate was reinstalled, or a second device uses it.
         callers.meet(&kiosk, &old, late + 120);
         assert!(callers.ending(late + 120).expect("both").contains("and 1 more"));
         assert_eq!(callers.ending(late + 120 + IN_USE_SECONDS), None, "nobody uses them any more");

@@ -1,4 +1,5 @@
-//! An accepted connection: TLS bytes for tonic, and a handle through which a reload can end it.
+//! Accepted TLS connections. Each is a byte stream for tonic, and is registered so that a certificate reload
+//! can close it.
 
 use crate::identity::{Caller, IdentityError};
 use futures::task::AtomicWaker;
@@ -26,15 +27,17 @@ use tokio::{
 use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
-/// What every call knows about its connection. The identity may be an error: the authority signed the certificate, but
-/// it names nobody of this cluster. Then each call is refused with that reason.
+/// The remote address and identity of a connection, available to each of its calls. `caller` is an error if
+/// the certificate is trusted but names no identity of this cluster. Every call is then refused with that
+/// reason.
 #[derive(Debug)]
 pub struct ConnectionInfo {
     pub remote: SocketAddr,
     pub caller: Result<Caller, IdentityError>,
 }
 
-/// The part of a connection that others reach.
+/// The state that a connection shares with [`Connections`], so that it can be rechecked and closed from
+/// outside.
 struct Shared {
     chain: Vec<CertificateDer<'static>>,
     opened: Instant,
@@ -49,7 +52,7 @@ impl Shared {
     }
 }
 
-/// All open connections of one side.
+/// The open connections of one listener.
 #[derive(Default)]
 pub struct Connections {
     next: AtomicU64,
@@ -61,9 +64,9 @@ impl Connections {
         self.open.lock().len()
     }
 
-    /// Closes every connection whose certificate no longer passes; returns how many.
+    /// Closes every connection whose certificate `verifier` now rejects, and returns their number.
     pub fn recheck(&self, verifier: &dyn ClientCertVerifier, now: UnixTime) -> usize {
-        // Verification takes a signature check each: not under the lock.
+        // Each verification checks a signature, so do it outside the lock.
         let open: Vec<Arc<Shared>> = self.open.lock().values().cloned().collect();
         let failing = open.iter().filter(|shared| {
             let (leaf, intermediates) = shared.chain.split_first().expect("a client certificate is required");
@@ -72,21 +75,22 @@ impl Connections {
         failing.map(|shared| shared.close()).count()
     }
 
-    /// Closes connections older than `age`; the graceful end was asked for long before.
+    /// Forcibly closes the connections older than `age`, and returns their number. They were asked to close
+    /// gracefully long before.
     pub fn close_older(&self, age: Duration) -> usize {
         let open = self.open.lock();
         open.values().filter(|shared| shared.opened.elapsed() > age).map(|shared| shared.close()).count()
     }
 }
 
-/// The stream tonic serves.
+/// An accepted TLS stream that tonic serves. Reads and writes fail once [`Connections`] has closed it.
 pub struct TlsIo {
     stream: TlsStream<TcpStream>,
     info: Arc<ConnectionInfo>,
     shared: Arc<Shared>,
     id: u64,
     connections: Arc<Connections>,
-    /// Held while the connection is open: bounds how many are.
+    /// The connection's slot in the listener's connection limit, released on drop.
     _permit: tokio::sync::OwnedSemaphorePermit,
 }
 

@@ -1,7 +1,8 @@
-//! Connections to other nodes: presents our certificate and checks theirs by identity.
+//! Outbound TLS connections to other nodes. This node presents its certificate and verifies the peer's
+//! identity.
 //!
-//! The name checked is `okno://<cluster>/peer/<node id>`, not a host name: nodes are named by the member list, and
-//! an address may change hands.
+//! The verified name is `okno://<cluster>/peer/<node id>` and not a host name, because the member list
+//! identifies nodes by id and an address may pass to another node.
 
 use super::side::Side;
 use crate::identity::{Caller, Kind};
@@ -20,10 +21,10 @@ use std::{fmt, io, sync::Arc, time::Duration};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-/// Longest wait for a connection and its handshake.
+/// The timeout for the TCP connection and the TLS handshake together.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Dials peers.
+/// Opens mutually authenticated connections to other nodes.
 #[derive(Clone)]
 pub struct PeerDialer {
     side: Arc<Side>,
@@ -34,7 +35,7 @@ impl PeerDialer {
         Self { side }
     }
 
-    /// A verified connection to `node` at `address` (host:port).
+    /// Connects to `address` (host:port) and verifies that the peer is `node`.
     pub async fn dial(&self, node: u64, address: &str) -> io::Result<TlsStream<TcpStream>> {
         let config = self.config(node).map_err(io::Error::other)?;
         // This name is only sent in the TLS hello; the verifier checks the identity.
@@ -50,18 +51,20 @@ impl PeerDialer {
             .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no connection within 3 s"))?
     }
 
-    /// A channel to a peer; every new connection of it is verified again, with the certificates then in force.
+    /// Opens a gRPC channel to a peer. Each reconnection is verified again with the certificates that are
+    /// active at that time.
     pub async fn channel(
         &self,
         node: u64,
         address: &str,
     ) -> Result<tonic::transport::Channel, tonic::transport::Error> {
-        // Peers stream batches of log entries: windows large enough that they never wait for a round trip.
+        // Peers stream batches of log entries, so the HTTP/2 windows are large enough to avoid waiting for a
+        // round trip.
         const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
         self.channel_with(node, address, WINDOW_BYTES, WINDOW_BYTES).await
     }
 
-    /// The same with other windows, in bytes: of one stream, and of all together.
+    /// Opens a gRPC channel to a peer like [`Self::channel`], with the given HTTP/2 window sizes in bytes.
     pub async fn channel_with(
         &self,
         node: u64,
@@ -98,7 +101,7 @@ impl PeerDialer {
     }
 }
 
-/// Accepts exactly one node's certificate.
+/// A server certificate verifier that accepts only the identity of the expected node.
 struct PeerVerifier {
     side: Arc<Side>,
     node: u64,

@@ -1,4 +1,5 @@
-//! The accept loop: TCP → TLS handshake (bounded in time and number) → identity → the stream tonic serves.
+//! The accept loop. It accepts TCP connections, runs TLS handshakes within limits on their duration and
+//! number, extracts the caller's identity, and passes the streams to tonic.
 
 use super::{
     connection::{ConnectionInfo, TlsIo},
@@ -25,11 +26,13 @@ use tokio_rustls::TlsAcceptor;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 
-/// Connections that wait for the server after their handshake. It takes them at once, so a small number does.
+/// The maximum number of established connections that wait for the gRPC server. The server takes them
+/// immediately, so a small queue is enough.
 const READY_MAX: usize = 32;
-/// Pause after an accept error such as too few descriptors, so that the loop does not spin until some are freed.
+/// The delay after an accept error, such as running out of file descriptors, so that the loop does not spin.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
-/// How long a refused caller may take to read why, and how many bytes it may still send.
+/// The time that a rejected caller has to read the TLS alert. Meanwhile, up to [`PARTING_BYTES`] of its input
+/// are discarded.
 const PARTING: Duration = Duration::from_secs(1);
 const PARTING_BYTES: u64 = 64 * 1024;
 
@@ -40,7 +43,7 @@ pub struct ListenerBounds {
     pub handshake_timeout: Duration,
 }
 
-/// Counters for metrics.
+/// Counters of a listener's accepted connections, failed handshakes and connections rejected at the limit.
 #[derive(Debug, Default)]
 pub struct ListenerFigures {
     pub accepted: AtomicU64,
@@ -48,7 +51,8 @@ pub struct ListenerFigures {
     pub turned_away: AtomicU64,
 }
 
-/// Accepts until `stop`.
+/// Spawns the accept loop, which runs until `stop` is cancelled, and returns the stream of established
+/// connections.
 pub fn accept(
     listener: TcpListener,
     side: Arc<Side>,
@@ -100,19 +104,20 @@ pub fn accept(
                         if let Ok(caller) = &caller {
                             side.callers.meet(&caller.principal, leaf, okno_pki::now());
                         }
-                        // Counted only after the handshake: a silent connection holds no place.
+                        // Take a slot only after the handshake, so that an idle TCP connection cannot occupy
+                        // one.
                         let Ok(permit) = connections.try_acquire_owned() else {
                             figures.turned_away.fetch_add(1, Ordering::Relaxed);
                             return;
                         };
                         let info = ConnectionInfo { remote, caller };
                         let io = TlsIo::new(stream, info, side.connections.clone(), permit);
-                        // From here on a reload checks this connection. One during the handshake did not, and may have
-                        // revoked the certificate: the client has to connect again, under the new files.
+                        // From now on, a reload rechecks this connection. A reload during the handshake
+                        // missed it and may have revoked the certificate, so the client must reconnect.
                         if !Arc::ptr_eq(&judged_by, &side.in_force()) {
                             return;
                         }
-                        // The server is gone only when the node stops.
+                        // Sending fails only when the node is stopping.
                         let _ = ready.send(Ok(io)).await;
                         return;
                     }
@@ -121,9 +126,9 @@ pub fn accept(
                     None => "gave way to newer ones".to_owned(),
                 };
                 figures.handshakes_failed.fetch_add(1, Ordering::Relaxed);
-                // Who is turned away comes again at once, and for as long as nobody looks after it.
+                // Rate-limit the log, because a rejected client keeps reconnecting until someone fixes it.
                 if let Some(held_back) = failures.due(format!("{} {error}", remote.ip()), Instant::now()) {
-                    // Whoever it was could put anything into the certificate: it is quoted.
+                    // The certificate's content is untrusted, so it is logged as a quoted string.
                     let (side, certificate) = (side.name, refused.as_deref());
                     tracing::info!(target: "okno::tls", side, %remote, error, certificate, held_back, "handshake failed");
                 }
@@ -133,13 +138,14 @@ pub fn accept(
     ReceiverStream::new(stream)
 }
 
-/// Handshakes in progress, oldest first. At the limit the oldest gives way. An honest handshake takes milliseconds, so
-/// connections that say nothing keep nobody out.
+/// The handshakes in progress, oldest first. At the limit, the oldest is cancelled. A legitimate handshake
+/// takes milliseconds, so idle connections cannot lock other callers out.
 #[derive(Default)]
 struct Handshakes(VecDeque<Weak<CancellationToken>>);
 
 impl Handshakes {
-    /// Begins a handshake, which counts until the returned value is dropped.
+    /// Registers a handshake, cancelling the oldest if `max` are in progress. It counts until the returned
+    /// token is dropped.
     fn begin(&mut self, max: usize) -> Arc<CancellationToken> {
         self.0.retain(|handshake| handshake.strong_count() > 0);
         while self.0.len() >= max.max(1) {
@@ -157,7 +163,8 @@ async fn handshake_of(
     config: Arc<rustls::ServerConfig>,
     tcp: TcpStream,
 ) -> io::Result<tokio_rustls::server::TlsStream<TcpStream>> {
-    // Small answers must not wait for more data (Nagle): commits are answered one by one.
+    // Disable Nagle's algorithm: commits are answered one by one, and small responses must not wait for more
+    // data.
     tcp.set_nodelay(true)?;
     match TlsAcceptor::from(config).accept(tcp).into_fallible().await {
         Ok(stream) => Ok(stream),
@@ -168,12 +175,13 @@ async fn handshake_of(
     }
 }
 
-/// Ends a refused connection so that the caller learns why: a socket closed with unread bytes in it takes back what was sent.
+/// Closes a rejected connection so that the caller receives the TLS alert. Input is drained first, because
+/// closing a socket with unread bytes resets the connection and discards what was sent.
 async fn part(mut tcp: TcpStream) {
     let parting = async {
         tcp.shutdown().await?;
         tokio::io::copy(&mut tcp.take(PARTING_BYTES), &mut tokio::io::sink()).await
     };
-    // However it ends, the caller was refused.
+    // The outcome does not matter, because the caller is already rejected.
     let _ = tokio::time::timeout(PARTING, parting).await;
 }

@@ -1,4 +1,5 @@
-//! One side's certificates as read from files: checked as a whole before anything uses them.
+//! Loads the certificate files of one side (clients or peers), and validates them together before they are
+//! used.
 
 use super::{TlsSection, presented::Noted};
 use okno_pki::{
@@ -17,7 +18,7 @@ use std::{
     sync::Arc,
 };
 
-/// A certificate file that cannot be used. Naming setting and file is the point: an operator reads this.
+/// An unusable certificate file. The message is for operators, and names the setting and the file.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     #[error("{key}: {path}: cannot be read")]
@@ -32,16 +33,18 @@ pub enum TlsError {
 }
 
 impl TlsError {
-    /// The process has no file descriptors left, which says nothing about the files.
+    /// Returns true if the process ran out of file descriptors, which does not mean that the files are
+    /// invalid.
     pub fn is_for_want_of_descriptors(&self) -> bool {
         matches!(self, Self::Read { source, .. } if matches!(source.raw_os_error(), Some(libc::EMFILE | libc::ENFILE)))
     }
 }
 
-/// Something about a file of the settings: others refuse it, or it is to be looked at. Names setting, file and way out.
+/// An error or warning about a file that the settings name. Its text gives the setting, the file and the
+/// remedy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
-    /// It does not work; else it should be looked at.
+    /// True for an error, which makes the file unusable, and false for a warning.
     pub fault: bool,
     pub text: String,
 }
@@ -51,7 +54,8 @@ impl Finding {
         Self { fault: true, text }
     }
 
-    /// What is said of the file of a setting; a remark may name another file of it.
+    /// Converts a remark about the file `path` of the setting `key` into a finding. If the remark has its own
+    /// path, that one is reported.
     pub fn of(key: &str, path: &Path, remark: Remark) -> Self {
         let path = remark.path.as_deref().unwrap_or(path).display();
         Self { fault: remark.fault, text: format!("{key}: {path} {}", remark.text) }
@@ -64,17 +68,18 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Certificates, key, authorities and revocation lists of one side.
+/// The certificate chain, private key, authorities and revocation lists of one side (clients or peers).
 ///
-/// Invariants: the key belongs to the certificate; there is at least one authority; every list parsed.
+/// Invariants: the key matches the certificate, there is at least one authority, and every revocation list
+/// was parsed.
 pub struct Material {
-    /// `clients` or `peers`.
+    /// The name of the side: `clients` or `peers`.
     side: &'static str,
     section: TlsSection,
     own: Arc<CertifiedKey>,
     key: PrivateKeyDer<'static>,
     trust: Arc<Trust>,
-    /// Digest over all files: equal digests mean that nothing changed.
+    /// The SHA-256 of all the files, which is used to detect changes.
     digest: [u8; 32],
     validity: Validity,
 }
@@ -129,17 +134,17 @@ impl Material {
         })
     }
 
-    /// Equal to another's exactly when all files are.
+    /// Returns a digest of all the files. Two digests are equal exactly when the files are identical.
     pub fn digest(&self) -> [u8; 32] {
         self.digest
     }
 
-    /// When our own certificate ends, seconds since the Unix epoch.
+    /// Returns the expiry time of this node's certificate, in seconds since the Unix epoch.
     pub fn not_after(&self) -> i64 {
         self.validity.ends
     }
 
-    /// Our own certificate.
+    /// Returns this node's own certificate.
     pub fn leaf(&self) -> &CertificateDer<'static> {
         &self.own.cert[0]
     }
@@ -156,19 +161,21 @@ impl Material {
         &self.trust
     }
 
-    /// What others find wrong with our own certificate, dialled by `hosts`, or soon will.
+    /// Returns the problems that others have, or will soon have, with this node's certificate when they dial
+    /// it by `hosts`.
     fn own_remarks(&self, hosts: &[String], now: i64) -> Vec<Remark> {
         let role =
             if self.side == "peers" { Role::Peer { trust: &self.trust } } else { Role::Server { hosts } };
         okno_pki::remarks(&self.own.cert, role, now)
     }
 
-    /// Why nobody accepts our own certificate.
+    /// Returns the reason why everyone would reject this node's certificate, if there is one.
     fn unfit(&self, now: i64) -> Option<String> {
         self.own_remarks(&[], now).into_iter().find(|remark| remark.fault).map(|remark| remark.text)
     }
 
-    /// Everything that is wrong with these files, or soon will be.
+    /// Returns all current and upcoming problems with the files. `hosts` are the names by which clients dial
+    /// this node.
     pub fn findings(&self, hosts: &[String], now: i64) -> Vec<Finding> {
         let section = &self.section;
         let told = |key: &str, path: &Path, remarks: Vec<Remark>| {
@@ -184,8 +191,9 @@ impl Material {
         findings
     }
 
-    /// Whether these files may take the place of `old`. A stale copy of a revocation list would make revoked certificates valid
-    /// again, and a certificate that nobody accepts would take the node out of the cluster.
+    /// Checks that these files may replace `old`. An older revocation list is rejected, because it would make
+    /// revoked certificates valid again. An unusable certificate may not replace a usable one, because it
+    /// would cut the node off from the cluster.
     pub fn check_follows(&self, old: &Self, now: i64) -> Result<(), TlsError> {
         if let Some(list) = self.trust.stale_list(&old.trust) {
             return Err(TlsError::File {
@@ -200,19 +208,19 @@ impl Material {
         }
     }
 
-    /// An error about our own certificate.
+    /// Builds an error that names the setting and file of this node's certificate.
     pub fn bad_certificate(&self, detail: String) -> TlsError {
         let (key, path) = (format!("{}.tls.certificate", self.side), self.section.certificate.clone());
         TlsError::File { key, path, detail }
     }
 
-    /// Verifies a certificate presented to us.
+    /// Returns a verifier for the certificates of incoming connections.
     pub fn client_verifier(&self) -> Arc<dyn ClientCertVerifier> {
         Arc::new(Noted(ClientVerifier::new(self.trust.clone())))
     }
 
-    /// Verifies a certificate presented by a node we called: our authority, not revoked, meant for a server. Its
-    /// name is checked apart, by identity.
+    /// Verifies the certificate of a node that this one dialled. It must come from a trusted authority, be
+    /// unrevoked, and allow server use. The caller checks its identity separately.
     pub fn verify_server(
         &self,
         leaf: &CertificateDer<'_>,
@@ -222,7 +230,8 @@ impl Material {
         self.trust.verify(Purpose::Server, leaf, intermediates, now)
     }
 
-    /// TLS 1.3 only, a client certificate required, no resumption.
+    /// Builds a server configuration that allows only TLS 1.3, requires a client certificate and disables
+    /// session resumption.
     pub fn server_config(&self) -> ServerConfig {
         let mut config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])

@@ -1,13 +1,10 @@
-//! Mutual TLS 1.3 for clients and for peers, each under its own authority.
+//! Mutual TLS 1.3 for clients and for peers. Each of these two sides has its own listener and certificate
+//! authority, and reloads its certificate files without a restart. `okno_pki` validates certificates against
+//! the authorities and revocation lists.
 //!
-//! Code map: `material` files → checked certificates and lists · `side` what is in force now, and taking over new files ·
-//! `sides` both, as the settings name them · `connection` an accepted connection that can be closed from outside ·
-//! `listener` the accept loop · `presented` whose certificate was refused · `callers` whose certificates end soon ·
-//! `connector` the way out to peers · `watch` noticing changed files. Whom authorities and revocation lists vouch for is
-//! judged in `okno_certificates`.
-//!
-//! Why not tonic's own TLS: it knows neither revocation lists nor a reload. Why no session tickets: a resumed
-//! session is not verified again, so a revoked certificate would live on in its ticket.
+//! tonic's own TLS is not used, because it supports neither revocation lists nor reloading. Session tickets
+//! are disabled, because a resumed session is not verified again and a revoked certificate would remain
+//! usable through its ticket.
 
 mod callers;
 mod connection;
@@ -32,5 +29,5 @@ pub use settings::TlsSection;
 pub use side::{Reload, Side};
 pub use watch::watch;
 
-/// HTTP/2 is the only protocol on these ports.
+/// The ALPN protocol id of HTTP/2, the only protocol on these ports.
 const ALPN: &[u8] = b"h2";

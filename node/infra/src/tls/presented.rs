@@ -1,4 +1,5 @@
-//! Whose certificate was refused: TLS tells the listener only that a handshake failed.
+//! Captures the identity in a rejected client certificate for the log. rustls itself reports only that the
+//! handshake failed.
 
 use crate::identity;
 use okno_pki::serial_of;
@@ -14,7 +15,8 @@ tokio::task_local! {
     static REFUSED: RefCell<Option<String>>;
 }
 
-/// Runs a handshake; beside what it comes to is whom a refused certificate claims to be.
+/// Runs a handshake and returns its outcome. If a client certificate was rejected, also returns the identity
+/// and serial number that it claims.
 pub async fn noting<T>(handshake: impl Future<Output = T>) -> (T, Option<String>) {
     let noted = async {
         let outcome = handshake.await;
@@ -23,7 +25,7 @@ pub async fn noting<T>(handshake: impl Future<Output = T>) -> (T, Option<String>
     REFUSED.scope(RefCell::default(), noted).await
 }
 
-/// A verifier that notes whom it refuses.
+/// A verifier wrapper that records each rejected certificate for [`noting`].
 #[derive(Debug)]
 pub struct Noted<V>(pub V);
 
@@ -40,7 +42,7 @@ impl<V: ClientCertVerifier> ClientCertVerifier for Noted<V> {
     ) -> Result<ClientCertVerified, Error> {
         self.0.verify_client_cert(leaf, chain, now).inspect_err(|_| {
             let claimed = format!("{} serial {}", identity::claimed(leaf), serial_of(leaf));
-            // Open connections are judged outside of a handshake.
+            // The task-local is unset when open connections are rechecked outside a handshake.
             let _ = REFUSED.try_with(|refused| refused.replace(Some(claimed)));
         })
     }

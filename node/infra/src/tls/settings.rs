@@ -4,16 +4,19 @@ use okno_settings::{Wrong, section};
 use std::path::PathBuf;
 
 section! {
-    /// Certificates of this side, PEM. The files are watched: a change is taken over without a restart.
+    /// The certificate files of this listener, in PEM format. They are watched, and changes take effect
+    /// without a restart.
     pub struct TlsSection {
-        /// Required. Authorities whose certificates are accepted here. Clients and peers have separate ones.
+        /// Required. The authorities whose certificates this listener accepts. Clients and peers have
+        /// separate authorities.
         ca: PathBuf = PathBuf::new();
         /// Required. This node's certificate.
         certificate: PathBuf = PathBuf::new();
-        /// Required. Its key.
+        /// Required. The private key of this node's certificate.
         key: PathBuf = PathBuf::new();
-        /// Revocation lists; of several of one authority the newest counts. Once any is named, a certificate whose status no list
-        /// tells is refused, and so is everything when a list has passed its next update.
+        /// Certificate revocation lists. If an authority has several, the newest applies. Once any list is
+        /// set, a certificate that no list covers is refused, and all certificates are refused when a list
+        /// has passed its next-update time.
         revocation_lists: Vec<PathBuf> = Vec::new();
     }
     check = no_plain_text;

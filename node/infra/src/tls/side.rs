@@ -1,4 +1,4 @@
-//! What one side (clients or peers) has in force, and how new files are taken over.
+//! The active TLS configuration of one side (clients or peers), and how it is reloaded when its files change.
 
 use super::{
     TlsSection,
@@ -15,45 +15,46 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-/// The certificates in force.
+/// The active certificates of a side, and the server configuration built from them.
 pub struct InForce {
     pub material: Arc<Material>,
     pub server: Arc<ServerConfig>,
 }
 
-/// The result of a reload.
+/// The result of reloading a side's certificate files.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Reload {
     Unchanged,
-    /// The new files are in force. This many connections no longer passed and were closed.
+    /// The new files are active. `closed` connections failed verification against them and were closed.
     Replaced {
         closed: usize,
     },
-    /// The files cannot be used: the old ones stay in force and an alarm stands.
+    /// The new files are unusable. The old ones stay active, and an alarm is raised.
     Refused {
         reason: String,
     },
 }
 
-/// One side of the node's TLS. Invariant: what is in force was checked as a whole.
+/// The TLS state for either clients or peers. Invariant: the active files were validated together.
 pub struct Side {
-    /// `clients` or `peers`; names alarms and metrics.
+    /// The side's name, `clients` or `peers`, which selects its alarms and metrics.
     pub name: &'static str,
-    /// The cluster certificates must name.
+    /// The name of the cluster that certificates must belong to.
     pub cluster: Arc<str>,
     section: TlsSection,
     in_force: ArcSwap<InForce>,
     pub connections: Arc<Connections>,
-    /// Whose connections were accepted here.
+    /// The certificates that callers have presented on this side.
     pub callers: Arc<Callers>,
     alarms: Arc<Alarms>,
-    /// A check for each new certificate of our own: see [`Side::require_own`].
+    /// An extra check of this node's own certificate at each reload; see [`Side::require_own`].
     own_check: OnceLock<OwnCheck>,
-    /// Why the present files are not used. Logged once, although they are read again and again.
+    /// The reason why the files on disk were last rejected. It is stored so that repeated reloads log it only
+    /// once.
     refused: Mutex<Option<String>>,
 }
 
-/// Says what is wrong with a certificate that this node would present.
+/// A check of a certificate that this node would present. The error describes the problem.
 pub type OwnCheck = Box<dyn Fn(&Material) -> Result<(), String> + Send + Sync>;
 
 impl Side {
@@ -80,11 +81,11 @@ impl Side {
         Ok(Arc::new(side))
     }
 
-    /// Adds a check for our own certificate, for now and for every reload.
+    /// Runs `check` on this node's current certificate, and installs it for every later reload.
     pub fn require_own(&self, check: OwnCheck) -> Result<(), TlsError> {
         let material = &self.in_force.load().material;
         check(material).map_err(|detail| material.bad_certificate(detail))?;
-        // A second check would be a mistake of the caller; the first one stays.
+        // Installing a second check is a caller's mistake; the first one stays.
         let _ = self.own_check.set(check);
         Ok(())
     }
@@ -93,7 +94,7 @@ impl Side {
         self.in_force.load_full()
     }
 
-    /// Files whose change matters.
+    /// Returns the paths of the files to watch for changes.
     pub fn files(&self) -> Vec<PathBuf> {
         let section = &self.section;
         let mut files = vec![section.ca.clone(), section.certificate.clone(), section.key.clone()];
@@ -101,7 +102,8 @@ impl Side {
         files
     }
 
-    /// Reads the files again. Reads disks and checks signatures: call it off the network threads.
+    /// Reloads the files and, if they have changed and are valid, activates them and rechecks open
+    /// connections. It blocks on disk reads and signature checks, so do not call it on a network thread.
     pub fn reload(&self) -> Reload {
         let now = UnixTime::now();
         let alarm = if self.name == "clients" { kinds::TLS_CLIENTS_FILES } else { kinds::TLS_PEERS_FILES };
@@ -152,7 +154,7 @@ impl Side {
         outcome
     }
 
-    /// Raises or clears the alarms that depend on time alone.
+    /// Raises or clears the alarms about expiring certificates and revocation lists.
     fn watch_expiry(&self, now: UnixTime) {
         const NOTICE_SECONDS: i64 = 14 * 24 * 3600;
         let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);

@@ -1,4 +1,4 @@
-//! A small authority for tests.
+//! A minimal certificate authority for tests.
 
 use super::TlsSection;
 use rcgen::{
@@ -37,7 +37,7 @@ impl Authority {
         Self { issuer, directory }
     }
 
-    /// Issues a leaf and writes `<name>.pem`, `<name>.key`.
+    /// Issues a leaf certificate and writes it to `<name>.pem`, with its key in `<name>.key`.
     pub fn issue(&self, name: &str, uris: &[&str], serial: u64) -> Leaf {
         let mut params = CertificateParams::new(Vec::new()).expect("no names");
         params.serial_number = Some(SerialNumber::from(serial));
@@ -59,7 +59,8 @@ impl Authority {
         Leaf { der: leaf.der().to_vec(), section, serial }
     }
 
-    /// Writes `crl.pem` as of `age` ago, valid for `valid` from then.
+    /// Writes a revocation list for `serials` to `crl.pem`. The list is dated `age` ago and expires `valid`
+    /// after that date.
     pub fn revoke(&self, serials: &[u64], age: Duration, valid: Duration) -> PathBuf {
         let this_update = SystemTime::now() - age;
         let params = CertificateRevocationListParams {
@@ -85,7 +86,7 @@ impl Authority {
     }
 }
 
-/// A certificate with the given URI SANs, DER.
+/// Returns a DER certificate with `uris` as its subject alternative names.
 pub fn leaf_with_uris(uris: &[&str]) -> Vec<u8> {
     let directory = tempfile::tempdir().expect("directory");
     Authority::new(directory.path(), "test").issue("leaf", uris, 1).der

@@ -1,4 +1,5 @@
-//! Both sides against each other over loopback: who is let in, what a reload changes, who is thrown out.
+//! TLS tests over loopback: which callers are accepted, what a reload changes, and which connections it
+//! closes.
 
 use super::{
     ListenerBounds, ListenerFigures, PeerDialer, Reload, Side, TlsIo, TlsSection, accept, testing::Authority,
@@ -18,7 +19,7 @@ const HOUR: Duration = Duration::from_secs(3_600);
 
 type Incoming = Pin<Box<dyn Stream<Item = std::io::Result<TlsIo>> + Send>>;
 
-/// A listening side.
+/// A TLS listener under test.
 struct Server {
     side: Arc<Side>,
     alarms: Arc<Alarms>,
@@ -41,9 +42,10 @@ async fn server(section: &TlsSection, bounds: ListenerBounds) -> Server {
 const BOUNDS: ListenerBounds =
     ListenerBounds { connections_max: 8, handshakes_max: 2, handshake_timeout: Duration::from_secs(30) };
 
-/// Connects as a client with a certificate of its own; an error may come with the first read, as TLS 1.3 has it.
+/// Connects with the client certificate in `section`. In TLS 1.3, a rejection may surface only on the first
+/// read.
 async fn connect(address: SocketAddr, section: &TlsSection) -> std::io::Result<TlsStream<TcpStream>> {
-    // The client's own view of the server is not what is tested: whoever the authority vouches for will do.
+    // The client's verification of the server is not under test, so it accepts any certificate.
     let material = super::Material::load("clients", section).expect("loaded");
     let provider = okno_pki::provider();
     let config = ClientConfig::builder_with_provider(provider)
@@ -93,7 +95,7 @@ impl rustls::client::danger::ServerCertVerifier for Anybody {
     }
 }
 
-/// The client is refused: the handshake or the first read fails.
+/// Returns true if the server rejects the client, so that the handshake or the first read fails.
 async fn refused(address: SocketAddr, section: &TlsSection) -> bool {
     match connect(address, section).await {
         Err(_) => true,
@@ -104,7 +106,7 @@ async fn refused(address: SocketAddr, section: &TlsSection) -> bool {
     }
 }
 
-/// The next accepted connection; one must come.
+/// Returns the next accepted connection, and panics if none arrives in time.
 async fn accepted(server: &mut Server) -> TlsIo {
     let next = tokio::time::timeout(Duration::from_secs(5), server.incoming.next()).await;
     next.expect("in time").expect("open").expect("a connection")
@@ -132,7 +134,8 @@ async fn only_this_authoritys_certificates_come_in_and_identities_are_read() {
         Ok("operator/petrova".to_owned())
     );
 
-    // The authority vouches, but for somebody of another cluster: calls on it are refused, with that reason.
+    // The certificate is trusted but names another cluster, so calls on the connection are refused with that
+    // reason.
     let foreign = ours.issue("foreign", &["okno://altai/operator/petrova"], 3);
     let _stream = connect(server.address, &foreign.section).await.expect("the handshake passes");
     let io = accepted(&mut server).await;
@@ -197,7 +200,7 @@ async fn a_reload_revokes_open_connections_and_bad_files_change_nothing() {
     assert_eq!(server.side.connections.count(), 2);
     assert_eq!(server.side.reload(), Reload::Unchanged);
 
-    // What is read while the list is taken over ends; the other connection goes on.
+    // Reloading the list aborts a pending read on the revoked connection. The other connection keeps working.
     let (mut revoked_client, mut revoked_io) = streams.pop().expect("two");
     let (mut kept_client, mut kept_io) = streams.pop().expect("two");
     let reading = tokio::spawn(async move { revoked_io.read_u8().await.map_err(|error| error.kind()) });
@@ -213,7 +216,7 @@ async fn a_reload_revokes_open_connections_and_bad_files_change_nothing() {
     assert_eq!(kept_io.read_u8().await.expect("read"), 7);
     assert!(refused(server.address, &revoked.section).await, "a revoked certificate does not come back");
 
-    // An older list would bring it back; a broken file would lock everybody out. Neither is taken over.
+    // An older list would undo the revocation, and a corrupt file would lock everyone out. Both are rejected.
     let alarm = "TLS_CLIENTS_FILES";
     ours.revoke(&[], 2 * HOUR, 24 * HOUR);
     assert!(matches!(server.side.reload(), Reload::Refused { reason } if reason.contains("older")));
@@ -223,7 +226,7 @@ async fn a_reload_revokes_open_connections_and_bad_files_change_nothing() {
     assert!(matches!(server.side.reload(), Reload::Refused { .. }));
     connect(server.address, &kept.section).await.expect("the old files are in force");
 
-    // Good files end the alarm.
+    // Valid files clear the alarm.
     copy(&ours.issue("next", &["okno://kuzbass/peer/1"], 9).section, &section);
     assert!(matches!(server.side.reload(), Reload::Replaced { .. }));
     assert!(server.alarms.list().is_empty(), "{:?}", server.alarms.list());
@@ -242,7 +245,7 @@ fn a_certificate_that_nobody_accepts_does_not_take_the_place_of_a_good_one() {
         matches!(side.reload(), Reload::Refused { reason } if reason.contains("was issued by CN=others"))
     );
     assert!(alarms.list().iter().any(|standing| standing.alarm.kind == "TLS_PEERS_FILES"));
-    // At a start there is nothing better: the node comes up and says what is wrong.
+    // At startup there are no older files to fall back on, so the node starts and reports the problem.
     let side = Side::load("peers", "kuzbass", section.clone(), Arc::default()).expect("loaded");
     let found = side.in_force().material.findings(&[], okno_pki::now());
     assert!(
@@ -293,7 +296,7 @@ async fn silent_clients_and_too_many_connections_are_turned_away() {
     let bounds = ListenerBounds { connections_max: 2, ..BOUNDS };
     let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, bounds).await;
     let operator = ours.issue("operator", &["okno://kuzbass/operator/one"], 2);
-    // Two that say nothing hold both handshakes, until a newer one comes.
+    // Two idle connections occupy both handshake slots until a newer connection arrives.
     let silent =
         (TcpStream::connect(server.address).await.expect("tcp"), TcpStream::connect(server.address).await);
     let _stream = connect(server.address, &operator.section).await.expect("let in");
@@ -311,7 +314,7 @@ async fn silent_clients_and_too_many_connections_are_turned_away() {
 async fn connections_that_say_nothing_keep_nobody_out() {
     let directory = tempfile::tempdir().expect("directory");
     let ours = Authority::new(directory.path(), "ours");
-    // None of them times out while this test runs.
+    // No handshake times out during this test.
     let bounds =
         ListenerBounds { connections_max: 2, handshake_timeout: Duration::from_secs(3_600), ..BOUNDS };
     let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, bounds).await;

@@ -1,5 +1,5 @@
-//! Notices changed certificate files: file system events make it quick, a periodic look makes it certain (network
-//! file systems and container mounts tell nothing).
+//! Watches certificate files for changes. File system events trigger a reload quickly. Periodic polling
+//! covers network file systems and container mounts, which send no events.
 
 use super::side::Side;
 use notify::{RecursiveMode, Watcher};
@@ -7,13 +7,14 @@ use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
 
-/// How long files must be unchanged before a reload: certificate and key are rarely replaced in the same moment.
+/// The delay between a file event and the reload, because a certificate and its key are rarely replaced at
+/// the same moment.
 const QUIET: Duration = Duration::from_millis(200);
 const LOOK_EVERY: Duration = Duration::from_secs(20);
 
 /// Reloads `sides` when their files change, when `now` is notified, and every 20 s, until `stop`.
 pub async fn watch(sides: Vec<Arc<Side>>, now: Arc<Notify>, stop: CancellationToken) {
-    // One slot: any number of events means one reload.
+    // A channel of capacity one merges any number of events into one reload.
     let (told, mut events) = mpsc::channel::<()>(1);
     let mut watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
         if event.is_ok_and(|event| !event.kind.is_access()) {
@@ -22,7 +23,7 @@ pub async fn watch(sides: Vec<Arc<Side>>, now: Arc<Notify>, stop: CancellationTo
     })
     .inspect_err(|error| tracing::warn!(%error, "no file events: certificates are looked at every 20 s"))
     .ok();
-    // Directories, because a file that is replaced by a rename is another file.
+    // Watch the directories, because a watch on a file is lost when a rename replaces it.
     let files: Vec<_> = sides.iter().flat_map(|side| side.files()).collect();
     let directories: BTreeSet<&Path> = files.iter().filter_map(|file| file.parent()).collect();
     for directory in directories {
