@@ -32,25 +32,25 @@ macro_rules! reasons {
 reasons! {
     ACCESS_DENIED PermissionDenied
         "Недостаточно прав для этого действия"
-        "The caller may not give this command";
+        "The caller is not permitted to run this command";
     PERSON_UNKNOWN PermissionDenied
         "Сотрудник не заведён в справочнике"
         "No person of the directory has the id of this certificate";
     OFFICE_FOREIGN PermissionDenied
         "Действие разрешено только в своём офисе"
-        "The caller does not work in the office this belongs to";
+        "The caller does not work in the office that this belongs to";
     FIELD_INVALID InvalidArgument
         "Поле заполнено неверно"
-        "A field is not as it must be; details name it and what was expected";
+        "A field is invalid; details give the field and the expected value";
     FIELD_TOO_LONG InvalidArgument
         "Значение поля слишком длинное"
-        "A field is longer than its bound; details name both";
+        "A field exceeds its length limit; details give the field and the limit";
     APPLICANT_INVALID InvalidArgument
         "Сведения о заявителе заполнены неверно"
-        "Details of an applicant are wrong; details name each field and what was expected";
+        "The applicant's data is invalid; details give each field and the expected value";
     MESSAGE_UNEXPECTED FailedPrecondition
         "Сообщение не может быть принято"
-        "The entity takes no such message";
+        "The entity does not accept this message";
     TIMER_UNKNOWN FailedPrecondition
         "Неизвестный таймер"
         "The entity has no such timer";
@@ -59,7 +59,7 @@ reasons! {
         "No case has this number: compare it with the receipt";
     MARK_OFFICE_FOREIGN PermissionDenied
         "Это дело другого офиса: оцените его там или по ссылке с расписки"
-        "The case is another office's: it is rated there, or by the link on the receipt";
+        "The case belongs to another office: rate it there or through the link on the receipt";
     MARK_EARLY FailedPrecondition
         "Оценить услугу можно, когда вы получите результат"
         "The case is rated once its result was handed over";
@@ -68,49 +68,49 @@ reasons! {
         "The case has been rated already";
     MARK_RULES_INVALID InvalidArgument
         "В файле правил для оценок есть ошибки"
-        "The file of rules for quality marks is wrong; details name each key and what was expected";
+        "The rating rules file is invalid; details give each key and the expected value";
     CASE_EXISTS FailedPrecondition
         "Дело с таким номером уже есть"
-        "A case with this id was opened already";
+        "A case with this id already exists";
     CASE_UNKNOWN NotFound
         "Дело не найдено"
         "There is no such case";
     CASE_STEP_IMPOSSIBLE FailedPrecondition
         "Этот шаг сейчас невозможен"
-        "The step is impossible in the case's state; details name state, step and the possible steps";
+        "The case's state does not allow this step; details give the state, the step and the allowed steps";
     CASE_CLOSED FailedPrecondition
         "Дело завершено, изменить его уже нельзя"
-        "The case has ended: it takes no documents, corrections or other officer any more";
+        "The case is closed: its documents, data and officer can no longer be changed";
     CASE_LIMIT FailedPrecondition
         "Достигнут предел записей в деле"
-        "The case has as many entries of this kind as it may; details name the bound";
+        "The case has reached its limit of entries of this kind; details give the limit";
     NOTICE_RULES_INVALID InvalidArgument
         "Правила уведомлений не загружены: в них есть ошибки"
-        "The rules for notices were not loaded: they have errors; details name each key and what was expected";
+        "The notice rules are invalid and were not loaded; details give each key and the expected value";
     DOCUMENT_UNKNOWN NotFound
         "Документ в деле не найден"
         "The case has no document with this number";
     DOCUMENT_TAKEN_IN FailedPrecondition
         "Принятый документ нельзя удалить: он указан в расписке"
-        "A document stands on the receipt once the case is accepted, and is not removed";
+        "The document cannot be removed: the case is accepted and the receipt lists it";
     SERVICE_UNKNOWN FailedPrecondition
         "Услуга не найдена в каталоге"
         "The catalogue has no such service";
     SERVICE_INACTIVE FailedPrecondition
         "Приём по этой услуге прекращён"
-        "No new case is taken for this service";
+        "New cases are no longer accepted for this service";
     RECEIVER_NOT_ELIGIBLE FailedPrecondition
         "Заявитель этой категории не может получить услугу"
-        "The service is not rendered to this kind of applicant";
+        "The service is not available to this kind of applicant";
     REPRESENTATIVE_NOT_ALLOWED FailedPrecondition
         "Услуга не предоставляется через представителя"
-        "The service is rendered to the applicant in person only";
+        "The service is not available through a representative";
     SUSPENSION_REASON_UNKNOWN FailedPrecondition
         "Такого основания приостановления у услуги нет"
         "The service has no such suspension reason; details list those it has";
     SUSPENSION_TOO_LONG FailedPrecondition
         "Акт не допускает такого долгого приостановления по этому основанию"
-        "The act allows no such long suspension for this reason; details say how long, and how much of it the case has had";
+        "The suspension is longer than the act allows for this reason; details give the limit and the time already used";
     REQUEST_UNKNOWN NotFound
         "Межведомственный запрос в деле не найден"
         "The case has no interagency request with this number";
@@ -119,64 +119,64 @@ reasons! {
         "The interagency request was answered already";
     STORAGE_NOT_OVER FailedPrecondition
         "Срок хранения результата ещё не истёк"
-        "The result's storage term is not over";
+        "The result's storage period has not ended";
     APPLICATION_NOT_WAITING FailedPrecondition
         "Это заявление не ждёт решения во входящих"
-        "The case is no draft that came from a portal or a connector";
+        "The case is not a draft submitted through a portal or a connector";
     AUTHORITY_UNKNOWN FailedPrecondition
         "Такого ведомства нет в каталоге"
         "The catalogue has no such authority";
     AUTHORITY_OTHER FailedPrecondition
         "Это дело идёт в другое ведомство"
-        "The case's service is another authority's than the register; details name it";
+        "The case's service and the register belong to different authorities; details give the authority";
     CASE_NOT_READY FailedPrecondition
         "Дело не готово к такой передаче"
-        "The case's state does not suit the register or the sending; details name it";
+        "The case's state does not allow this register or transfer; details give the state";
     CASE_ON_TRANSFER FailedPrecondition
         "Дело уже внесено в реестр"
-        "A transfer register holds the case; details name it";
+        "The case is already on a transfer register; details give the register";
     CASE_NOT_ON_TRANSFER FailedPrecondition
         "Этого дела нет в реестре"
-        "The case is not on this transfer register, or went on none";
+        "The case is not on this transfer register, or was never on one";
     CASE_CHECKED_OFF FailedPrecondition
         "Возврат по этому делу уже отмечен"
-        "Something has come back for the case already; details say what";
+        "A return is already recorded for the case; details give its status";
     SET_INCOMPLETE FailedPrecondition
         "Комплект неполон: дополните его или укажите причину"
         "The set lacks what the catalogue asks for, and no reason is given; details name each kind of document and what it lacks";
     SET_TAKEN FailedPrecondition
         "Ведомство уже приняло комплект в электронном виде: отметьте передачу на странице дела"
-        "The authority has taken the set through a channel: only the step to the authority is left to take";
+        "The authority has already accepted the document set through a channel: only the transfer step remains to be recorded";
     SET_CHANGED FailedPrecondition
         "Документы дела только что изменились: отправьте комплект ещё раз"
-        "The case's documents changed while its set was written down: send it again";
+        "The case's documents changed while the set was being prepared: send it again";
     TRANSFER_UNKNOWN NotFound
         "Реестр не найден"
         "There is no such transfer register";
     TRANSFER_EXISTS FailedPrecondition
         "Этот номер только что получил другой реестр: повторите"
-        "Another transfer register has just got the number: try again";
+        "The number was just assigned to another transfer register: try again";
     TRANSFER_STATE FailedPrecondition
         "Реестр в другом состоянии"
         "The transfer register's state does not allow this; details name it";
     TRANSFER_BUSY FailedPrecondition
         "Реестр сейчас меняется: повторите через секунду"
-        "A case has yet to answer the transfer register, or has just come or gone: try again";
+        "The transfer register is waiting for a case to confirm, or its list of cases has just changed: try again";
     TRANSFER_EMPTY FailedPrecondition
         "В реестре нет ни одного дела"
         "No case is on the transfer register";
     TRANSFER_NOT_PRINTED FailedPrecondition
         "Реестр не напечатан или изменился после печати: напечатайте его"
-        "The transfer register was not printed as it is now";
+        "The current version of the transfer register has not been printed";
     TRANSFER_LIMIT FailedPrecondition
         "Реестр заполнен"
-        "The transfer register has as many entries of this kind as it may; details name the bound";
+        "The transfer register has reached its limit of entries of this kind; details give the limit";
     OFFICE_UNKNOWN FailedPrecondition
         "Офис не найден в справочнике"
         "The directory has no such office";
     OFFICE_IN_USE FailedPrecondition
         "На офис ссылаются окна или сотрудники"
-        "Windows or people of the directory still name the office";
+        "Windows or people in the directory still refer to the office";
     WINDOW_UNKNOWN FailedPrecondition
         "Окно не найдено в справочнике"
         "The office has no such window";
@@ -188,19 +188,19 @@ reasons! {
         "The ticket is held by another window; details name it";
     WORKSTATION_TAKEN FailedPrecondition
         "Рабочая станция уже закреплена за другим окном"
-        "The workstation stands at another window already; details name it";
+        "The workstation is already assigned to another window; details give the window";
     DIRECTORY_LIMIT FailedPrecondition
         "Достигнут предел записей справочника"
-        "The directory has as many entries of this kind as it may; details name the bound";
+        "The directory has reached its limit of entries of this kind; details give the limit";
     DIRECTORY_ENTRY_UNKNOWN NotFound
         "Записи в справочнике нет"
         "The directory has no such entry";
     ENTRY_CHANGED FailedPrecondition
         "Запись тем временем изменил кто-то другой. Прочитайте её заново и повторите правку"
-        "The entry has changed since the version that the change rests on; details name the present one, and who it was: read it again and repeat the change";
+        "The entry was changed concurrently; details give the current version and its author: read it again and repeat the change";
     QUEUE_EMPTY FailedPrecondition
         "В очереди никого нет"
-        "Nobody waits whom this window serves";
+        "No visitor is waiting for this window";
     TICKET_UNKNOWN NotFound
         "Талон не найден"
         "The queue has no such ticket";
@@ -209,10 +209,10 @@ reasons! {
         "The ticket's state does not allow this; details name the state";
     TICKETS_EXHAUSTED FailedPrecondition
         "Номера талонов этой группы на сегодня закончились"
-        "All numbers of this letter are given out for the day";
+        "All of today's ticket numbers with this prefix have been issued";
     TICKET_CASES_LIMIT FailedPrecondition
         "По этому талону открыто слишком много дел"
-        "As many cases as may be were opened from this ticket";
+        "The limit of cases opened from this ticket is reached";
     CATEGORY_UNKNOWN FailedPrecondition
         "Такой льготной категории в офисе нет"
         "The office has no such priority category; details list those it has";
@@ -227,25 +227,25 @@ reasons! {
         "The window is on a break; details name its end";
     WINDOW_UNATTENDED FailedPrecondition
         "Рабочее место окна не отвечает"
-        "The window's workstation is lost: nobody is called there";
+        "The window's workstation does not respond, so visitors cannot be called to it";
     CALLS_TOO_FEW FailedPrecondition
         "Посетителя нужно вызвать ещё раз"
-        "The visitor must be called more often before not having come; details name how often";
+        "The visitor must be called again before being marked as a no-show; details give the number of calls";
     TICKET_LIMIT FailedPrecondition
         "Достигнут предел таких действий с талоном"
-        "This was done with the ticket as often as it may be; details name the bound";
+        "The limit of such actions on this ticket is reached; details give the limit";
     TICKET_BOUND FailedPrecondition
         "Талон закреплён за другим окном"
         "The ticket is bound to another window; details name it";
     KIOSK_REPEATS FailedPrecondition
         "Талон уже выдан"
-        "The kiosk asks for the ticket it was just given; details name it";
+        "The kiosk repeated the request for a ticket that was just issued; details give the ticket";
     OFFICE_CLOSED FailedPrecondition
         "Офис в это время закрыт"
         "The office is closed at this time";
     BOOKING_OFF FailedPrecondition
         "Предварительная запись в офисе не ведётся"
-        "The office takes no bookings";
+        "The office does not accept bookings";
     BOOKING_UNKNOWN NotFound
         "Запись на приём не найдена"
         "The queue has no such booking";
@@ -254,145 +254,145 @@ reasons! {
         "The booking's state does not allow this; details name the state";
     BOOKING_EARLY FailedPrecondition
         "Отметиться по записи ещё рано"
-        "It is too early to check in; details name the moment from which it is possible";
+        "It is too early to check in; details give the earliest time";
     BOOKING_LATE FailedPrecondition
         "Время записи прошло"
         "The visitor is too late for the slot, or it is too late to cancel";
     BOOKINGS_LIMIT FailedPrecondition
         "Достигнут предел записей на приём"
-        "The queue has as many bookings as it may; details name the bound";
+        "The queue has reached its limit of bookings; details give the limit";
     SLOT_PAST FailedPrecondition
         "Это время уже прошло"
         "The slot is in the past";
     SLOT_TAKEN FailedPrecondition
         "Это время уже занято"
-        "Somebody has booked the slot";
+        "The slot is already booked";
     SLOT_UNKNOWN FailedPrecondition
         "На это время записаться нельзя"
         "The service has no slot at this moment; details name the step in minutes";
     SLOT_TOO_FAR FailedPrecondition
         "На этот день запись ещё не открыта"
-        "The slot is beyond the horizon of booking; details name the horizon in days";
+        "The slot is beyond the booking horizon; details give the horizon in days";
     OUTSIDE_LIMIT FailedPrecondition
         "Достигнут предел сообщений внешней очереди за день"
-        "As many events of outside queues were taken today as may be; details name the bound";
+        "The daily limit of events from external queues is reached; details give the limit";
     CONSULTATIONS_LIMIT FailedPrecondition
         "Достигнут предел консультаций за день"
-        "As many consultations of the office were recorded today as may be; details name the bound";
+        "The office's daily limit of consultations is reached; details give the limit";
     OFFICER_NONE FailedPrecondition
         "В офисе нет сотрудников, которым можно передать дело"
-        "The directory has no officer of the office to whom the case could be given";
+        "The office has no officer to whom the case can be assigned";
     ATTENDANCE_STALE FailedPrecondition
         "Сведения о рабочей станции получены от прежнего ведущего узла"
-        "A former leader's word on who attends the window; details name its term and the one that rules";
+        "The attendance report comes from a former leader; details give its term and the current term";
     LEASES_STALE FailedPrecondition
         "Сведения о сроках доставки получены от прежнего ведущего узла"
-        "A former leader's clock of deliveries; details name its term and the one that rules";
+        "The report on delivery leases comes from a former leader; details give its term and the current term";
     OUTSIDE_FOREIGN PermissionDenied
         "Этот коннектор не передаёт события внешней очереди в этот офис"
-        "The office's queue settings do not name this connector for the outside system";
+        "The office's queue settings do not list this connector for the external system";
     WORK_LIMIT FailedPrecondition
         "Достигнут предел распределённых дел офиса"
-        "As many cases of the office are given to officers as may be; details name the bound";
+        "The office has reached its limit of assigned cases; details give the limit";
     PERIOD_UNAVAILABLE FailedPrecondition
         "За часть этого месяца статистика по дням уже не хранится"
-        "The days of this month are no longer kept apart: ask for the whole month";
+        "Daily statistics for this month are no longer stored: request the whole month";
     ASK_UNKNOWN FailedPrecondition
         "Такой запрос для услуги не предусмотрен"
-        "No process of the service has such an ask; details list those there are";
+        "No process of the service defines this outbound request; details list the defined ones";
     ASK_OPEN FailedPrecondition
         "Такой запрос уже направлен, ответ ещё не получен"
-        "The same was asked and is not answered yet";
+        "The same request was already sent and has not been answered yet";
     ASK_UNSATISFIED FailedPrecondition
         "Обязательный запрос ещё не исполнен"
-        "A mandatory ask has not succeeded; details name it";
+        "A mandatory outbound request has not succeeded; details give the request";
     REQUEST_WITH_CHANNEL FailedPrecondition
         "Ответ на этот запрос придёт по каналу"
-        "A channel answers this request; it is not answered by hand while it is open";
+        "The response arrives through a channel and cannot be entered manually while the request is open";
     CHANNEL_UNKNOWN NotFound
         "Канал не настроен"
         "There is no such channel";
     CHANNEL_SETTINGS_INVALID InvalidArgument
         "Настройки канала содержат ошибки"
-        "Settings of a channel are wrong; details name each key and what was expected";
+        "The channel settings are invalid; details give each key and the expected value";
     CHANNEL_BUSY FailedPrecondition
         "Порядок нельзя менять, пока сообщения в работе"
-        "The order is not changed while messages are out: pause the channel first";
+        "The ordering cannot be changed while messages are in flight: pause the channel first";
     CHANNEL_FOREIGN PermissionDenied
         "Этот коннектор не обслуживает канал"
-        "The channel's settings do not name this connector";
+        "The channel's settings do not list this connector";
     CHANNEL_DRAINING FailedPrecondition
         "Канал завершает работу и не принимает новых запросов"
-        "The channel is draining and takes no new requests";
+        "The channel is draining and accepts no new requests";
     CHANNEL_FULL FailedPrecondition
         "Очередь канала заполнена"
-        "The channel holds as many messages as it may; details name the bound";
+        "The channel has reached its limit of messages; details give the limit";
     CALL_TOO_LARGE InvalidArgument
         "Слишком много сообщений или байтов в одном вызове"
-        "One call brings more than it may; details name the bound";
+        "The call contains too many messages or bytes; details give the limit";
     CALL_FULL FailedPrecondition
         "В этот вызов больше не помещается: повторите в следующем"
-        "What the verdicts before it make fills the commit; bring it in another call";
+        "The preceding verdicts in this call fill the commit: submit this one in another call";
     BODY_TOO_LARGE InvalidArgument
         "Сообщение больше допустимого размера"
-        "A body is larger than it may be; details name the bound";
+        "The message body exceeds the size limit; details give the limit";
     MESSAGE_UNKNOWN NotFound
         "Такого сообщения в канале нет"
-        "The channel has no such message, or answered it already";
+        "The channel has no such message, or it was already answered";
     MESSAGE_STATE FailedPrecondition
         "Сообщение в другом состоянии"
         "The message's state does not allow this; details name the state";
     DELIVERY_LOST FailedPrecondition
         "Сообщение уже не за этим коннектором"
-        "The token is not that of the message's newest delivery: it was settled, or handed out anew";
+        "The token does not match the message's latest delivery: the message was settled or dispatched again";
     LEASE_FOREIGN FailedPrecondition
         "Сообщение выдано другому коннектору"
         "Another connector holds the message";
     PROGRESS_LIMIT FailedPrecondition
         "Слишком много сообщений о ходе работы"
-        "As many reports of progress as may be were made of this delivery";
+        "The limit of progress reports for this delivery is reached";
     SUBREQUEST_IMPOSSIBLE FailedPrecondition
         "Вложенный запрос невозможен"
-        "A request within this request is not possible; details say why";
+        "A nested request is not possible; details give the reason";
     LETTER_ID_REUSED FailedPrecondition
         "Под этим номером уже пришло другое сообщение"
-        "Another letter came under this outside id";
+        "A different inbound message was already received with this external id";
     LETTER_UNADDRESSED FailedPrecondition
         "Неизвестно, к какому делу относится сообщение"
-        "The letter names no case; it is parked for a person";
+        "The inbound message identifies no case; it is parked for manual handling";
     ANSWER_UNASKED FailedPrecondition
         "Пришёл ответ на запрос, которого мы не отправляли"
-        "The answer is to no request that the channel knows; it is parked for a person";
+        "The response matches no request known to the channel; it is parked for manual handling";
     OUTSIDE_ID_TAKEN FailedPrecondition
         "Под этим внешним номером уже отправлено другое сообщение"
-        "Another message of the channel has this outside id";
+        "Another message of the channel has this external id";
     POLLER_OTHER FailedPrecondition
         "Очередь ответов уже читает другая программа обмена"
-        "Another process has the right to empty this outside queue";
+        "Another process holds the right to poll this external queue";
     LETTER_UNKNOWN NotFound
         "Такого входящего сообщения нет"
-        "The channel has no such letter";
+        "The channel has no such inbound message";
     LETTER_STATE FailedPrecondition
         "Входящее сообщение в другом состоянии"
-        "The letter's state does not allow this; details name the state";
+        "The inbound message's state does not allow this; details give the state";
     CASE_FILES_LIMIT FailedPrecondition
         "Файлы дела вместе больше, чем разрешено"
-        "The files of the case together would be larger than the settings allow; details name both in bytes";
+        "The total size of the case's files would exceed the configured limit; details give both in bytes";
     FORM_UNKNOWN NotFound
         "Такого бланка или такой его версии нет"
         "There is no such form, or no such version of its template";
     FORM_CHANGED FailedPrecondition
         "Шаблон тем временем изменил кто-то другой"
-        "The template has a later version than its author saw; details name it";
+        "The template was changed concurrently; details give the current version";
     FORM_LIMIT FailedPrecondition
         "У шаблона слишком много версий"
-        "The template has as many versions as it may";
+        "The template has reached its limit of versions";
     FORM_NOT_DUE FailedPrecondition
         "Этот бланк по делу сейчас напечатать нельзя"
-        "The case has not come to what this form says; details name what is expected";
+        "The form cannot be printed in the case's current state; details give the expected state";
     TEMPLATE_INVALID InvalidArgument
         "В шаблоне ошибка"
-        "The template cannot be filled; details name the line and the fault";
+        "The template cannot be rendered; details give the line and the error";
     PRINT_UNKNOWN NotFound
         "Такого напечатанного бланка нет"
         "There is no such printed sheet";
@@ -401,46 +401,46 @@ reasons! {
         "The document has no files";
     SCAN_CHANGED FailedPrecondition
         "Скан тем временем изменился"
-        "The pages are no longer those that the caller saw or signed";
+        "The pages have changed since the caller viewed or signed them";
     SCAN_FIXED FailedPrecondition
         "Дело ушло дальше, этот скан изменить уже нельзя. Добавьте новый документ"
-        "The case has taken a step since the scan was made: its pages stay as they are";
+        "The case has advanced since the scan was made, so its pages can no longer be changed";
     SCAN_NOT_WHOLE FailedPrecondition
         "Сначала соберите страницы в один файл"
-        "The document is not one file yet: compose it first";
+        "The document is not a single file yet: combine its pages first";
     SIGNATURE_EXPECTED InvalidArgument
         "Этот файл не является электронной подписью"
-        "The file is no detached signature; details name what it is";
+        "The file is not a detached signature; details give its type";
     SIGNATURE_INVALID InvalidArgument
         "Подпись не принята"
-        "An officer's signature is bad or not their own; details name the fault";
+        "The officer's signature is invalid or belongs to someone else; details give the error";
     SIGNATURE_UNKNOWN NotFound
         "В деле нет такого решения, запроса или подписи"
         "The case has no such decision, request or signature";
     STATEMENT_CHANGED FailedPrecondition
         "Текст изменился, пока вы его подписывали. Откройте его заново и подпишите ещё раз"
-        "The text to be signed is another by now: get it and sign it again";
+        "The text to be signed has changed: fetch it and sign it again";
     REGISTER_UNKNOWN NotFound
         "Такого реестра нет"
-        "There is no such register, or it is not public; details list those there are";
+        "There is no such register, or it is not public; details list the available ones";
     REGISTER_CLOSED FailedPrecondition
         "Реестр закрыт, новые записи в него не вносятся"
-        "The register is closed and takes no new entries";
+        "The register is closed and accepts no new entries";
     REGISTER_LIMIT FailedPrecondition
         "Достигнут предел: слишком много реестров, услуг в реестре или исправлений записи"
-        "There are as many registers, services that feed one, or forms of an entry as may be; details name the bound";
+        "The limit of registers, services per register or revisions of an entry is reached; details give the limit";
     REGISTER_ENTRY_UNKNOWN NotFound
         "Такой записи в реестре нет"
         "The register has no entry with this number";
     REGISTER_ENTRY_STRUCK FailedPrecondition
         "Запись исключена из реестра, изменить её уже нельзя"
-        "The entry was struck out and changes no more";
+        "The entry was struck out and can no longer be changed";
     REPORT_UNKNOWN NotFound
         "Такого отчёта нет"
-        "There is no such report, plan, schedule or partner; details list those there are";
+        "There is no such report, plan, schedule or partner; details list the available ones";
     REPORT_INVALID InvalidArgument
         "В файле ошибка"
-        "The file of a report, plan, schedule or partner has a fault; text and details name its place";
+        "The report, plan, schedule or partner file has an error; the message and details give its location";
     REPORT_TOO_LARGE InvalidArgument
         "Отчёт слишком велик"
         "The period is longer than three years, or the report has more than 10000 rows";
@@ -458,43 +458,43 @@ reasons! {
         "Name, password or code is wrong";
     SIGN_IN_LOCKED PermissionDenied
         "Слишком много неверных попыток, подождите"
-        "Too many wrong tries; details name the seconds to wait";
+        "There were too many failed attempts; details give the seconds to wait";
     ESIA_NOT_ENOUGH PermissionDenied
         "Вам нужен вход с кодом из приложения: войдите по паролю"
         "This account needs its second factor, and ESIA does not count as one: sign in with the password";
     ESIA_UNLINKED PermissionDenied
         "Эта запись Госуслуг не привязана ни к одному сотруднику"
-        "No account is linked to this person of ESIA; details name the oid";
+        "No account is linked to this ESIA user; details give the oid";
     SESSION_OVER PermissionDenied
         "Сеанс закончился, войдите снова"
         "The session has ended: sign in again";
     DRAFT_CHANGED FailedPrecondition
         "Черновик тем временем изменил кто-то другой"
-        "Somebody else has changed the draft meanwhile; details name its revision";
+        "The draft was changed concurrently; details give its revision";
     OFFICE_ALONE FailedPrecondition
         "Офис работает без связи, его очередь ведёт офисный сервер. Откройте страницы по адресу офисного сервера. Если он неисправен, руководитель офиса может его отключить"
-        "The office's machine keeps its queue while the line is down: work there, or give the machine up";
+        "The office is offline and its office server manages the queue: work through that server, or fence it";
     LINE_NEEDED FailedPrecondition
         "Для этого нужна связь с центром. Повторите, когда она восстановится"
-        "The office works alone, and this needs the cluster: repeat it when the line is back";
+        "The office is offline and this action needs the cluster: retry when the link is restored";
     OFFICE_MACHINE_FENCED PermissionDenied
         "Этот офисный сервер отключён от системы. Обратитесь к администратору"
-        "The machine is not the office's any more: its generation was given up, or a copy of it has started since";
+        "The office server is fenced: its generation was revoked, or a clone of it has started since";
     OFFICE_MACHINE_UNKNOWN NotFound
         "У офиса нет такого сервера"
-        "The office has no machine of this generation, or none in a state that allows this";
+        "The office has no server of this generation, or none in a state that allows this";
     OFFICE_INVITATION_WRONG PermissionDenied
         "Код приглашения неверен, уже использован или устарел"
-        "The code of the invitation is wrong, used or older than a day";
+        "The invitation code is wrong, already used or more than a day old";
     OFFICE_TELLING_WAITS FailedPrecondition
         "Центр ещё разбирает то, что офис передал раньше"
-        "The cluster takes no more of the office's journal now: earlier entries or too many tasks wait";
+        "The cluster cannot accept more of the office's journal yet: earlier entries or too many tasks are pending";
     CASE_NUMBER_TAKEN FailedPrecondition
         "Номер, который дал офис, уже стоит на другом деле"
-        "Another case was accepted under the number that the office has given";
+        "The number assigned by the office already belongs to another accepted case";
     OFFICE_TASK_UNKNOWN NotFound
         "Такого расхождения нет, или его уже разобрали"
-        "The office has no open task of this number";
+        "The office has no open task with this number";
 }
 
 /// The maximum length of a refusal detail, in characters. It is enough for any code or list of codes.
@@ -535,7 +535,7 @@ pub fn all() -> impl Iterator<Item = &'static Reason> {
 
 /// Renders all reasons as a Markdown table, for `docs/client-developer/reasons.md`.
 pub fn markdown() -> String {
-    let mut text = String::from("| Reason | Class | Meaning | Shown to people |\n|---|---|---|---|\n");
+    let mut text = String::from("| Reason | Class | Meaning | User message |\n|---|---|---|---|\n");
     for Reason { code, class, text_ru, text_en } in all() {
         text.push_str(&format!("| `{code}` | {class:?} | {text_en} | {text_ru} |\n"));
     }

@@ -63,24 +63,28 @@ async fn metrics(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
     let report = ops.report.borrow().clone();
     let mut text = TextEncoder::new().encode_to_string(&ops.registry.gather()).unwrap_or_default();
     text.push_str(
-        "# HELP okno_office_state Whether the machine is in this state\n# TYPE okno_office_state gauge\n",
+        "# HELP okno_office_state 1 for the current state of the office server\n# TYPE okno_office_state gauge\n",
     );
     for (state, name) in OfficeState::ALL {
         let _ = writeln!(text, "okno_office_state{{state=\"{name}\"}} {}", u8::from(state == report.state));
     }
     let since = report.alone_since_ms.map_or(0, |ms| ms.unsigned_abs() / 1_000);
     let figures = [
-        ("ready", "Whether the office could work alone", report.ready.into()),
-        ("line_up", "Whether the cluster answers", report.line_up.into()),
+        ("ready", "1 if the office is ready to work offline", report.ready.into()),
+        ("line_up", "1 while the cluster responds", report.line_up.into()),
         ("sent_bytes_total", "Bytes sent to the cluster, without TLS and TCP", ops.bytes.sent.load(Relaxed)),
-        ("received_bytes_total", "Bytes received from it, likewise", ops.bytes.received.load(Relaxed)),
+        (
+            "received_bytes_total",
+            "Bytes received from the cluster, without TLS and TCP",
+            ops.bytes.received.load(Relaxed),
+        ),
     ];
     let of_the_disk = [
-        ("alone_since_seconds", "Since when it is alone, in Unix time; 0: it is not", since),
-        ("untold_entries", "Entries of its journal that the cluster does not have", report.untold),
-        ("unsent_files", "Files that the cluster does not have", report.files),
-        ("case_numbers", "Case numbers at hand", report.numbers),
-        ("open_tasks", "Tasks that wait for a person", report.tasks),
+        ("alone_since_seconds", "Start of the offline period, in Unix time; 0 if online", since),
+        ("untold_entries", "Journal entries not yet synced to the cluster", report.untold),
+        ("unsent_files", "Files not yet uploaded to the cluster", report.files),
+        ("case_numbers", "Case numbers available for offline use", report.numbers),
+        ("open_tasks", "Tasks awaiting manual resolution", report.tasks),
     ];
     for (name, help, value) in figures.into_iter().chain(of_the_disk.into_iter().filter(|_| report.open)) {
         let (kind, name) =

@@ -227,7 +227,7 @@ impl Program<'_> {
         drop(keys);
         let calls = Opts::new(
             "okno_office_calls_total",
-            "Calls by what answered: cluster, copy (while linked) or here",
+            "Calls by responder: cluster, copy (the replica, while online) or here (this server)",
         );
         let calls = IntCounterVec::new(calls, &["way"])?;
         self.registry.register(Box::new(calls.clone()))?;

@@ -49,14 +49,14 @@ pub const CATALOGUE_INVALID: Reason = Reason {
     code: "CATALOGUE_INVALID",
     class: RefusalClass::InvalidArgument,
     text_ru: "Каталог не загружен: в нём есть ошибки",
-    text_en: "The catalogue was not loaded: it has errors; details name each place and what was expected",
+    text_en: "The catalogue has errors and was not loaded; details give each location and expected value",
 };
 /// A load contained no records.
 pub const CATALOGUE_EMPTY_LOAD: Reason = Reason {
     code: "CATALOGUE_EMPTY_LOAD",
     class: RefusalClass::InvalidArgument,
     text_ru: "В загрузке нет ни одной услуги, органа или календаря",
-    text_en: "The load has no service, authority or calendar",
+    text_en: "The import contains no service, authority or calendar",
 };
 
 /// All reasons defined in this module, for `docs/client-developer/reasons.md`.

@@ -62,7 +62,7 @@ impl Ops {
         let standing = self.alarms.list();
         // Every kind, so that an alert sees the end of an alarm as well; kinds that are made up are not labels.
         text.push_str(
-            "# HELP okno_alarm Whether an alarm of this kind stands on this node\n# TYPE okno_alarm gauge\n",
+            "# HELP okno_alarm 1 while an alarm of this kind is active on this node\n# TYPE okno_alarm gauge\n",
         );
         for row in KINDS {
             let stands = u8::from(standing.iter().any(|one| one.alarm.kind == row.kind));
