@@ -1,4 +1,4 @@
-//! Templates and prints on the wire, and in a case's history.
+//! Converts form templates and prints to and from protobuf, and describes prints for a case's history.
 
 use crate::{
     failure::{Failure, Language},
@@ -17,7 +17,7 @@ use okno_domain::{
 use okno_proto::v1;
 use okno_templates::Form;
 
-/// A form by its code, as people type it.
+/// Parses a user-typed form code.
 pub fn form_from(code: &str) -> Converted<Form> {
     required("form", code)?;
     Form::parse(&typed::code(code).to_lowercase().replace('_', "-")).ok_or_else(|| {
@@ -26,7 +26,8 @@ pub fn form_from(code: &str) -> Converted<Form> {
     })
 }
 
-/// The text of a template as an editor saved it. Line ends become one kind, so that saving it elsewhere changes nothing.
+/// Decodes an uploaded template file. Line endings are normalized, so that saving the file in another editor
+/// does not change the template.
 pub fn template_from(bytes: &[u8]) -> Converted<String> {
     let text = okno_settings::decode_text(bytes)
         .map_err(|told| Failure::field("template", "текст не читается: сохраните файл в UTF-8", &told))?;
@@ -78,7 +79,8 @@ pub fn print(print: &Print) -> v1::CasePrint {
     }
 }
 
-/// With the digests by which an outsider can prove which bytes were meant.
+/// Describes a print for the case's history. The details include the file digests, so that a third party can
+/// verify which content was meant.
 pub(crate) fn tell(print: &Print, language: Language) -> EventText {
     let code = print.sheet.form.as_str();
     let (russian, english) = Form::parse(code).map_or((code, code), |form| form.names());

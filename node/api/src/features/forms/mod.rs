@@ -1,4 +1,5 @@
-//! `okno.v1.FormService`: templates, and sheets that are not kept. What is printed for a case is in `prints`.
+//! Handlers of `okno.v1.FormService` that manage form templates and render sheets that are not stored
+//! (tickets and consultations). A sheet is a filled form in HTML. Forms printed for a case are in `prints`.
 
 pub(crate) mod convert;
 pub(crate) mod prints;
@@ -29,7 +30,8 @@ use okno_templates::{Form, data};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// The caller, now. Only the paper says so: what is recorded has the leader's stamp.
+/// Returns a stamp with the caller and the current time, for use on the printed sheet only. The stored record
+/// gets the leader's stamp.
 pub(crate) fn now(backend: &Backend, context: &CallContext) -> Stamp {
     let caller = context.caller();
     Stamp {
@@ -48,7 +50,8 @@ fn bounded<const N: usize>(texts: [(&str, &str); N]) -> Result<(), Failure> {
 }
 
 impl Backend {
-    /// Only administrators make a node run a template of their choice.
+    /// Fails unless the caller is an administrator. Only administrators may make a node run a template of
+    /// their choice.
     pub(crate) fn keeps_forms(&self, context: &CallContext) -> Result<(), Failure> {
         let caller = context.caller();
         let role = self.query.world().directory.person(&caller.id).map(|person| person.role);
@@ -59,7 +62,7 @@ impl Backend {
         Err(Failure::Refused(refuse(ACCESS_DENIED)))
     }
 
-    /// A service of the catalogue by its code, as people type it; empty stays empty.
+    /// Resolves a user-typed service code against the catalogue. An empty code stays empty.
     fn service_named(&self, code: &str) -> Result<String, Failure> {
         let catalogue = self.query.world().catalogue.clone();
         let plain = typed::code(code);
@@ -75,7 +78,7 @@ impl Backend {
         }
     }
 
-    /// Which template a request means.
+    /// Resolves a request's form and service codes, which together identify a template.
     fn template_named(&self, form: &str, service: &str) -> Result<(Form, String), Failure> {
         let form = form_from(form)?;
         if form != Form::Application && !service.trim().is_empty() {
@@ -88,7 +91,8 @@ impl Backend {
         Ok((form, self.service_named(service)?))
     }
 
-    /// The text of a template, and its example filled in.
+    /// Decodes an uploaded template and renders it with example data. Returns the template text and the
+    /// sheet.
     async fn template_tried(
         &self,
         context: &CallContext,
@@ -117,7 +121,7 @@ impl Backend {
         }
     }
 
-    /// The code of an office in which the caller works or stands.
+    /// Resolves an office code, and checks that the calling person or device belongs to that office.
     async fn office_printed_in(&self, context: &CallContext, office: &str) -> Result<String, Failure> {
         let office = self.office_typed(office);
         self.expect_office(context, &office).await?;
@@ -158,7 +162,7 @@ async fn list_forms(
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let own = world.catalogue.services().map(|service| (Form::Application, service.code.as_str()));
     let mut forms = Vec::new();
-    // A read for each service of the catalogue.
+    // This blocks, because it reads the store once for each service in the catalogue.
     tokio::task::block_in_place(|| {
         for (form, service) in Form::ALL.iter().map(|form| (*form, "")).chain(own) {
             let versions = backend.form_versions(form, service)?;
@@ -212,7 +216,7 @@ async fn put_form(
     request: WriteRequest,
     mut message: v1::PutFormRequest,
 ) -> Result<v1::PutFormResponse, Failure> {
-    // A refusal is a read: the service or the administrator may be newer than this node knows.
+    // Catch up before refusing, because this node may not have applied the service or the administrator yet.
     backend.read_point(&context, None).await?;
     let template = backend.template_named(&message.form, &message.service)?;
     let (text, _) = backend.template_tried(&context, template.0, &message.template).await?;

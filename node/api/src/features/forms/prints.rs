@@ -1,7 +1,8 @@
-//! The calls of `okno.v1.FormService` that are about a case: printing, printing again, and the scan of what was signed.
+//! Handlers of `okno.v1.FormService` for a case's forms: printing, reprinting, and attaching the scan of a
+//! signed sheet.
 //!
-//! Order of printing: read the case, fill the form, put the bytes on a quorum, record them in the case. A sheet that no case comes
-//! to name goes after seven days.
+//! Printing reads the case, fills the form, stores the sheet on a quorum, and then records it in the case. A
+//! sheet that no case refers to is removed after seven days.
 
 use super::{
     convert::{self, form_from},
@@ -36,7 +37,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a visitor waits for the receipt to be kept; at most half of the call's time. Then it is given without.
+/// The longest that a visitor waits for a receipt to be stored, capped at half of the call's remaining time.
+/// After that, the receipt is returned without being stored.
 const KEPT_WITHIN: Duration = Duration::from_secs(5);
 
 /// Returns the event that `form` confirms, if any.
@@ -49,13 +51,14 @@ const fn confirmed_by(form: Form, note: &str) -> Option<Confirms<'_>> {
     }
 }
 
-/// Where the pages serve a page of a file as a picture for printing.
+/// Returns the web path of a file's page as an image for printing, rotated by `quarters` quarter turns.
 fn page_address((file, page): (FileId, u32), quarters: u8) -> String {
     format!("/files/{file}/pages/{page}?turn={}&full=true", u32::from(quarters) * 90)
 }
 
 impl Backend {
-    /// What a channel brought, if it is a text.
+    /// Returns a message received through a channel as the original for a paper copy. Fails unless the
+    /// message is text.
     fn text_original(&self, name: &str, body: Option<&BodyRef>) -> Result<data::Original, Failure> {
         let none =
             || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
@@ -75,7 +78,8 @@ impl Backend {
         Ok(data::Original { name: name.to_owned(), sha256: hex(&body.sha256), text, ..Default::default() })
     }
 
-    /// A copy is of the files as they came, whatever pages the scan leaves out or moves; only their turn is the officer's.
+    /// Returns a scanned document as the original for a paper copy. The copy has all pages of the files as
+    /// uploaded, even if the scan omits or reorders some. Only the officer's page rotations apply.
     fn scan_original(&self, case: &Case, number: u32) -> Result<data::Original, Failure> {
         let document = case.documents().find(|document| document.number == number);
         let found = document.zip(case.scan(number).filter(|scan| !scan.pages.is_empty()));
@@ -128,13 +132,13 @@ impl Backend {
         Ok(data::Original { extract, signer, certificate, valid, ..original })
     }
 
-    /// A kept sheet that the caller may read.
+    /// Returns the HTML of a stored sheet, if the caller may read it.
     pub(crate) async fn sheet(
         self: &Arc<Self>,
         context: &CallContext,
         id: FileId,
     ) -> Result<String, Failure> {
-        // Asked first: what was uploaded may be large.
+        // Check the media type before reading, because an uploaded file may be large.
         if self.file_readable(context, id).await?.file.media != Media::Html {
             return Err(Failure::Refused(refuse(PRINT_UNKNOWN).with("file", id.to_string())));
         }
@@ -142,7 +146,7 @@ impl Backend {
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Keeps a sheet, and leaves time to answer without.
+    /// Stores a sheet, with a timeout that leaves time to respond without storing it.
     async fn keep_soon(
         self: &Arc<Self>,
         context: &CallContext,
@@ -190,7 +194,7 @@ pub(crate) async fn print(
         print: Some(convert::print(print)),
         not_kept: String::new(),
     };
-    // The visitor at the window gets these whatever is wrong with files.
+    // A visitor is waiting for these forms, so they are returned even if file storage fails.
     let awaited = matches!(form, Form::Receipt | Form::Issue);
     let filled = sheets::case(&case, &world.catalogue, &world.directory);
     let applicants = sha256(&serde_json::to_vec(&filled.applicants).unwrap_or_default());
@@ -199,7 +203,7 @@ pub(crate) async fn print(
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {
         match backend.sheet(&context, known.sheet.file.id).await {
             Ok(sheet) => return Ok(answer(None, sheet, known)),
-            // It was printed through the cluster, and the line has broken since: it is made anew.
+            // The sheet was printed through the cluster and the link is now down, so render it again.
             Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
             Err(failure) if awaited => unread = Some(failure),
             Err(failure) => return Err(failure),
@@ -218,7 +222,7 @@ pub(crate) async fn print(
     if let Some(event) = confirmed_by(form, &data.note) {
         case.expect_happened(event).map_err(Failure::Refused)?;
     }
-    // The queue gives the number some moments after the case is there.
+    // The queue assigns the case number shortly after the case is created.
     if form == Form::Receipt
         && data.number.is_empty()
         && level::allows(backend.platform.level(), level::NUMBERS)
@@ -261,11 +265,12 @@ pub(crate) async fn print(
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once };
     let (print, meta) = backend.print_command(&context, request, target, command).await?;
-    // An earlier attempt, or another tab, may have recorded a sheet of another minute: that one counts.
+    // An earlier attempt or another browser tab may have recorded a sheet with a different time. The recorded
+    // sheet takes precedence.
     let sheet = match print.sheet.file.id {
         recorded if recorded == id => rendered.html,
         recorded => match backend.sheet(&context, recorded).await {
-            // Its bytes lie at the other end of an office's line.
+            // The recorded sheet is on the other side of the office's link.
             Err(failure) if awaited && [LINE_NEEDED.code, ON_ITS_WAY].contains(&failure.reason()) => {
                 let not_kept = failure.reason().to_owned();
                 return Ok(v1::PrintCaseFormResponse { meta, sheet: rendered.html, not_kept, print: None });

@@ -1,7 +1,9 @@
-//! Filling printed forms: which template is in force, rendering away from the network's threads, and keeping the bytes.
+//! Renders printed forms: selects the template in force, renders it off the network threads, and stores the
+//! result.
 //!
-//! A region's template has passed its example, and may still fail on a real case. Nobody is sent away for that: the next one is
-//! taken (the service's own, the region's, the shipped one), and the log says so.
+//! A region's template has been tested with example data, but may still fail on a real case. The visitor must
+//! still get the form, so the failure is logged and the next template is used. The order is the service's own
+//! template, the region's, and then the shipped one.
 
 use super::convert::template_invalid;
 use crate::{backend::Backend, failure::Failure, middleware::CallContext};
@@ -16,20 +18,22 @@ use serde::Serialize;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Semaphore;
 
-/// Sheets rendered at a time. Each may take 16 MB and a core for some tens of milliseconds.
+/// The maximum number of sheets rendered at once. Each may use 16 MB, and a core for tens of milliseconds.
 const RENDERING_MAX: usize = 2;
-/// How long a sheet waits for its turn; then the caller goes to another node.
+/// The longest wait for a rendering slot. After that the call fails, and the caller tries another node.
 const TURN_WITHIN: Duration = Duration::from_secs(2);
 
-/// What a node needs to print.
+/// Runs form templates with bounded concurrency, and holds the status page address that is printed on forms.
 pub struct Press {
     turns: Arc<Semaphore>,
-    /// Where applicants ask about their cases; empty: the node knows no address of pages.
+    /// The URL at which applicants check the status of their cases. It is empty if the node knows no web
+    /// address.
     status_address: ArcSwap<String>,
 }
 
 impl Press {
-    /// `addresses`: of the pages of all nodes.
+    /// Creates a renderer. `addresses` are the web addresses of all nodes, and the first is used for the
+    /// status page.
     pub fn new(addresses: &[String]) -> Self {
         Self {
             turns: Arc::new(Semaphore::new(RENDERING_MAX)),
@@ -43,12 +47,12 @@ impl Press {
         self.status_address.load().to_string()
     }
 
-    /// An office learns it from the cluster.
+    /// Sets the status page address. An office server receives it from the cluster.
     pub fn set_status_address(&self, address: String) {
         self.status_address.store(Arc::new(address));
     }
 
-    /// Runs a template when it is its turn.
+    /// Runs template work on a blocking thread, once a rendering slot is free.
     pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -58,7 +62,7 @@ impl Press {
             return Err(Failure::exhausted("OVERLOADED", "too many forms are being printed"));
         };
         let done = tokio::task::spawn_blocking(move || {
-            // Held by the work itself: a caller who has gone frees no core.
+            // The work holds the permit, because it keeps using a core even if the caller disconnects.
             let _turn = turn;
             work()
         });
@@ -66,28 +70,28 @@ impl Press {
     }
 }
 
-/// A form that was filled.
+/// A rendered form.
 #[derive(Debug, Clone)]
 pub struct Rendered {
     pub html: String,
-    /// Of its template; 0: the shipped one.
+    /// The template's version, or 0 for the shipped template.
     pub version: u32,
-    /// The template was the service's own.
+    /// True if the service's own template was used.
     pub of_service: bool,
 }
 
-/// A form that was filled and kept.
+/// A form that was rendered and stored as a file.
 #[derive(Debug, Clone)]
 pub struct Printed {
     pub html: String,
-    /// As in [`Rendered`].
+    /// The template's version, or 0 for the shipped template.
     pub version: u32,
-    /// Nobody holds it yet.
+    /// The stored sheet. No entity refers to it yet.
     pub file: FileRef,
 }
 
 impl Backend {
-    /// The versions of a template as this node knows them, the oldest first.
+    /// Returns the versions of a template that this node has applied, oldest first.
     pub fn form_versions(&self, form: Form, service: &str) -> Result<Vec<Version>, Failure> {
         let id = form_ref(form.code(), service).id;
         let found = self.query.snapshot().and_then(|view| view.entity::<form::Form>(&id));
@@ -95,14 +99,15 @@ impl Backend {
         Ok(found.map(|found| found.value.versions().to_vec()).unwrap_or_default())
     }
 
-    /// `None`: the version went back to the shipped template.
+    /// Returns the text of a template version, or `None` if the version reset the form to the shipped
+    /// template.
     pub fn form_text(&self, version: &Version) -> Result<Option<String>, Failure> {
         let bytes = version.text.as_ref().map(|text| self.body_bytes(text)).transpose()?.flatten();
         Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 
-    /// The region's templates that are in force for a service (empty: none), the nearest first: version, whether it is the
-    /// service's own, text.
+    /// Returns the region's templates in force for `service` (which may be empty), most specific first. Each
+    /// item has the version, whether the template is the service's own, and the text.
     pub fn templates(&self, form: Form, service: &str) -> Result<Vec<(u32, bool, String)>, Failure> {
         let own = (form == Form::Application && !service.is_empty()).then_some(service);
         let mut found = Vec::new();
@@ -114,8 +119,8 @@ impl Backend {
         Ok(found)
     }
 
-    /// Fills a form by the template that this node knows to be in force, at any feature level. `data` is the form's struct of
-    /// `okno_templates::data`. Nothing is kept.
+    /// Renders a form with the template in force on this node, without storing it. Works at any feature
+    /// level. `data` is the form's struct from `okno_templates::data`.
     pub async fn render_form(
         &self,
         form: Form,
@@ -127,7 +132,7 @@ impl Backend {
             for (version, of_service, text) in templates {
                 match render_html(&text, &data) {
                     Ok(html) => return Ok(Rendered { html, version, of_service }),
-                    // Not its words: they may quote personal data.
+                    // Do not log the error message, because it may quote personal data.
                     Err(error) => tracing::warn!(
                         form = form.code(),
                         version,
@@ -142,7 +147,7 @@ impl Backend {
         self.press.run(render).await?.map_err(|error| template_invalid(&error))
     }
 
-    /// Keeps a sheet as a file that the office's officers may read. Needs feature level 6.
+    /// Stores a sheet as a file that the office's officers may read. Requires feature level 6.
     pub async fn keep_sheet(
         self: &Arc<Self>,
         context: &CallContext,
@@ -155,7 +160,8 @@ impl Backend {
         self.keep_file(context, office, &name, Media::Html, html.as_bytes().to_vec()).await
     }
 
-    /// Fills a form and keeps it. Whoever names the file in a command must hold it.
+    /// Renders a form and stores it. The entity that receives the file in a command must hold a reference to
+    /// it, or the file expires.
     pub async fn print_form(
         self: &Arc<Self>,
         context: &CallContext,

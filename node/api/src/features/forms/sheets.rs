@@ -1,4 +1,5 @@
-//! What the templates of printed forms are given: cases and services in Russian words, as `okno_templates::data` has them.
+//! Builds the data for form templates: converts cases and services into the Russian texts of the
+//! `okno_templates::data` structs.
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use okno_domain::{
@@ -11,15 +12,15 @@ use okno_domain::{
 };
 use okno_templates::data;
 
-/// The kind of a document that the authority sent back: the applicant never handed it in.
+/// The document kind of a result that the authority sent back, which the applicant did not submit.
 const RESULT: &str = "result";
 
-/// `25.12.2026`; empty for none.
+/// Formats a date as `25.12.2026`, or as an empty string for `None`.
 pub fn day(date: Option<Date>) -> String {
     date.map(|date| date.strftime("%d.%m.%Y").to_string()).unwrap_or_default()
 }
 
-/// `25.12.2026 14:05`, in the time of an office.
+/// Formats a time as `25.12.2026 14:05`, in the office's time zone.
 pub fn moment(directory: &Directory, office: &str, at_ms: i64) -> String {
     let offset = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
     let local = Timestamp::from_millisecond(at_ms.saturating_add(i64::from(offset) * MINUTE_MS));
@@ -28,7 +29,7 @@ pub fn moment(directory: &Directory, office: &str, at_ms: i64) -> String {
         .unwrap_or_default()
 }
 
-/// An office that has left the directory stays a code.
+/// Returns an office's name and address. An office that is no longer in the directory is shown by its code.
 pub fn office(directory: &Directory, code: &str) -> data::Office {
     match directory.office(code) {
         Some(office) => data::Office { name: office.name.clone(), address: office.address.clone() },
@@ -36,7 +37,8 @@ pub fn office(directory: &Directory, code: &str) -> data::Office {
     }
 }
 
-/// A person who has left the directory stays an id, and so does a system.
+/// Returns who performed an action, when, and at which window. A system, or a person who is no longer in the
+/// directory, is shown by id.
 pub fn act(directory: &Directory, office: &str, stamp: &Stamp) -> data::Act {
     let person = directory.person(&stamp.by.id).filter(|_| stamp.by.kind == "operator");
     let post = person.map_or("", |person| {
@@ -64,7 +66,7 @@ fn term(term: Term) -> String {
     format!("{} {}", term.days, words[form])
 }
 
-/// A service that has left the catalogue stays a code.
+/// Returns a service's details. A service that is no longer in the catalogue is shown by its code.
 pub fn service(catalogue: &Catalogue, code: &str) -> data::Service {
     let Some(service) = catalogue.service(code) else {
         return data::Service { code: code.to_owned(), name: code.to_owned(), ..Default::default() };
@@ -87,7 +89,7 @@ pub fn service(catalogue: &Catalogue, code: &str) -> data::Service {
     }
 }
 
-/// The documents that a service asks for.
+/// Returns the documents that a service requires.
 pub fn needed(service: &catalogue::Service) -> Vec<data::Needed> {
     let needed = |kind: &catalogue::DocumentKind| data::Needed {
         name: kind.name.ru.clone(),
@@ -106,12 +108,12 @@ pub fn needed(service: &catalogue::Service) -> Vec<data::Needed> {
     service.documents.iter().map(needed).collect()
 }
 
-/// Those that are there, with commas.
+/// Joins the non-empty parts with commas.
 fn joined<const N: usize>(parts: [String; N]) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
-/// A word before a text, or nothing if there is no text.
+/// Prefixes `text` with `word`, or returns an empty string if `text` is empty.
 fn with(word: &str, text: &str) -> String {
     if text.is_empty() { String::new() } else { format!("{word} {text}") }
 }
@@ -199,7 +201,8 @@ fn applicant(applicant: &Applicant) -> data::Applicant {
     data::Applicant { party, representative, acts_by, signs }
 }
 
-/// Of a kind that the case's service lacks, the officer's note says what it is.
+/// Returns a document's Russian name. If the case's service does not list its kind, the officer's note is
+/// used.
 pub fn document_name(catalogue: &Catalogue, case: &Case, document: &Document) -> String {
     match catalogue.service(&case.head().service).and_then(|service| service.document(&document.kind)) {
         Some(kind) => kind.name.ru.clone(),
@@ -210,7 +213,7 @@ pub fn document_name(catalogue: &Catalogue, case: &Case, document: &Document) ->
     }
 }
 
-/// All but what is known only when it is printed.
+/// Returns the template data for a case, except the fields that are known only at print time.
 pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::Case {
     let head = case.head();
     let document = |document: &Document| data::Document {

@@ -16,7 +16,7 @@ use okno_domain::{
 use okno_proto::v1;
 use std::collections::BTreeMap;
 
-/// A guide with these of its articles, without its text.
+/// Converts a guide with the given articles, omitting its source text.
 pub fn guide(guide: &Guide, articles: Vec<Article<'_>>) -> v1::Guide {
     let article = |article: Article<'_>| {
         let kind = match article.kind {

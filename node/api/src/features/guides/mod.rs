@@ -1,4 +1,5 @@
-//! `okno.v1.GuideService`.
+//! Handlers of `okno.v1.GuideService`. A guide is a set of reference articles about one service, or about the
+//! work in general.
 
 pub(crate) mod convert;
 
@@ -23,10 +24,10 @@ use okno_proto::v1::{self};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// Guides of up to 64 KiB each.
+/// The default and maximum page sizes. They are small because a guide can be 64 KiB.
 const PAGE: (u32, u32) = (20, 50);
 
-/// The id of the guide of a service as it was typed.
+/// Returns the guide id for a user-typed service code. An empty code means the general guide.
 fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
     if service.trim().is_empty() {
         return Ok(GENERAL.to_owned());
@@ -36,7 +37,7 @@ fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
     typed::meant(service, known()).map(str::to_owned).ok_or_else(unknown)
 }
 
-/// The articles that have all words, the name of the service counted in.
+/// Returns the articles that contain all search words. The service's name counts as part of each article.
 fn found<'a>(guide: &'a Guide, asked: &Asked, catalogue: &Catalogue) -> Vec<Article<'a>> {
     let name = catalogue.service(guide.service()).map_or("", |service| &service.name.ru);
     let mut articles = guide::articles(&guide.head().text).unwrap_or_default();
@@ -58,7 +59,7 @@ async fn put_guide(
     request: WriteRequest,
     mut message: v1::PutGuideRequest,
 ) -> Result<v1::PutGuideResponse, Failure> {
-    // A refusal of the service is a read: this node may lag.
+    // Catch up before refusing an unknown service, because this node may lag.
     backend.read_point(&context, None).await?;
     let id = guide_id(&backend.query.world().catalogue, &message.service)?;
     let command = Command::Put { text: message.text, revision: message.revision };

@@ -1,4 +1,5 @@
-//! Transfer registers, sets and the inbox on the wire, in a case's history, and as a channel gets a set.
+//! Converts transfer registers, document sets and inbox entries to protobuf, to texts for a case's history,
+//! and to the JSON that a channel sends.
 
 use crate::{
     failure::{Failure, Language},
@@ -53,7 +54,7 @@ pub const fn stands(stands: Stands) -> v1::TransferLineState {
     }
 }
 
-/// A register without its lines.
+/// Converts a transfer register, omitting its lines.
 pub fn transfer(transfer: &Transfer) -> v1::Transfer {
     let root = transfer.head();
     let lines = transfer.lines();
@@ -86,7 +87,8 @@ pub fn transfer(transfer: &Transfer) -> v1::Transfer {
     }
 }
 
-/// Why the case of a line went with an incomplete set. The case knows whether a reason was needed.
+/// Returns the reason why a line's case was sent with an incomplete set. While the case is on this register,
+/// the case decides whether a reason was needed.
 pub fn excuse<'a>(transfer: &Transfer, line: &'a Line, case: &'a Case, catalogue: &Catalogue) -> &'a str {
     let own = case.placement().is_some_and(|placement| placement.transfer == transfer.id());
     if own { case.excuse(catalogue) } else { &line.reason }
@@ -102,12 +104,12 @@ pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: &Catalogue
     }
 }
 
-/// The catalogue's name of a kind of document, or the kind itself.
+/// Returns the catalogue's name for a document kind, or the kind's code if it is not listed.
 fn kind_name<'a>(service: &'a Service, kind: &'a str, language: Language) -> &'a str {
     service.document(kind).map_or(kind, |listed| listed.name.of(language == Language::English))
 }
 
-/// Of a kind that the service lacks, the officer's note says what it is.
+/// Returns a document's name. If the service does not list its kind, the officer's note is used.
 pub fn document_name<'a>(
     case: &'a Case,
     service: &'a Service,
@@ -153,7 +155,8 @@ pub fn set_document(
     }
 }
 
-/// The body of a request that carries a set, as `docs/administrator/handover.md` describes it. Connectors rely on it: keys are only added.
+/// Builds the JSON body of an outbound request that carries a document set
+/// (`docs/administrator/handover.md`). Connectors rely on this format, so keys may only be added.
 pub fn set_body(case: &Case, service: &Service, set: &Set, reason: &str) -> Vec<u8> {
     let file = |file: &FileRef| {
         json!({

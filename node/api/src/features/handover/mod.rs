@@ -1,4 +1,6 @@
-//! `okno.v1.HandoverService`: transfer registers (`registers`, printed by `sheet`), and sets and the inbox (`sets`).
+//! Handlers of `okno.v1.HandoverService`, which passes cases between an office and the authorities. It covers
+//! transfer registers (lists of cases that a courier carries), document sets, and the inbox of applications
+//! to review.
 
 pub(crate) mod convert;
 pub(crate) mod registers;

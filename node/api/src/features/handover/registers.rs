@@ -1,4 +1,5 @@
-//! The calls about transfer registers. A register's cases answer it by messages, which a call waits for.
+//! Handlers for transfer registers. A register exchanges messages with its cases, so a call waits for the
+//! cases to reply before it responds.
 
 use super::{convert, sheet};
 use crate::{
@@ -29,16 +30,16 @@ use std::{
 type Answer<T> = Result<T, Failure>;
 
 const PAGE: (u32, u32) = (25, 100);
-/// Numbers that one call tries while others take them first.
+/// The number of consecutive register numbers that a call tries when concurrent calls take them first.
 const OPEN_TRIES: u32 = 8;
-/// Of a call's time, what is left for its answer when cases are late.
+/// The part of a call's deadline that is reserved for responding if the cases reply late.
 const ANSWER_WITHIN: Duration = Duration::from_millis(250);
 
 fn unknown() -> Failure {
     Failure::Refused(refuse(TRANSFER_UNKNOWN))
 }
 
-/// The id of a register as it stands in its key.
+/// Parses a user-typed register id into its canonical form.
 fn id_from(backend: &Backend, text: &str) -> Answer<String> {
     let typed = typed::code(required("transfer_id", text)?);
     let (office, n) = parse_id(&typed).ok_or_else(|| {
@@ -48,7 +49,8 @@ fn id_from(backend: &Backend, text: &str) -> Answer<String> {
 }
 
 impl Backend {
-    /// The code of an office whose cases the caller may read. Asked after the read point.
+    /// Resolves an office code, and checks that the caller may read the office's cases. Call it after the
+    /// read point.
     pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> Answer<String> {
         let office = self.office_typed(&typed::code(required("office", typed)?));
         self.expect_office(context, &office).await?;
@@ -65,7 +67,7 @@ impl Backend {
         Ok(read.map_err(|error| self.unreadable(error))?.ok_or_else(unknown)?.value)
     }
 
-    /// A register that the caller may read. Asked after the read point.
+    /// Returns a register if the caller may read it. Call it after the read point.
     fn own_transfer(&self, context: &CallContext, id: &str) -> Answer<Transfer> {
         self.covers(context, parse_id(id).ok_or_else(unknown)?.0)?;
         self.transfer(id)
@@ -75,7 +77,7 @@ impl Backend {
         Ok(self.query.case(id).map_err(|error| self.unreadable(error))?.ok_or_else(case_unknown)?.value)
     }
 
-    /// A case of the caller's offices by its id, or by its number as it was typed or scanned.
+    /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
     async fn case_typed(&self, context: &CallContext, text: &str) -> Answer<Case> {
         required("case", text)?;
         let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
@@ -290,7 +292,7 @@ pub async fn list(
         Some(from) => u32::from_be_bytes(from.try_into().map_err(|_| Failure::page_token_stale())?),
     };
     let meta = backend.read_meta();
-    // One more than the page holds: the next page begins with it.
+    // Read one extra register, which is the start of the next page.
     let mut found = backend.long_read(|| {
         backend.query.snapshot()?.transfers(&office, message.unfinished, from, page.size + 1)
     })?;
@@ -307,7 +309,8 @@ pub async fn list(
 }
 
 impl NodeBackend {
-    /// Gives a register a command, and tells how it stands once `answered`, or when the call's time is nearly over.
+    /// Sends a command to a register. Returns the register's state once `answered` is true, or when the
+    /// deadline is near.
     async fn tell_transfer(
         &self,
         context: &CallContext,
@@ -323,7 +326,7 @@ impl NodeBackend {
             return Err(wrong_reply());
         };
         let committed = meta.map_or(0, |meta| meta.applied_index);
-        // It is applied, and the caller does not hear so: the same request id finds the reply again.
+        // The command is committed, but this node lags. A retry with the same request id returns the reply.
         let behind = |_| Failure::Unknown { reason: "NODE_BEHIND".to_owned() };
         self.cluster.wait_applied(committed, context.deadline).await.map_err(behind)?;
         let until = context.deadline.checked_sub(ANSWER_WITHIN).unwrap_or_else(Instant::now);
@@ -337,7 +340,8 @@ impl NodeBackend {
         }
     }
 
-    /// The same for a command about one case, whose refusal is the call's.
+    /// Sends a register a command about one case, and waits for the case's reply. If the case refuses, the
+    /// call fails with that refusal.
     async fn tell_line(
         &self,
         context: &CallContext,
@@ -353,7 +357,7 @@ impl NodeBackend {
         }
         let case = self.stored_case(case)?;
         let mut line = line.map(|line| convert::line(&transfer, line, &case, &self.query.world().catalogue));
-        // Commands are not recorded as reads, so their answers name nobody.
+        // Commands are not audited as reads, so their responses must not name the applicant.
         line.iter_mut().flat_map(|line| &mut line.case).for_each(|case| case.applicant.clear());
         Ok((convert::transfer(&transfer), line, meta))
     }

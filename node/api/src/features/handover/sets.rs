@@ -1,4 +1,4 @@
-//! The calls about single cases and their lists: what is ready to go, sets, and the inbox.
+//! Handlers for the hand-over of single cases: the list of cases ready to send, document sets, and the inbox.
 
 use super::convert;
 use crate::paging::{cursor_bytes, cursor_from};
@@ -42,7 +42,8 @@ fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> Answer<&'a Service> 
 }
 
 impl Backend {
-    /// One page of an office's cases in these states, state after state, recorded as read; and the next page's token.
+    /// Returns one page of an office's cases in the given states, ordered by state, with the next page's
+    /// token. Records the read in the audit log.
     async fn cases_in(
         &self,
         context: &CallContext,
@@ -58,7 +59,7 @@ impl Backend {
         let subject = format!("list state={} office={office}", names.join(","));
         let page = self.page(context, size, PAGE, subject.as_bytes(), token)?;
         self.record_read(context, &subject)?;
-        // A position is the place among the states, and the cursor within that one, if any.
+        // A page position is an index into `states`, followed by an optional cursor within that state.
         let (first, mut after) = match page.after.as_deref() {
             None | Some([]) => (0, None),
             Some([first]) => (*first, None),
@@ -169,7 +170,7 @@ pub async fn send(
     let world = backend.query.world();
     let service = service_of(&world.catalogue, &case)?;
     let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));
-    // Without one the case refuses, and names those that there are.
+    // If no outbound request matches, the case refuses and lists the available ones.
     let ask = set_asks(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
     let set = case.set(service, Way::Channel);
     let number = case.head().shown_number().map(|number| number.to_string()).unwrap_or_default();

@@ -16,7 +16,7 @@ use okno_domain::{
 use okno_templates::{Form, data};
 use std::sync::Arc;
 
-/// The lines of a register with their cases.
+/// Returns the lines of a register, each with its case.
 pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a Line, Case)>, Failure> {
     backend.long_read(|| {
         let snapshot = backend.query.snapshot()?;
@@ -28,7 +28,8 @@ pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a L
     })
 }
 
-/// Prints the register as it is now. The file is on a quorum; the register has yet to hold it.
+/// Prints the register's current state. The returned file is on a quorum, but the register does not refer to
+/// it yet.
 pub async fn print(
     backend: &Arc<Backend>,
     context: &CallContext,

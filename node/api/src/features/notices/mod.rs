@@ -1,4 +1,4 @@
-//! `okno.v1.NoticeService`: word to the applicant by e-mail, text message and telephone (R-C18).
+//! Handlers of `okno.v1.NoticeService`, which notifies applicants by e-mail, SMS and telephone (R-C18).
 
 pub(crate) mod convert;
 
@@ -25,11 +25,11 @@ use okno_proto::v1::{self};
 use std::{collections::BTreeSet, sync::Arc};
 use tonic::{Request, Response, Status};
 
-/// Bytes of an address as it was pasted, with a name around it.
+/// The maximum size in bytes of a pasted address, which may include a display name.
 const TYPED_MAX: usize = 1_024;
 
 impl Backend {
-    /// What was sent, as the connector told it.
+    /// Returns the subject and text of a sent notice, as the connector reported them.
     fn words_of(&self, notice: &Notice) -> Result<Words, Failure> {
         let answer = notice.answer.as_ref().filter(|_| notice.fate == Fate::Sent && !notice.forgotten);
         let bytes = answer.map(|body| self.body_bytes(body)).transpose()?.flatten();
@@ -103,7 +103,7 @@ async fn load_notice_rules(
     backend.read_point(&context, None).await?;
     backend.keeps_forms(&context)?;
     let rules = Arc::new(Rules::read(&message.text).map_err(Failure::Refused)?);
-    // The leader may run the release before this one, which knows no calls.
+    // The leader may run the previous release, which does not support notices by telephone.
     backend.needs_level(&context, rules.level()).await?;
     let tried = Arc::clone(&rules);
     let examples = backend.press.run(move || convert::examples(&tried)).await??;
