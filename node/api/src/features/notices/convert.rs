@@ -1,4 +1,5 @@
-//! A case's notices on the wire and in its history, and the region's templates filled with an example.
+//! Converts a case's notices to protobuf and to texts for its history, and tests the region's notice
+//! templates with example data.
 
 use crate::{
     failure::{Failure, Language},
@@ -19,9 +20,10 @@ use okno_proto::v1;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Characters of a text message: ten parts in Russian, which is where operators stop.
+/// The maximum number of characters in an SMS: ten segments in Russian, which is the mobile operators' limit.
 const SMS_MAX: usize = 670;
-/// A made-up case; what is marked may be empty in a real one.
+/// The template variables of a fictional case: name, value, and whether the value may be empty in a real
+/// case.
 const EXAMPLE: [(&str, &str, bool); 9] = [
     ("number", "42000000017", true),
     ("office", "МФЦ на Тихой", false),
@@ -34,7 +36,8 @@ const EXAMPLE: [(&str, &str, bool); 9] = [
     ("refusal", "да", true),
 ];
 
-/// What a connector answers when it has sent a notice; one that says nothing of it leaves both empty.
+/// The subject and text that a connector reports after sending a notice. Both are empty if it does not report
+/// them.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Words {
@@ -42,7 +45,7 @@ pub struct Words {
     text: String,
 }
 
-/// Everything that passed for a notice.
+/// Returns all message bodies that were exchanged for a notice.
 pub fn bodies(notice: &Notice) -> impl Iterator<Item = &BodyRef> {
     notice.order.iter().chain(&notice.answer).chain(&notice.others)
 }
@@ -94,7 +97,8 @@ pub fn notice(case: &str, notice: &Notice, words: Words) -> v1::CaseNotice {
     }
 }
 
-/// Fills every template, with all facts and with as few as a case may have. Blocks for some milliseconds each.
+/// Renders every e-mail and SMS template twice: with all variables, and with the optional ones empty. Blocks
+/// for a few milliseconds per template.
 pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
     let mut faults = BTreeMap::new();
     let mut examples = Vec::new();
@@ -132,7 +136,8 @@ fn fill(source: &str, way: Way, sparse: bool) -> Result<String, String> {
     }
 }
 
-/// The addresses stand in the case, not in its history's words.
+/// Describes the applicant's choice of notices for the case's history. The text omits the addresses, which
+/// are stored in the case.
 pub(crate) fn tell_choice(choice: &Choice, language: Language) -> EventText {
     let chosen: Vec<_> = Way::ALL.into_iter().filter(|way| choice.to.of(*way).is_some()).collect();
     let words = |way: &Way| match way {

@@ -1,4 +1,6 @@
-//! Offices' machines on the wire, and their tasks in words: what was found, both sides line by line, and what a person can do.
+//! Converts office servers and their tasks to protobuf. A task describes a sync conflict in Russian or
+//! English: what the conflict is, what the office and the cluster each recorded, and what a person can do
+//! about it.
 
 use crate::{
     failure::Language,
@@ -17,13 +19,16 @@ use okno_domain::{
 use okno_proto::v1;
 use okno_runtime::world::World;
 
-/// Generations of an office that are listed, besides older ones that are admitted.
+/// The number of an office's newest server generations that are listed. Older ones are listed only if they
+/// are admitted.
 const MACHINES_SHOWN: usize = 20;
-/// Lines of one side, and characters of a line: a page of tasks stays within a message.
+/// The maximum number of lines for each side of a conflict, and of characters per line. They keep a page of
+/// tasks within the message size limit.
 const LINES_MAX: usize = 24;
 const LINE_MAX: usize = 600;
 
-/// Case numbers in the blocks of an office's machine; while it is alone, some of them are given already.
+/// Returns how many case numbers the blocks reserved for an office's server contain. If it is offline, it may
+/// have used some already.
 pub fn numbers(outpost: &Outpost) -> u64 {
     outpost.head().blocks.iter().map(|block| block.to - block.from).sum()
 }
@@ -59,7 +64,8 @@ fn machine(machine: &Machine) -> v1::OfficeMachine {
     }
 }
 
-/// A task of `office`. `case` is the one that it is about, if the cluster has it and it is that office's.
+/// Converts a task of `office`. `case` is the case concerned, if the cluster has it and it belongs to that
+/// office.
 pub fn task(
     task: &Task,
     office: &str,
@@ -94,10 +100,10 @@ pub fn task(
     }
 }
 
-/// Russian and English.
+/// A text in Russian and in English.
 type Both = (&'static str, &'static str);
 
-/// Name, title and advice.
+/// Returns a conflict's code, title and advice.
 fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
     let either = |stands, not| if doubt.stands { stands } else { not };
     match doubt.why {
@@ -222,7 +228,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
 struct Words<'a> {
     world: &'a World,
     language: Language,
-    /// Of the office's time.
+    /// The office's offset from UTC.
     offset_minutes: i32,
 }
 
@@ -257,7 +263,7 @@ impl Words<'_> {
         self.world.directory.person(id).map_or(id, |person| &person.name).to_owned()
     }
 
-    /// Of `<kind>/<id>`, or an id alone.
+    /// Returns the display name of a principal, given as `<kind>/<id>` or as a bare id.
     fn who(&self, principal: &str) -> String {
         match principal.split_once('/') {
             Some(("operator", id)) => self.person(id),
@@ -275,7 +281,7 @@ impl Words<'_> {
     fn doer(&self, entry: &Entry) -> String {
         let by = &entry.origin.principal;
         match (&entry.deed, entry.entity.split_once(':')) {
-            // A server of pages signs people in.
+            // The principal of a sign-in is the web server, so show the account's holder instead.
             (Deed::Account(_), Some((holder, id))) => self.who(&format!("{holder}/{id}")),
             _ => self.who(&format!("{}/{}", by.kind, by.id)),
         }
@@ -284,7 +290,7 @@ impl Words<'_> {
     fn in_office(&self, entry: &Entry, case: Option<&Case>) -> Vec<String> {
         let lines: Vec<String> = match &entry.deed {
             Deed::Case(done) => {
-                // An opening names its own.
+                // An `Opened` event already lists the applicants.
                 let opens = done.events.iter().any(|event| matches!(event, case::Event::Opened(_)));
                 let applicants = case.filter(|_| !opens).into_iter().flat_map(Case::applicants);
                 let applicants =
@@ -378,7 +384,7 @@ impl Words<'_> {
     }
 
     fn in_cluster(&self, entry: &Entry, doubt: &Doubt) -> Vec<String> {
-        /// The order in which people read them; what a later release adds comes last.
+        /// The display order of a conflict's facts. Facts that a later release adds come last.
         const ORDER: [&str; 8] =
             ["service", "state", "ticket", "booking", "slot_ms", "reference", "at_ms", "by"];
         let mut facts: Vec<_> = doubt.there.iter().filter(|(_, value)| !value.is_empty()).collect();
@@ -397,7 +403,7 @@ impl Words<'_> {
     fn fact(&self, entry: &Entry, why: Why, name: &str, value: &str) -> Option<String> {
         let moment = || value.parse().map_or_else(|_| value.to_owned(), |at_ms| self.moment(at_ms));
         let (label, value) = match (name, why) {
-            // The state says it in words.
+            // The `state` fact already describes this in readable form.
             ("step", _) => return None,
             ("service", _) => (("Услугу больше не оказывают", "the service has ended"), self.service(value)),
             ("deadline", _) => {
@@ -446,7 +452,7 @@ impl Words<'_> {
         Some(self.line(label, &value))
     }
 
-    /// Of a case or a ticket, by its name.
+    /// Returns the display text for the state of a case or a ticket, given its code.
     fn state<'a>(&self, entry: &Entry, name: &'a str) -> &'a str {
         let russian = match (&entry.deed, name) {
             (Deed::Case(_), _) => State::parse(name).map_or(name, |state| state.text_ru()),

@@ -1,5 +1,6 @@
-//! `okno.v1.OfficeLineService`: a node's end of the line to an office's machine. What is asked and said is
-//! [`okno_runtime::office`]'s; here it is given to the outpost, waited for and read.
+//! Handlers of `okno.v1.OfficeLineService`, a node's end of the link to an office server.
+//! [`okno_runtime::office`] defines the requests and responses. This module passes a request's command to the
+//! office's sync state, waits for it to apply, and reads the response from the store.
 
 use super::servers::Machines;
 use crate::{
@@ -32,16 +33,19 @@ use tokio::{
 };
 use tonic::{Request, Response, Status};
 
-/// Largest request, in bytes, whatever the settings say of other messages: any telling fits, even if packing does not shorten it.
+/// The maximum request size in bytes, regardless of the settings for other messages. Any sync batch fits,
+/// even if it does not compress.
 pub const REQUEST_BYTES_MAX: usize = 4 * COMMIT_BYTES_MAX;
-/// Pause after a look that found nothing, so that an office costs a busy node a hundred looks a second at most.
+/// The pause after a poll that found nothing. It limits each office to a hundred polls a second on a busy
+/// node.
 const GATHER: Duration = Duration::from_millis(10);
-/// Pause before the answer to a command that was refused: the machine gives it again at once.
+/// The pause before responding to a refused command, because the office server retries immediately.
 const REFUSED_PAUSE: Duration = Duration::from_millis(100);
 const EVENTS_MAX: usize = 256;
-/// Pause for each of them: the lines of ten days alone must leave room in the node's log for its own.
+/// The pause per uploaded security event. It ensures that the events of ten days offline leave room in the
+/// node's log for the node's own.
 const EVENT_PAUSE: Duration = Duration::from_micros(200);
-/// Characters of each text of an office's security line.
+/// The maximum number of characters in each field of an office's security event.
 const TEXT_MAX: usize = 256;
 
 struct Exchange<'a> {
@@ -66,10 +70,10 @@ impl Exchange<'_> {
             && (place.origin, place.index)
                 > (self.machines.cluster().origin().0, self.backend.query.applied().0)
         {
-            // Another node has told it more than this one has applied.
+            // Another node has sent the office a later position than this node has applied, so catch up.
             self.machines.confirm().await?;
         }
-        // Before the first read, so that nothing applies unseen.
+        // Subscribe before the first read, so that no commit is missed.
         let slices = self.backend.query.subscribe();
         let mut said = self.read(&asked.ask).await?;
         if said.standing.verdict == Verdict::InCharge {
@@ -82,7 +86,7 @@ impl Exchange<'_> {
         Ok(said)
     }
 
-    /// Returns when this node's store has what came of the command.
+    /// Sends a command to the office's sync state. Returns once this node has applied the result.
     async fn give(&self, command: Command) -> Result<(), Failure> {
         let (claims, request_id) =
             (matches!(command, Command::Claim { .. }), self.backend.query.request_id());
@@ -106,7 +110,7 @@ impl Exchange<'_> {
                 self.backend.record_denial(self.context, &refusal.reason);
                 Err(Failure::Refused(refusal))
             }
-            // The standing tells the machine what it needs to know.
+            // The status in the response gives the office server all it needs, so this is not an error.
             Err(Failure::Refused(refusal)) => {
                 let (office, reason) = (self.office, refusal.reason.as_str());
                 if [OFFICE_TELLING_WAITS.code, OFFICE_MACHINE_FENCED.code].contains(&reason) {
@@ -121,7 +125,8 @@ impl Exchange<'_> {
         }
     }
 
-    /// The answer of this moment; one that refuses, after a ReadIndex.
+    /// Builds the response from the current state. If the server is not in charge, reads again after a
+    /// ReadIndex before rejecting it.
     async fn read(&self, ask: &Ask) -> Result<Said, Failure> {
         let read = || {
             self.backend.long_read(|| {
@@ -146,7 +151,7 @@ impl Exchange<'_> {
         read()
     }
 
-    /// Holds an answer back until there is news, for [`PULL_WAIT_MS`] at most.
+    /// Long-polls: delays the response until there are changes, for at most [`PULL_WAIT_MS`].
     async fn hold(
         &self,
         ask: &Ask,
@@ -166,7 +171,8 @@ impl Exchange<'_> {
                 () = tokio::time::sleep_until(until) => true,
                 () = self.backend.stop.cancelled() => true,
             };
-            // Nothing lies before that place. At the end it is read once more: the copy's index moves on without news, too.
+            // There are no changes before that position. Read once more at the end too, because the replica's
+            // index advances even without changes.
             said = self.read(&Ask::Pull { pass: ask.pass().clone(), place: Some(place), wait: true }).await?;
             if !over && said.frame.as_ref().is_some_and(|frame| !frame.is_news()) {
                 tokio::time::sleep(GATHER).await;
@@ -175,7 +181,8 @@ impl Exchange<'_> {
         }
     }
 
-    /// Returns when something has applied that may concern the office; false: nothing will any more.
+    /// Waits until a commit that may concern the office has been applied. Returns false if the subscription
+    /// has closed.
     async fn stirred(&self, slices: &mut Receiver<Arc<AppliedSlice>>) -> bool {
         let concerns = |slice: &AppliedSlice| {
             let mut moved =
@@ -200,12 +207,13 @@ impl Exchange<'_> {
                 break;
             }
         }
-        // The read that follows covers all that waits.
+        // The next read covers all queued slices, so drop them.
         *slices = slices.resubscribe();
         true
     }
 
-    /// What leaves the data centre is in the security log before it does.
+    /// Writes to the security log before sensitive data leaves the data centre, and when a fenced server
+    /// calls.
     fn record(&self, said: &Said) -> Result<(), Failure> {
         let generation = said.standing.generation;
         if said.secret.is_some() {
@@ -221,12 +229,13 @@ impl Exchange<'_> {
     }
 }
 
-/// Whether only the moment differs.
+/// Returns whether two statuses are equal except for their index and time.
 fn is_as(now: &Standing, before: &Standing) -> bool {
     *before == Standing { index: before.index, now_ms: before.now_ms, ..now.clone() }
 }
 
-/// A line of an office's log as the node's has it. The machine only claims it, so it stands under the machine's name.
+/// Converts an event from an office's security log for the node's log. The node cannot verify the event, so
+/// its subject names the office server that reported it.
 fn security_line(context: &CallContext, event: &v1::OfficeEvent) -> Result<Event, Failure> {
     let kind = match event.kind.as_str() {
         "denied" => EventKind::Denied,

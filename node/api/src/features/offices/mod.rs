@@ -1,4 +1,5 @@
-//! `okno.v1.OfficeService`: offices' own machines, and the tasks that their work alone has left.
+//! Handlers of `okno.v1.OfficeService`, which manages office servers and the tasks that conflicts from
+//! offline work create.
 
 pub mod convert;
 pub mod link;
@@ -25,10 +26,10 @@ use okno_proto::v1::{self};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// Tasks on a page: unless asked otherwise, and at most.
+/// The default and maximum number of tasks on a page.
 const PAGE: (u32, u32) = (50, 200);
 
-/// The code of an office as somebody typed it.
+/// Resolves and validates a user-typed office code.
 fn code_of(backend: &Backend, typed: &str) -> Result<String, Failure> {
     let office = backend.office_typed(typed);
     expect_code("office", &office, 32).map_err(Failure::Refused)?;
@@ -46,7 +47,8 @@ async fn give(
     backend.command_to::<Outpost>(context, request, target, command).await
 }
 
-/// Whose machines the caller sees. They hold nothing personal, so administrators see them, too.
+/// Returns the offices whose servers the caller may see. Server records hold no personal data, so
+/// administrators see all of them.
 fn sight(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
     let (caller, world) = (context.caller(), backend.query.world());
     let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator);
@@ -77,7 +79,8 @@ async fn invite_machine(
     context: CallContext,
     mut message: v1::InviteMachineRequest,
 ) -> Result<v1::InviteMachineResponse, Failure> {
-    // The secret stays out of the digest by which the request is remembered; the cluster's own digest of it is in.
+    // Replace the secret with the cluster's digest of it, so that the stored request hash is not derived
+    // directly from the secret.
     let typed = std::mem::take(&mut message.code);
     let (meta, code) = (message.meta.take(), invitation(&typed));
     message.code = hex::encode(code);
@@ -161,7 +164,7 @@ async fn list_office_tasks(
                 Deed::Case(_) => snapshot.entity::<Case>(&entry.entity)?.map(|read| read.value),
                 _ => None,
             };
-            // A machine may name any id.
+            // An office server can report any case id, so ignore cases of other offices.
             let case = case.filter(|case| case.head().office == office);
             tasks.push(convert::task(&task, &office, case.as_ref(), &world, context.language));
         }

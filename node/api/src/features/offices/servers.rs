@@ -1,8 +1,11 @@
-//! What a node keeps in memory of offices' machines (ADR 0021): what their passes are worth, which it has heard, and how many
-//! exchanges each has under way.
+//! A node's in-memory state about office servers (ADR 0021): which passes are valid, which servers it has
+//! heard from, and how many exchanges each has in progress.
 //!
-//! Invariants: a node that the leader has not confirmed for [`CONFIRMED_FOR`] serves no machine, so that one that is cut off
-//! holds no office's lease; a machine is refused only after a ReadIndex (refusals are reads).
+//! Invariants:
+//!
+//! - A node serves no office server unless the leader has confirmed it within [`CONFIRMED_FOR`]. A
+//!   partitioned node therefore cannot keep an office's lease alive.
+//! - An office server is rejected only after a ReadIndex, so a rejection is never based on stale state.
 
 use crate::failure::Failure;
 use okno_cluster::ClusterHandle;
@@ -21,28 +24,33 @@ use std::{
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 const CONFIRMED_FOR: Duration = Duration::from_secs(1);
-/// How long the leader's word is waited for. The office has then time for another node before it goes alone.
+/// The timeout for the leader's confirmation. It leaves the office time to try another node before it goes
+/// offline.
 const CONFIRM_WITHIN: Duration = Duration::from_millis(800);
-/// How long a pass that was found in charge is not judged again.
+/// How long a successful check of a pass is cached.
 const JUDGED_FOR: Duration = Duration::from_millis(500);
-/// Exchanges of one office at a time. A machine has one; those that it gave up on, and a fenced copy's, may not have ended.
+/// The maximum number of concurrent exchanges per office. A server uses one, but exchanges that it abandoned,
+/// or those of a fenced clone, may still be running.
 const EXCHANGES_MAX: usize = 8;
-/// A fenced machine asks every second, perhaps for weeks.
+/// The minimum interval between security log records about a fenced server, which may call every second for
+/// weeks.
 const NAME_EVERY: Duration = Duration::from_secs(60);
 
-/// See the module. Its maps are bounded by the certificates of offices.
+/// Checks the passes of office servers and tracks their activity on this node. Its maps have at most one
+/// entry per office certificate.
 pub struct Machines {
     cluster: Arc<ClusterHandle>,
     query: Query,
     pub owners: Owners,
-    /// Counts while this node leads, in milliseconds since `began`.
+    /// The lease ledger, which is used while this node is the leader. Its times are milliseconds since
+    /// `began`.
     pub ledger: Mutex<Ledger>,
     began: Instant,
     confirmed: Mutex<Option<Instant>>,
-    /// By office: the pass that was last found in charge, and when.
+    /// For each office, the pass that was last found to be in charge, and when.
     in_charge: Mutex<HashMap<String, (Pass, Instant)>>,
     exchanges: Mutex<HashMap<String, Arc<Semaphore>>>,
-    /// By office: when the security log last heard of a fenced machine.
+    /// For each office, the time when a fenced server was last recorded in the security log.
     named: Mutex<HashMap<String, Instant>>,
 }
 
@@ -69,18 +77,18 @@ impl Machines {
         &self.query
     }
 
-    /// The ledger's time.
+    /// Returns the current time on the ledger's clock.
     pub fn now_ms(&self) -> u64 {
         millis(self.began.elapsed())
     }
 
-    /// Refuses unless the leader has lately confirmed this node's store.
+    /// Ensures that the leader has recently confirmed this node's state, performing a ReadIndex if necessary.
     pub async fn confirmed(&self) -> Result<(), Failure> {
         let lately = self.confirmed.lock().is_some_and(|at| at.elapsed() < CONFIRMED_FOR);
         if lately { Ok(()) } else { self.confirm().await }
     }
 
-    /// A ReadIndex: the store then has all that was committed before this call.
+    /// Performs a ReadIndex. Afterwards, the store has everything that was committed before this call.
     pub async fn confirm(&self) -> Result<(), Failure> {
         let asked = Instant::now();
         self.cluster.read_index(asked + CONFIRM_WITHIN).await.map_err(|error| {
@@ -91,7 +99,7 @@ impl Machines {
         Ok(())
     }
 
-    /// What the pass of a call is worth. One that is in charge counts as heard.
+    /// Checks the pass of a call. If the server is in charge, records that it was heard from.
     pub async fn judge(&self, office: &str, pass: &Pass) -> Result<Verdict, Failure> {
         self.confirmed().await?;
         let lately = |(known, at): &(Pass, Instant)| known == pass && at.elapsed() < JUDGED_FOR;
@@ -105,7 +113,7 @@ impl Machines {
         Ok(verdict)
     }
 
-    /// The same from the store, and without hearing anybody.
+    /// Checks a pass against the store, without using the cache or recording the contact.
     pub async fn verdict(&self, office: &str, pass: &Pass) -> Result<Verdict, Failure> {
         let read = || {
             let outpost = self.query.snapshot().and_then(|snapshot| snapshot.outpost(office));
@@ -121,12 +129,12 @@ impl Machines {
         read()
     }
 
-    /// A machine has asked, and the store has found it in charge.
+    /// Records a request from a server that the store shows to be in charge.
     pub fn heard(&self, office: &str, pass: &Pass) {
         self.in_charge.lock().insert(office.to_owned(), (pass.clone(), Instant::now()));
     }
 
-    /// The machines that this node has heard within a lease.
+    /// Returns the servers that this node has heard from within the lease period.
     pub fn heard_here(&self) -> Vec<Heard> {
         let mut in_charge = self.in_charge.lock();
         in_charge.retain(|_, (_, at)| millis(at.elapsed()) < LEASE_MS);
@@ -138,7 +146,7 @@ impl Machines {
         in_charge.iter().map(heard).collect()
     }
 
-    /// Takes a node's report into the ledger.
+    /// Enters a node's report of the servers it has heard from into the ledger.
     pub fn take(&self, heard: &[Heard]) {
         let (mut ledger, now_ms) = (self.ledger.lock(), self.now_ms());
         for heard in heard {
@@ -146,7 +154,7 @@ impl Machines {
         }
     }
 
-    /// The same as it came from another node.
+    /// Decodes a report received from another node, and enters it into the ledger.
     pub fn hear(&self, from: u64, told: &[u8]) {
         match codec::decode_wire::<Vec<Heard>>(told) {
             Ok(heard) => self.take(&heard),
@@ -154,14 +162,15 @@ impl Machines {
         }
     }
 
-    /// Whether it is time to record again that a fenced machine of this office asks.
+    /// Returns whether a call from this office's fenced server should be logged now, and if so restarts the
+    /// interval.
     pub fn names_fenced(&self, office: &str) -> bool {
         let mut named = self.named.lock();
         named.retain(|_, at| at.elapsed() < NAME_EVERY);
         !named.contains_key(office) && named.insert(office.to_owned(), Instant::now()).is_none()
     }
 
-    /// The right to one exchange.
+    /// Acquires a permit for one exchange with an office, or fails if it has too many in progress.
     pub fn exchange(&self, office: &str) -> Result<OwnedSemaphorePermit, Failure> {
         let mut exchanges = self.exchanges.lock();
         let places =

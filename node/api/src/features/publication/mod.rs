@@ -1,5 +1,6 @@
-//! `okno.v1.PublicationService`: what anybody may know (R-I15). Every field is chosen here by name, so that nothing which is
-//! added to offices, tickets or figures gets out by itself.
+//! Handlers of `okno.v1.PublicationService`, which serves public data (R-I15). Every published field is
+//! listed here explicitly, so that a field added to offices, tickets or reports is never published by
+//! accident.
 
 use crate::{
     backend::Backend,
@@ -21,7 +22,8 @@ use okno_reports::{FactKind, Period, compute::figures_by_office, figure};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// The reports' figures that are published, in words that need no report around them.
+/// The report measures that are published: the code, and Russian and English labels that are clear without
+/// the report.
 const FIGURES: [(&str, &str, &str); 8] = [
     ("accepted", "Принято заявлений", "Applications accepted"),
     ("issued", "Выдано результатов", "Results handed over"),
@@ -82,12 +84,14 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
     })
 }
 
-/// `cells` in the order of [`FIGURES`]; none: nothing happened there. `over`: the month is.
+/// Builds the published measures of an office. `cells` is in the order of [`FIGURES`], and is empty if the
+/// office had no activity. `over` is true if the month has ended.
 fn published(office: &str, name: &str, cells: &[Option<f64>], over: bool) -> v1::PublishedFigures {
     let one = |(at, (code, ru, en)): (usize, (&str, &str, &str))| {
         let figure = figure::find(code)?;
         let value = cells.get(at).copied().flatten().or((figure.unit == figure::Unit::Count).then_some(0.0));
-        // An officer who watched the mean move would learn the last visitor's marks.
+        // Ratings are hidden until the month ends. An officer who watched the mean change could infer the
+        // last visitor's rating.
         let value = value.filter(|_| over || figure.kind != FactKind::Mark);
         let scale = (0..figure.unit.digits()).fold(1.0, |scale, _| scale * 10.0);
         Some(v1::PublishedFigure {

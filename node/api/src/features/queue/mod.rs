@@ -1,4 +1,5 @@
-//! `okno.v1.QueueService`. Its streams are in `board` and `queue_stream`.
+//! Handlers of `okno.v1.QueueService`: an office's tickets, windows, bookings and queue statistics. The
+//! streaming calls are implemented in `board` and `stream`.
 
 pub mod board;
 pub(crate) mod bookings;
@@ -30,7 +31,7 @@ use tonic::{Request, Response, Status};
 const PAGE: (u32, u32) = (100, 500);
 
 impl Backend {
-    /// A command to the queue of an office, which is named as the directory does.
+    /// Sends a command to an office's queue. `office` must be the code as it is written in the directory.
     async fn queue_command(
         &self,
         context: &CallContext,
@@ -85,8 +86,9 @@ impl Backend {
         }
     }
 
-    /// Operators may read the figures of their own offices; the table of methods has checked everybody else. Ask it at
-    /// the read point, so that an office assigned a moment ago counts.
+    /// Checks that an operator may read this office's queue: it must be one of their own, unless they are an
+    /// administrator or auditor. The method's access rule has already checked other callers. Call it after
+    /// the read point, so that a recent assignment counts.
     pub(crate) fn check_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
         if context.caller().kind != okno_infra::identity::Kind::Operator {
             context.audit.access_granted();
@@ -115,7 +117,7 @@ impl Backend {
     }
 }
 
-/// A ticket that is named.
+/// Parses a request's required `ticket` field.
 fn named(ticket: Option<v1::TicketRef>) -> Result<okno_domain::queue::TicketRef, Failure> {
     cases::convert::ticket_from("ticket", ticket.unwrap_or_default())
 }
