@@ -1,11 +1,13 @@
-//! Hall boards (R-Q3): which number goes to which window, as this node applies it.
+//! Streams for hall boards (R-Q3), which show which ticket is called to which window, as applied on this
+//! node.
 //!
-//! One [`Hall`] an office follows the queue's journal while anybody watches and keeps what the queue itself keeps: the
-//! picture and the last entries by their sequence. Every watcher stands at a sequence of its own and is sent what is
-//! behind it, so that a slow one costs no memory: its next frame holds more, or the picture. Sequences are the queue's,
-//! replicated, so a board goes on at any node.
+//! While an office has watchers, one [`Hall`] follows its queue's journal. Like the queue, it holds the
+//! current board and the latest entries by sequence number. Each watcher has its own sequence and is sent
+//! what follows it. A slow watcher therefore costs no memory: its next frame has more entries, or the full
+//! board. The queue's sequences are replicated, so a board can resume on any node.
 //!
-//! Invariants of a hall: `tail` has no gaps and ends at `last`; `shown` is what the entries so far leave on the board.
+//! Invariants of a hall: `tail` has no gaps and ends at `last`, and `shown` is the result of applying all
+//! entries so far.
 
 use crate::{
     backend::Backend,
@@ -47,53 +49,57 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 
-/// Frames that wait for one board. What comes later waits in the journal, not in memory.
+/// The maximum number of frames buffered for one board. Later changes wait in the journal, not in memory.
 const QUEUE_MAX: usize = 2;
-/// Changes within this time share a frame; people notice no delay.
+/// Changes within this interval are merged into one frame. People do not notice the delay.
 const FRAME_EVERY: Duration = Duration::from_millis(200);
-/// Distance between two frames, over all boards of a node. So the cost does not grow with the number of boards: each
-/// frame holds more instead. A frame costs node and board together some hundred microseconds.
+/// The average interval between frames across all boards of a node. With more boards each frame holds more,
+/// so the total cost stays constant. A frame costs the node and the board a few hundred microseconds in
+/// total.
 const FRAME_GAP: Duration = Duration::from_millis(2);
-/// Frames that may leave at once after a quiet time: the boards of one or two halls.
+/// The number of frames that may be sent in a burst after an idle period, which is enough for the boards of
+/// one or two halls.
 const FRAMES_AT_ONCE: u32 = 20;
-/// Frames that have to wait leave on this grid, so that one wake-up of the node's threads serves several.
+/// Delayed frames are sent at multiples of this interval, so that one thread wake-up serves several.
 const GRID: Duration = Duration::from_millis(10);
-/// Longest wait of a frame, also when boards that went away had reserved their turns. Far below [`PROGRESS_EVERY`].
+/// The maximum delay of a frame, even if disconnected boards had reserved slots. It is well below
+/// [`PROGRESS_EVERY`].
 const AHEAD_MAX: Duration = Duration::from_secs(5);
 /// Pause before the journal is read, so that one read covers several commits.
 const GATHER: Duration = Duration::from_millis(50);
-/// Longest time without a frame, so that a board knows that its node is alive.
+/// The maximum time without a frame, so that a board can tell that its node is alive.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
-/// Commits of a queue looked at in one turn.
+/// The maximum number of a queue's commits that are read in one batch.
 const ROWS_MAX: usize = 256;
-/// How long a board waits for its hall to have read what this node has applied.
+/// How long a board waits for its hall to catch up with this node's applied state.
 const HALL_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// Set in the sequence of an office's frames. The cluster numbers the same calls otherwise; a board that comes to it from so far
-/// ahead gets the whole picture.
+/// A bit set in the sequence of frames from an office server. The cluster numbers the same calls differently,
+/// so a board that reconnects to it must appear far ahead and get the full board.
 const OF_AN_OFFICE: u64 = 1 << 62;
 
 pub type BoardStream = Pin<Box<dyn Stream<Item = Result<v1::WatchBoardResponse, tonic::Status>> + Send>>;
 
-/// What a hall shows.
+/// The state of an office's board: the displayed tickets and the latest entries.
 #[derive(Debug, Default)]
 struct Picture {
-    /// Everything up to this log index is in it.
+    /// The state includes all commits up to this log index.
     index: u64,
     last: u64,
     tail: VecDeque<Arc<BoardEntry>>,
     shown: BTreeMap<TicketRef, Shown>,
 }
 
-/// A ticket at a window.
+/// A ticket that is called to a window or being served there.
 #[derive(Debug)]
 struct Shown {
     entry: Arc<BoardEntry>,
-    /// The entry to show once the original has left the tail: a hall that starts later does not know the original.
+    /// The entry to display once the original has left the tail. A hall that starts later cannot know the
+    /// original.
     beyond_tail: Option<Arc<BoardEntry>>,
 }
 
-/// What a board is told.
+/// One update to a board: the changes since its sequence, or the full board if `anew` is set.
 #[derive(Debug, PartialEq, Eq)]
 struct Frame {
     sequence: u64,
@@ -127,7 +133,7 @@ impl Picture {
         let entry = Arc::clone(&shown.entry);
         self.last = entry.sequence;
         self.tail.push_back(Arc::clone(&entry));
-        // More than one leaves where a restore left sequences out.
+        // Several entries can expire at once, if a restore skipped sequence numbers.
         while self.tail.front().is_some_and(|oldest| oldest.sequence + BOARD_TAIL <= self.last) {
             self.tail.pop_front();
         }
@@ -137,19 +143,20 @@ impl Picture {
         };
     }
 
-    /// The entry that a full picture shows for a ticket. It is the same on every node.
+    /// Returns the entry that the full board displays for a ticket. It is the same on every node.
     fn shows(&self, shown: &Shown) -> Arc<BoardEntry> {
         let old = shown.entry.sequence + BOARD_TAIL <= self.last;
         Arc::clone(shown.beyond_tail.as_ref().filter(|_| old).unwrap_or(&shown.entry))
     }
 
-    /// What follows `after`; the whole picture if `after` is `None` or too old. Without changes the frame is empty.
+    /// Returns the changes after sequence `after`, which may be none. Returns the full board if `after` is
+    /// `None` or outside the tail.
     fn since(&self, after: Option<u64>) -> Frame {
         let oldest = self.tail.front().map_or(self.last + 1, |entry| entry.sequence);
         match after {
             Some(after) if after <= self.last && after + 1 >= oldest => {
                 let news: Vec<_> = self.tail.iter().filter(|entry| entry.sequence > after).collect();
-                // Only the last entry of each ticket: a board shows the present.
+                // Send only the last entry of each ticket, because a board displays only the current state.
                 let newest: BTreeMap<&TicketRef, u64> =
                     news.iter().map(|entry| (&entry.ticket, entry.sequence)).collect();
                 let entries = news
@@ -168,14 +175,14 @@ impl Picture {
     }
 }
 
-/// One office's board on this node.
+/// One office's board state on this node, shared by its watchers.
 struct Hall {
     picture: Mutex<Picture>,
-    /// Sequence and log index of the picture. It closes when the hall ends.
+    /// The state's last sequence and log index. The channel closes when the hall stops.
     marks: watch::Receiver<(u64, u64)>,
 }
 
-/// The halls that somebody watches: at most as many as there are watch streams.
+/// The halls that have watchers on this node. There are at most as many as there are watch streams.
 #[derive(Default)]
 pub struct Boards {
     halls: Mutex<BTreeMap<String, Weak<Hall>>>,
@@ -183,15 +190,15 @@ pub struct Boards {
     told: BoardFigures,
 }
 
-/// When frames may leave, over all boards: the generic cell rate algorithm (ITU-T I.371). A change that a thousand
-/// boards show is then no burst of a thousand frames that commits would wait for, and a single change is told at once.
+/// Rate-limits frames across all boards with the generic cell rate algorithm (ITU-T I.371). A change on a
+/// thousand boards does not cause a burst that delays commits, and a single change is still sent immediately.
 ///
-/// A board that waits holds one turn, and asks for the next one when that has passed. So it waits for at most one frame
-/// of every other board.
+/// A waiting board holds one slot, and reserves the next only after that has passed. It therefore waits for
+/// at most one frame of every other board.
 #[derive(Debug)]
 struct Pace {
     begun: Instant,
-    /// When the last reserved turn would be over if all frames had left evenly.
+    /// The time when the last reserved slot would end if all frames were evenly spaced.
     through: Mutex<Instant>,
 }
 
@@ -203,7 +210,7 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// Reserves the turn of a frame that is ready `now`.
+    /// Reserves a slot for a frame that is ready at `now`, and returns the time to send it.
     fn moment(&self, now: Instant) -> Instant {
         let ahead = {
             let mut through = self.through.lock();
@@ -222,19 +229,20 @@ impl Pace {
     }
 }
 
-/// What all boards of this node were told.
+/// Metrics of all board streams on this node.
 #[derive(Debug, Default)]
 struct BoardFigures {
     streams: AtomicU64,
     frames: AtomicU64,
     entries: AtomicU64,
-    /// Changes that a board was not told, because a later one of the same ticket came with them.
+    /// The number of changes that were not sent, because a later change of the same ticket was in the same
+    /// frame.
     coalesced: AtomicU64,
     cut: AtomicU64,
 }
 
 impl BoardFigures {
-    /// Counts a frame to a board that stood at `after`.
+    /// Counts a frame sent to a board whose sequence was `after`.
     fn frame(&self, after: Option<u64>, frame: &Frame) {
         let entries = frame.entries.len() as u64;
         let changes = after.filter(|_| !frame.anew).map_or(entries, |after| frame.sequence - after);
@@ -258,15 +266,15 @@ impl Boards {
         ]
     }
 
-    /// Whoever watches from now on gets a hall that is read anew.
+    /// Drops all cached halls, so that new watchers get state that is read afresh.
     pub fn forget(&self) {
         self.halls.lock().clear();
     }
 
-    /// The hall of an office, which begins to follow the journal if nobody watched it so far.
+    /// Returns an office's hall, and starts one if the office has no watchers yet.
     fn hall(&self, backend: &Arc<Backend>, office: &str) -> Result<Arc<Hall>, StorageError> {
         let mut halls = self.halls.lock();
-        // A hall that has ended, because its journal could not be read, is replaced.
+        // Replace a hall that has stopped because its journal could not be read.
         let known = halls.get(office).and_then(Weak::upgrade);
         if let Some(hall) = known.filter(|hall| hall.marks.has_changed().is_ok()) {
             return Ok(hall);
@@ -289,7 +297,7 @@ fn picture_now(query: &Query, office: &str) -> Result<Picture, StorageError> {
     Ok(Picture::of(&queue, snapshot.applied_index))
 }
 
-/// Keeps a hall's picture until nobody watches it any more.
+/// Updates a hall's state from the queue's journal until the hall has no watchers.
 async fn follow(
     query: Query,
     office: String,
@@ -299,21 +307,22 @@ async fn follow(
 ) {
     let queue = EntityRef { kind: Kind::Queue, id: office.clone() };
     loop {
-        // Reads what applied before the subscription, and whatever has applied since.
+        // Read the commits applied before the subscription, and all since.
         loop {
             let Some(hall) = hall.upgrade() else { return };
             let after = hall.picture.lock().index;
             let through = query.applied().0;
             let (reader, of) = (query.clone(), queue.clone());
-            // Not with `block_in_place`: that would move the network thread's other work to another thread, twenty
-            // times a second.
+            // `block_in_place` would move the network thread's other tasks to another thread, twenty times a
+            // second.
             let found = tokio::task::spawn_blocking(move || reader.history(&of, after, ROWS_MAX)).await;
             let commits = match found {
                 Ok(Ok(commits)) => commits,
-                // The runtime ends, or the read panicked, which is in the log.
+                // The runtime is shutting down, or the read panicked, which is already logged.
                 Err(_) => return,
                 Ok(Err(error)) => {
-                    // The watchers are told to reconnect. The next read then finds what is wrong with the store.
+                    // The watchers get an error and reconnect. Their next read then reports the storage
+                    // error.
                     tracing::error!(office, error = okno_infra::chain(&error), "a board ends");
                     return;
                 }
@@ -340,13 +349,13 @@ async fn follow(
                 }
                 Err(RecvError::Closed) => return,
             },
-            // An idle office's hall learns in time that nobody watches.
+            // Wake up periodically, so that an idle office's hall notices that it has no watchers.
             () = tokio::time::sleep(PROGRESS_EVERY) => {}
         }
     }
 }
 
-/// Begins to show an office's board.
+/// Starts a stream of an office's board.
 pub fn start(
     backend: &Arc<Backend>,
     context: &CallContext,
@@ -367,7 +376,8 @@ pub fn start(
         backend: backend.clone(),
         hall,
         marks,
-        // The cluster may have told it entries that an office's copy lacks.
+        // On an office server, always start with the full board. The cluster may have sent entries that the
+        // replica lacks.
         after: message.after.filter(|_| backend.platform.office().is_none()),
         from_index: backend.query.applied().0,
         frames,
@@ -379,7 +389,7 @@ pub fn start(
     tokio::spawn(async move {
         let failure = board.run().await;
         counted.boards.told.streams.fetch_sub(1, Ordering::Relaxed);
-        // The board may be gone.
+        // The board may have disconnected.
         let _ = ended.send(failure);
     });
     let end = futures::stream::once(end).filter_map(move |end| async move {
@@ -388,21 +398,21 @@ pub fn start(
     Ok(Box::pin(ReceiverStream::new(received).map(Ok).chain(end)))
 }
 
-/// One watching board.
+/// The stream to one board.
 struct Board {
     backend: Arc<Backend>,
     hall: Arc<Hall>,
     marks: watch::Receiver<(u64, u64)>,
-    /// The last sequence the board knows; `None`: nothing yet.
+    /// The last sequence that the board has received, if any.
     after: Option<u64>,
-    /// The hall must have read up to this index before it answers, so that a board never goes back in time when it
-    /// changes nodes.
+    /// The hall must reach this log index before the first frame, so that a board never goes back in time
+    /// when it changes nodes.
     from_index: u64,
     frames: mpsc::Sender<v1::WatchBoardResponse>,
     _permit: OwnedSemaphorePermit,
 }
 
-/// Waits for something, unless the board goes away or the node stops first.
+/// Awaits futures, but stops early if the board disconnects or the node stops.
 struct Stays {
     frames: mpsc::Sender<v1::WatchBoardResponse>,
     stop: CancellationToken,
@@ -419,7 +429,7 @@ impl Stays {
 }
 
 impl Board {
-    /// Until the board goes (`None`) or the stream has to end.
+    /// Sends frames until the board disconnects (`None`) or the stream fails.
     async fn run(mut self) -> Option<Failure> {
         match self.tell().await {
             Err(end) => end,
@@ -452,10 +462,10 @@ impl Board {
             match stays.wait(tokio::time::timeout_at(progress, news)).await? {
                 Ok(Ok(_)) => {}
                 Ok(Err(_)) => return Err(Some(behind())),
-                // Nothing changed: an empty frame says that the node is alive.
+                // Nothing has changed, so send an empty frame as a keep-alive.
                 Err(_) => continue,
             }
-            // Changes that come before the frame's turn are told in it.
+            // Changes that arrive before the frame's slot are included in it.
             stays.wait(tokio::time::sleep_until(sent_at + FRAME_EVERY)).await?;
             let moment = self.backend.boards.pace.moment(Instant::now());
             stays.wait(tokio::time::sleep_until(moment)).await?;
@@ -483,7 +493,8 @@ impl Board {
     }
 }
 
-/// Halls speak Russian to everybody: it is what the loudspeakers are made for.
+/// Converts a board entry. The announcement is always in Russian, which is the language of the hall's
+/// loudspeakers.
 fn shown(entry: &BoardEntry) -> v1::BoardEntry {
     let state = match entry.state {
         BoardState::Called => v1::BoardState::Called,
@@ -528,7 +539,7 @@ mod tests {
         picture
     }
 
-    /// A hall that followed the queue all the time, and one that begins now.
+    /// A hall that has followed the queue all along must show the same as one that starts now.
     #[test]
     fn a_visitor_beyond_the_tail_is_shown_alike_on_every_node() {
         let called = |sequence, number| entry(sequence, number, BoardState::Called);
@@ -539,7 +550,7 @@ mod tests {
             board.since(None).entries.iter().map(|entry| entry.sequence).collect()
         };
         assert_eq!(sequences(&board), [1, 2, BOARD_TAIL], "all are in the tail");
-        // Two more, and the tail knows neither of the first: their entries are made from their tickets.
+        // After two more entries, the first two have left the tail and are derived from their tickets.
         for sequence in BOARD_TAIL + 1..=BOARD_TAIL + 2 {
             board.put(Shown { entry: called(sequence, 3), beyond_tail: None });
         }
@@ -554,13 +565,13 @@ mod tests {
         let called = |sequence, number| entry(sequence, number, BoardState::Called);
         let all = vec![called(4, 1), called(5, 2), entry(6, 1, BoardState::Gone), called(7, 3)];
         let board = picture(all.clone());
-        // Of the first ticket only its end is told.
+        // Only the first ticket's removal is sent.
         let frame = board.since(Some(3));
         assert_eq!((frame.sequence, frame.anew), (7, false));
         assert_eq!(frame.entries, [all[1].clone(), all[2].clone(), all[3].clone()]);
         assert_eq!(board.since(Some(6)).entries, [all[3].clone()]);
         assert_eq!(board.since(Some(7)), Frame { sequence: 7, anew: false, entries: vec![] });
-        // Too long ago, of another queue, or never before: the picture.
+        // A sequence that is too old, too new or absent gets the full board.
         for after in [Some(2), Some(8), None] {
             let frame = board.since(after);
             assert!(frame.anew, "{after:?}");
@@ -578,7 +589,8 @@ mod tests {
         }
         let shown = boards.figures();
         let value = |name: &str| shown.iter().find(|(known, _)| *known == name).expect("shown").1;
-        // The picture has two; of four changes three are told, because the first ticket is gone again.
+        // The full board has two entries. Three of the four changes are sent, because the first ticket is
+        // gone again.
         assert_eq!((value("frames_total"), value("entries_total")), (3.0, 5.0));
         assert_eq!(value("entries_coalesced_total"), 1.0);
         for (name, _) in shown {
@@ -592,13 +604,14 @@ mod tests {
         let pace = Pace::default();
         let ms = |moment: Instant| (moment - pace.begun).as_millis();
         let at = |ms| pace.begun + Duration::from_millis(ms);
-        // Boards of quiet halls: never more than a few within a moment.
+        // Quiet halls never have more than a few frames at once.
         for now in (0..10_000).step_by(40).map(at) {
             for _ in 0..FRAMES_AT_ONCE {
                 assert_eq!(pace.moment(now), now);
             }
         }
-        // A hall of a thousand: the first at once, the others evenly, on the grid, and all within two seconds.
+        // Of a thousand boards, the first get their frames at once, and the rest evenly, on the grid, within
+        // two seconds.
         let moments: Vec<u128> = (0..1_000).map(|_| ms(pace.moment(at(20_003))) - 20_003).collect();
         assert!(moments.is_sorted());
         assert_eq!(moments.iter().filter(|wait| **wait == 0).count(), FRAMES_AT_ONCE as usize);
@@ -607,10 +620,11 @@ mod tests {
             assert!((even..even + 10).contains(wait), "{number}: {wait}");
             assert_eq!((wait + 20_003) % 10, 0);
         }
-        // Turns that nobody takes up any more hold nobody back for long.
+        // Abandoned slots do not delay other boards for long.
         let left_behind = (0..10_000).map(|_| ms(pace.moment(at(21_000)))).max();
         assert_eq!(left_behind, Some(21_000 + 5_000 - 38 + 8), "on the grid");
-        // Each asks again when it was told: the turn goes on, and nobody waits longer than for one frame of each.
+        // Each board reserves again after its frame is sent. None waits for more than one frame of each other
+        // board.
         let mut waits = BinaryHeap::from_iter((0..1_000).map(|_| Reverse(pace.moment(at(30_000)))));
         for _ in 0..5_000 {
             let Reverse(now) = waits.pop().expect("a thousand");

@@ -1,5 +1,5 @@
-//! Booked visits as readers see them: free slots, the list, and what hinders a visit. Worked out as the queue would, without
-//! deciding anything.
+//! Read-only views of booked visits: free slots, the list of bookings, and hindrances (reasons why a visit
+//! cannot take place). They use the queue's own rules, but change nothing.
 
 use super::{convert, settings};
 use crate::{
@@ -23,11 +23,11 @@ use std::sync::Arc;
 
 const PAGE: (u32, u32) = (100, 500);
 
-/// Whose bookings are counted.
+/// The set of bookings to count.
 #[derive(Debug, Clone, Copy)]
 pub enum Among<'a> {
     Office(&'a str),
-    /// Those of the office's present day.
+    /// An office's bookings for its current day.
     Today(&'a str),
     AllOffices,
 }
@@ -38,7 +38,8 @@ impl Backend {
         Origin { principal, workstation: String::new() }
     }
 
-    /// Looks at an office's queue now, by this directory.
+    /// Runs `see` with a domain context for an office's queue, at the applied time and with the given
+    /// directory.
     pub(crate) fn seeing<T>(
         &self,
         office: &str,
@@ -57,14 +58,14 @@ impl Backend {
         })
     }
 
-    /// The slots that can be booked now.
+    /// Returns the slots that can be booked now.
     pub(crate) fn free_slots(&self, queue: &Queue, service: &str, day: Date) -> Vec<i64> {
         let directory = self.query.world().directory.clone();
         self.seeing(queue.office(), &directory, |context| queue.free_slots(service, day, context))
     }
 
-    /// How many visits are hindered after a change. `None`: this node has not heard of the change in time, which is made all the
-    /// same.
+    /// Returns the number of hindered bookings after a change. Returns `None` if they cannot be counted, for
+    /// example because this node has not applied the change in time. The change is committed regardless.
     pub(crate) async fn hindered_after(
         &self,
         context: &CallContext,
@@ -92,7 +93,8 @@ impl Backend {
         u32::try_from(hindered).ok()
     }
 
-    /// The directory as it would be with what a reader only wants to try: other settings of an office, or one window less.
+    /// Returns the directory as it would be with different queue settings or without one window, for a
+    /// preview. Nothing is committed.
     pub(crate) fn tried(
         &self,
         office: &str,
@@ -165,12 +167,13 @@ impl Backend {
     }
 }
 
-/// A portal is told of what it has booked itself.
+/// Returns whether the caller may see a booking. A portal sees only the bookings that it made.
 pub(crate) fn may_see(context: &CallContext, booking: &Booking) -> bool {
     context.caller().kind != identity::Kind::Portal || is_own(context, booking)
 }
 
-/// References are free texts of whoever booked.
+/// Returns whether the caller made the booking. This matters because a booking's reference is its maker's
+/// free text.
 pub(crate) fn is_own(context: &CallContext, booking: &Booking) -> bool {
     let caller = context.caller();
     booking.booked_by.kind == caller.kind.name() && booking.booked_by.id == caller.id.to_string()

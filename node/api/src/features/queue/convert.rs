@@ -1,4 +1,4 @@
-//! Tickets, bookings and windows.
+//! Converts tickets, bookings, windows and queue statistics between protobuf and domain types.
 
 use crate::{
     failure::Failure,
@@ -39,7 +39,7 @@ pub fn purpose(purpose: Purpose) -> v1::VisitPurpose {
     }
 }
 
-/// Unspecified means served, the usual end of a visit.
+/// Parses a visit's outcome. An unspecified outcome means served, the usual end of a visit.
 pub fn outcome_from(value: i32) -> Converted<VisitOutcome> {
     match v1::VisitOutcome::try_from(value) {
         Ok(v1::VisitOutcome::Served | v1::VisitOutcome::Unspecified) => Ok(VisitOutcome::Served),
@@ -48,13 +48,13 @@ pub fn outcome_from(value: i32) -> Converted<VisitOutcome> {
     }
 }
 
-/// A whole number of minutes; the queue checks the bounds.
+/// Converts a number of minutes to `u16`. The queue checks the actual bounds.
 pub fn minutes_from(path: &str, minutes: u32) -> Converted<u16> {
     u16::try_from(minutes)
         .map_err(|_| Failure::field(path, "ожидается не более 65535", "expected at most 65535"))
 }
 
-/// A moment in milliseconds since the Unix epoch.
+/// Converts a required timestamp to milliseconds since the Unix epoch.
 pub fn moment_from(path: &str, at: Option<Timestamp>) -> Converted<i64> {
     let expected = || Failure::field(path, "ожидается момент времени", "expected a moment");
     let at = at.ok_or_else(expected)?;
@@ -104,7 +104,7 @@ fn closing(state: &TicketState) -> v1::TicketClosing {
     }
 }
 
-/// A ticket as a caller of this kind is shown it: the note is for the office's people.
+/// Converts a ticket for a caller of the given kind. Only staff and their workstations get the ticket's note.
 pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
     let note = match reader {
         Kind::Operator | Kind::Workstation | Kind::Auditor | Kind::Admin => shown.note.clone(),
@@ -121,7 +121,7 @@ pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
     v1::Ticket { note, ..ticket(office, shown) }
 }
 
-/// A ticket as everybody may see it.
+/// Converts a ticket without its note, so that any caller may see it.
 pub fn ticket(office: &str, ticket: &Ticket) -> v1::Ticket {
     let (called, begun, finished) = match &ticket.state {
         TicketState::Waiting | TicketState::PutOff { .. } => (None, None, None),
@@ -183,7 +183,7 @@ pub fn booking_ref(booking: &BookingRef) -> v1::BookingRef {
     v1::BookingRef { day: booking.day.to_string(), code: booking.code.clone() }
 }
 
-/// `hindrance`: what stands in the way of the visit now.
+/// Converts a booking. `hindrance` is the reason why the visit cannot currently take place, if any.
 pub fn booking(office: &str, booking: &Booking, hindrance: Option<Hindrance>) -> v1::Booking {
     let (state, ticket) = match &booking.state {
         BookingState::Booked => (v1::BookingState::Booked, None),
@@ -226,8 +226,8 @@ pub fn consultation(consultation: &Consultation) -> v1::Consultation {
     }
 }
 
-/// A window as it is on a day. If it was not opened that day it is closed, whatever it was before. Whether somebody
-/// attends it does not depend on the day.
+/// Converts a window's state for the day `today`. A window that was not opened on that day is closed,
+/// whatever its earlier state. Its attendance does not depend on the day.
 pub fn desk(window: &str, today: Date, desk: Option<&Desk>, at_window: Option<v1::Ticket>) -> v1::Desk {
     let mut shown = v1::Desk {
         window: window.to_owned(),
@@ -256,7 +256,7 @@ pub fn desk(window: &str, today: Date, desk: Option<&Desk>, at_window: Option<v1
     shown
 }
 
-/// The percentile told beside each average.
+/// The percentile that is reported with each average.
 const PERCENTILE: u32 = 90;
 
 fn tally(tally: &Tally) -> v1::QueueTally {
@@ -277,7 +277,7 @@ fn tally(tally: &Tally) -> v1::QueueTally {
     }
 }
 
-/// Tallies by key, with the consultations of each; somebody may have given those alone.
+/// Merges visit tallies and consultation counts by key. A key may have consultations only.
 fn with_consultations(
     tallies: &BTreeMap<String, Tally>,
     consultations: &BTreeMap<String, u32>,

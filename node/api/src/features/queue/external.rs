@@ -1,4 +1,4 @@
-//! What queue systems tell each other (R-Q13): one form for both directions.
+//! Converts the events exchanged with external queue systems (R-Q13). Both directions use the same format.
 
 use super::convert::{minutes_from, moment_from, purpose, purpose_from};
 use crate::{

@@ -1,5 +1,5 @@
-//! What governs an office's queue. Fields that are absent on the wire have the domain's defaults; those that are there
-//! and out of bounds are refused by the directory, with the bounds.
+//! Converts an office's queue settings between protobuf and domain types. Absent fields get the domain's
+//! defaults. The directory refuses values that are out of bounds, and reports the bounds.
 
 use crate::{
     failure::Failure,
@@ -16,10 +16,10 @@ use okno_domain::{
 };
 use okno_proto::v1;
 
-/// Days whose opening is told: no holidays last longer.
+/// The number of days ahead for which opening hours are returned. No holiday lasts longer.
 const DAYS_SHOWN: i32 = 31;
 
-/// A number that fits its field; the directory checks the bounds.
+/// Converts a number to its field's type. The directory checks the actual bounds.
 fn number<T: TryFrom<u32>>(path: &str, value: u32) -> Converted<T> {
     T::try_from(value).map_err(|_| Failure::field(path, "слишком большое число", "expected a smaller number"))
 }
@@ -28,7 +28,8 @@ fn number_or<T: TryFrom<u32>>(path: &str, value: Option<u32>, default: T) -> Con
     value.map_or(Ok(default), |value| number(path, value))
 }
 
-/// Puts the settings that came. Without special days they leave those there are.
+/// Builds the command that stores the settings. If they omit `special_days`, the existing special days are
+/// retained.
 pub fn command(mut settings: Option<v1::QueueSettings>) -> Converted<Command> {
     let special = settings.as_mut().and_then(|settings| settings.special_days.take());
     let settings = Box::new(from(settings)?);
@@ -48,14 +49,14 @@ fn open_day(day: Date, opens_minute: u16, closes_minute: u16) -> v1::OpenDay {
     v1::OpenDay { day: day.to_string(), opens_minute, closes_minute }
 }
 
-/// The days from this one on on which visitors are given tickets.
+/// Returns the upcoming days, starting with `today`, on which the office issues tickets.
 pub fn open_days(timetable: &Timetable<'_>, today: Date) -> Vec<v1::OpenDay> {
     let days = (0..DAYS_SHOWN).map(|days| plus_days(today, days));
     days.filter_map(|day| timetable.receiving(day).map(|(opens, closes)| open_day(day, opens, closes)))
         .collect()
 }
 
-/// Days of which a reader wants to know.
+/// Parses the dates whose opening hours a caller requests.
 pub fn days_from(days: &[String]) -> Converted<Vec<Date>> {
     if days.len() > CLOSED_DAYS_MAX {
         return Err(Failure::field("days", "не больше 64 дат", "expected at most 64 dates"));
@@ -63,7 +64,7 @@ pub fn days_from(days: &[String]) -> Converted<Vec<Date>> {
     days.iter().map(|day| date("days", day)).collect()
 }
 
-/// Each of these days with its hours; one that is closed has none.
+/// Returns the opening hours of each given day. Both times are zero for a closed day.
 pub fn opening_of(timetable: &Timetable<'_>, days: Vec<Date>) -> Vec<v1::OpenDay> {
     let hours = |day| timetable.receiving(day).unwrap_or_default();
     days.into_iter().map(|day| (day, hours(day))).map(|(day, (from, to))| open_day(day, from, to)).collect()
@@ -160,7 +161,7 @@ fn booking_from(booking: v1::BookingSettings) -> Converted<BookingSettings> {
     })
 }
 
-/// Those in force, defaults included.
+/// Converts the settings in force, including defaults, to protobuf.
 pub fn shown(office: &str, settings: &QueueSettings, special: &[SpecialDay]) -> v1::QueueSettings {
     v1::QueueSettings {
         office: office.to_owned(),
@@ -210,7 +211,8 @@ pub fn shown(office: &str, settings: &QueueSettings, special: &[SpecialDay]) -> 
                 connectors: outside.connectors.clone(),
             })
             .collect(),
-        // Left out when there are none: a cluster below the level that has them takes back what it has shown.
+        // Omitted if empty, so that a cluster below the feature level of special days accepts the settings
+        // that it returned.
         special_days: (!special.is_empty()).then(|| v1::SpecialDays {
             days: special.iter().map(|own| open_day(own.day, own.opens_minute, own.closes_minute)).collect(),
         }),

@@ -1,11 +1,11 @@
-//! What happened to an office's tickets, told from the journal in the form of the universal interface (R-Q13): to an
-//! outside queue system as it happens, or as an export of what there is.
+//! Streams an office's ticket events from the journal in the format of the universal interface (R-Q13),
+//! either live to an external queue system or as an export of past events.
 //!
-//! The journal is the buffer, as for cases ([`super::watch`]): a slow reader costs no memory and resumes by log index on
-//! any node. A reader that takes nothing for long is told to come back.
+//! The journal is the buffer, as for cases (`features::cases::watch`). A slow reader costs no memory, and can
+//! resume by log index on any node. A reader that stalls for too long is disconnected and must resume.
 //!
-//! Bookings that something hinders are told from what is in force, not from the journal: all of them when a stream begins, then
-//! what changes.
+//! Hindered bookings are computed from the current state, not from the journal. A live stream sends all of
+//! them at its start, and then the changes.
 
 use super::{
     bookings::{is_own, may_see},
@@ -31,12 +31,12 @@ use okno_proto::v1;
 use okno_runtime::query::HistoryEntry;
 use std::{collections::BTreeMap, pin::Pin, sync::Arc};
 
-/// Commits of a queue looked at in one turn.
+/// The maximum number of a queue's commits that are read in one batch.
 const ROWS_MAX: usize = 256;
 
 pub type QueueStream = Pin<Box<dyn Stream<Item = Result<v1::WatchQueueResponse, tonic::Status>> + Send>>;
 
-/// Begins to tell.
+/// Starts a stream of an office's queue events.
 pub fn start(
     backend: &Arc<Backend>,
     context: &CallContext,
@@ -55,7 +55,7 @@ pub fn start(
     };
     if let Some(office) = backend.platform.office() {
         backend.platform.holds(&message.office)?;
-        // Its journal begins where it was left alone.
+        // An office server's journal starts at the point where it went offline.
         match message.resume_token.as_str() {
             "" if message.follow => {}
             "" => return Err(line_needed()),
@@ -84,24 +84,25 @@ struct Teller {
     backend: Arc<Backend>,
     queue: EntityRef,
     follow: bool,
-    /// Everything up to this log index was told.
+    /// All events up to this log index have been sent.
     after: u64,
-    /// An export ends here.
+    /// The log index at which an export ends.
     through: u64,
-    /// The bookings of which the reader knows that something hinders them.
+    /// The bookings that have been reported to the reader as hindered.
     hindered: BTreeMap<BookingRef, Hindrance>,
-    /// The versions of directory and catalogue by which that was worked out; `None`: the office's day was ended since.
+    /// The directory and catalogue versions from which `hindered` was computed. It is `None` at the start,
+    /// and after the office's day is closed.
     looked: Option<(u64, u64)>,
     context: CallContext,
     reader: Reader<v1::WatchQueueResponse>,
 }
 
 impl Teller {
-    /// Until the reader goes or an export is done (`None`), or the stream has to end.
+    /// Sends events until the reader disconnects or the export completes (`None`), or the stream fails.
     async fn run(mut self) -> Option<Failure> {
         let mut slices = self.backend.query.subscribe();
         if self.follow {
-            // Sent at once, so that a reader whose stream breaks before anything happens knows where it began.
+            // Send a resume token immediately, in case the stream breaks before the first event.
             if let Err(end) = self.send(self.after, v1::WatchQueueResponse::default()).await {
                 return end;
             }
@@ -160,7 +161,7 @@ impl Teller {
         Ok(())
     }
 
-    /// Tells which bookings are hindered now and were not, and the other way round.
+    /// Sends the bookings whose hindrance has appeared, changed or disappeared.
     async fn tell_hindered(&mut self) -> Result<(), Option<Failure>> {
         let (backend, office) = (self.backend.clone(), self.queue.id.clone());
         let directory = backend.query.world().directory.clone();
@@ -207,7 +208,8 @@ impl Teller {
     }
 }
 
-/// The messages of a commit, each with the log index up to which its reader then knows everything.
+/// Returns the messages for a commit, each with the log index up to which the reader has then received
+/// everything.
 fn responses(office: &str, commit: &HistoryEntry) -> Vec<(u64, v1::WatchQueueResponse)> {
     let told = commit.events.iter().enumerate().filter_map(|(number, event)| {
         let AnyEvent::Queue(event) = event else { return None };
@@ -225,7 +227,8 @@ fn responses(office: &str, commit: &HistoryEntry) -> Vec<(u64, v1::WatchQueueRes
             actor: wire::actor(&commit.origin.principal, &commit.origin.workstation, ""),
             ..v1::WatchQueueResponse::default()
         };
-        // A stream that resumes before a commit's last message gets the whole commit again: twice rather than never.
+        // Resuming before a commit's last message repeats the whole commit, because duplicates are better
+        // than losses.
         Some((commit.index - 1, response))
     });
     let mut told: Vec<_> = told.collect();

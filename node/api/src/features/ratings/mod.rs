@@ -1,4 +1,5 @@
-//! `okno.v1.MarkService`: quality marks come in one by one, and leave only added up (R-I11).
+//! Handlers of `okno.v1.MarkService`. Visitors' quality ratings are submitted individually, but can be read
+//! only as aggregates (R-I11).
 
 use crate::{
     backend::{Backend, WriteRequest, wrong_reply},
@@ -27,13 +28,14 @@ use okno_proto::v1::{self};
 use std::{collections::BTreeMap, sync::Arc};
 use tonic::{Request, Response, Status};
 
-/// Days of a summary.
+/// The maximum number of days in a summary.
 const DAYS_MAX: i32 = 366;
-/// Fewer marks than these are counted, and not shown: the head knows who was there.
+/// A group with fewer ratings than this shows only their count, because the head of the office could identify
+/// the visitors.
 const SHOWN_FROM: u64 = 3;
-/// Bytes of a telephone number, a question or an answer as they come.
+/// The maximum size in bytes of a submitted phone number, question or answer.
 const TYPED_MAX: usize = 200;
-/// Warnings about one file of rules.
+/// The maximum number of warnings about one rules file.
 const WARNINGS_MAX: usize = 50;
 
 fn refused(reason: Reason) -> Failure {
@@ -53,7 +55,9 @@ impl Backend {
         Ok((self.numbered_case(number)?.ok_or_else(|| refused(MARK_CASE_UNKNOWN))?, number))
     }
 
-    /// In an office's own hall the number is enough, for it is all that a scanner reads; from anywhere else the code proves it.
+    /// Returns the case that a receipt entitles the caller to rate. At a kiosk of the case's own office the
+    /// number is enough, because a scanner reads nothing else. Other callers must also give the receipt's
+    /// code.
     fn rated_by(
         &self,
         context: &CallContext,
@@ -104,7 +108,8 @@ fn target(case: &Case) -> EntityRef {
     EntityRef { kind: Kind::Mark, id: case.id().to_owned() }
 }
 
-/// The offices of a summary: heads have their own, auditors all, officers none.
+/// Returns the offices that the caller's summary covers. Heads see their own offices, auditors see all, and
+/// other staff are denied.
 fn offices_of<'a>(
     context: &CallContext,
     directory: &'a Directory,
@@ -130,7 +135,7 @@ fn offices_of<'a>(
 #[derive(Default)]
 struct Tally {
     cases: u64,
-    /// By criterion and mark.
+    /// The number of ratings, indexed by criterion and then by score.
     counts: [[u64; 5]; 5],
 }
 

@@ -1,4 +1,5 @@
-//! `okno.v1.RegisterService`.
+//! Handlers of `okno.v1.RegisterService`: registers defined in the catalogue, and their numbered entries.
+//! Some registers are public.
 
 pub(crate) mod convert;
 
@@ -33,25 +34,28 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
-/// A number is two commits away. Whoever waits longer is better told that the rest is kept.
+/// The longest wait for an entry's number, which takes two more commits. After that, the caller gets a
+/// success without the number.
 const NUMBER_WAIT_MAX: Duration = Duration::from_secs(5);
-/// What is left of a call's time for its answer.
+/// The part of a call's deadline that is reserved for responding.
 const ANSWER_TIME: Duration = Duration::from_millis(500);
 const NUMBER_POLL: Duration = Duration::from_millis(10);
 
-/// Pages of public registers that a node reads at a time: anybody may ask for them, and officers must not wait for that.
+/// Limits concurrent reads of public registers on a node. Anyone can request them, and they must not delay
+/// officers.
 static PUBLIC_READS: Semaphore = Semaphore::const_new(2);
-/// So long one waits for its turn.
+/// The longest wait for a `PUBLIC_READS` permit.
 const PUBLIC_WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// Who reads a list.
+/// The reader of a register, which determines the visible entries and values.
 enum Reader {
     Public,
     Staff(Scope),
 }
 
 impl Reader {
-    /// What came from a case is for those who may read the case.
+    /// Returns whether the reader may see an entry. Staff see an entry made from a case only if they may read
+    /// the case.
     fn sees(&self, entry: &Entry) -> bool {
         let content = &entry.head().content;
         match self {
@@ -79,8 +83,8 @@ struct Listed {
 }
 
 impl Backend {
-    /// Waits a moment for what a message brings to an entity that was just made, and moves `meta` on to it. `None`: it has not
-    /// come yet; the change that made the entity stands all the same.
+    /// Waits briefly for a new entity to receive its number by message, and advances the resume token in
+    /// `meta` past that commit. Returns `None` on timeout. The entity's creation is committed regardless.
     pub(crate) async fn numbered<E: Registered>(
         &self,
         context: &CallContext,
@@ -104,7 +108,8 @@ impl Backend {
         }
     }
 
-    /// A register by its code as it was typed. The public is not told that there are others.
+    /// Resolves a user-typed register code. With `public_only`, the error does not reveal that other
+    /// registers exist.
     fn register(&self, code: &str, public_only: bool) -> Result<Definition, Failure> {
         required("register", code)?;
         let world = self.query.world();
@@ -115,7 +120,7 @@ impl Backend {
         found.ok_or_else(|| Failure::Refused(with_known(refuse(REGISTER_UNKNOWN), "register", code, codes())))
     }
 
-    /// The entry that a command is for.
+    /// Finds the entity of a register entry by its register and number.
     async fn entry_named(
         &self,
         context: &CallContext,
@@ -261,11 +266,11 @@ async fn add_register_entry(
 ) -> Result<v1::AddRegisterEntryResponse, Failure> {
     backend.needs_level(&context, level::PAPERS).await?;
     if backend.register(&message.register, false).is_err() {
-        // A refusal is a read: this node may lag.
+        // Catch up before refusing, because this node may lag.
         backend.read_point(&context, None).await?;
     }
     let code = backend.register(&message.register, false)?.code;
-    // As a case's id does, it follows from the request: a retry makes the same entry.
+    // The id is derived from the request, like a case's id, so a retry creates the same entry.
     let id = entry_id(&code, &ids::case_id(&request.principal, request.request_id));
     let target = EntityRef { kind: Kind::Entry, id: id.clone() };
     let command = Command::Add { office: backend.office_typed(&message.office), values: message.values };
@@ -313,7 +318,7 @@ async fn get_register_entry(
         let Some((id, entry)) = snapshot.register_entry(&definition.code, message.number)? else {
             return Ok(None);
         };
-        // Its forms, its number, and striking it out.
+        // An entry has one commit per revision, one for its number, and one for striking it out.
         let commits = usize::try_from(REVISIONS_MAX + 2).unwrap_or(usize::MAX);
         let history = snapshot.history(&EntityRef { kind: Kind::Entry, id }, 0, commits)?;
         Ok(Some((entry, history, counted(&snapshot, &definition)?)))
