@@ -4,7 +4,7 @@ use crate::{cluster::Cluster, desk::Desk, eventually};
 use okno_client::{CallError, OnBehalf, v1 as proto};
 use std::time::Duration;
 
-/// Of everybody whom [`open`] lets in.
+/// The password of every account created by [`open`].
 pub const PASSWORD: &str = "совсем не секрет";
 
 /// A session's secret, as a web server makes it.
@@ -24,7 +24,7 @@ pub async fn put(cluster: &Cluster, kind: proto::AccountKind, id: &str, password
         .await;
 }
 
-/// Signs in through a web server that calls one node.
+/// Signs in through a web server's client and returns a client that uses the new session.
 pub async fn sign_in(
     server: &Desk,
     kind: proto::AccountKind,
@@ -48,7 +48,7 @@ pub fn behalf(server: &Desk, session: &str) -> Desk {
     Desk { client: server.client.on_behalf(of) }
 }
 
-/// Opens a person's account, with a password of the person's own.
+/// Creates a person's account and changes its initial password to [`PASSWORD`].
 pub async fn open(cluster: &Cluster, id: &str) {
     put(cluster, proto::AccountKind::Operator, id, "первый пароль").await;
     let server = cluster.desk("web", "pages");
@@ -61,7 +61,7 @@ pub async fn open(cluster: &Cluster, id: &str) {
     own.call(change).await.expect("another password");
 }
 
-/// Somebody more in the quiet office, who can sign in.
+/// Adds a person to the quiet office and creates their account.
 pub async fn hire(cluster: &Cluster, id: &str, name: &str, role: &str) {
     let person = proto::OfficePerson {
         person_id: id.to_owned(),

@@ -18,24 +18,25 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// A page on a slow machine, with an election or the end of a lease in between.
+/// Time limit for a page to update on a slow machine, allowing for an election or a lease expiry.
 pub const SOON: Duration = Duration::from_secs(30);
-/// The elements of a CSS selector, in the page and in the printed form that it shows.
+/// A JavaScript expression for all elements that match a CSS selector, in the page and in its embedded
+/// printed form.
 const ALL: &str = "[document, document.querySelector('[data-sheet]')?.contentDocument]
     .flatMap(within => [...within?.querySelectorAll(arguments[0]) ?? []])";
 const POLL: Duration = Duration::from_millis(50);
-/// How a driver says where it listens.
+/// The text in the driver's output that precedes its port number.
 const PORT: &str = "started successfully on port ";
-/// The browser reaches this machine only: pages need nothing from elsewhere, and nothing else is any of a test's business.
+/// Restricts the browser to this host. Pages need nothing external, and tests must not reach anything else.
 const HERE_ONLY: &str = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE *.localhost, EXCLUDE 127.0.0.1";
-/// The browser ends when this pipe does: also when a test is killed, and the driver with it.
+/// Makes the browser exit when its pipe to the driver closes, so that it does not outlive a killed test.
 const WITH_DRIVER: &str = "--remote-debugging-pipe";
 
 pub struct Browser {
     pub client: Client,
-    /// The driver with the browser that it has started. They end together, without a word to anybody.
+    /// The driver and the browser that it started. Both are killed on drop.
     _driver: Process,
-    /// Open as long as the driver may write there.
+    /// The driver's output pipes, held open so that it can still write to them.
     _output: (BufReader<ChildStdout>, ChildStderr),
     _profile: TempDir,
 }
@@ -77,7 +78,7 @@ impl Browser {
             "goog:chromeOptions": {
                 "args": ["--headless=new", WITH_DRIVER, "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", HERE_ONLY, size, folder],
             },
-            // Leaving a page with something typed must not ask.
+            // Accept the prompt that appears when leaving a page with unsaved input.
             "unhandledPromptBehavior": "accept",
         });
         let Value::Object(options) = options else { unreachable!("an object") };
@@ -99,7 +100,7 @@ impl Browser {
         self.client.current_url().await.map(|url| url.path().to_owned()).unwrap_or_default()
     }
 
-    // ---- Looking ----
+    // ---- Inspecting the page ----
 
     /// Waits for an element, by CSS, that shows this text (empty: any).
     pub async fn see(&self, css: &str, text: &str) {
@@ -134,12 +135,12 @@ impl Browser {
         }
     }
 
-    /// What the first element of this CSS shows; empty: there is none.
+    /// Returns the text of the first element that matches a selector, or an empty string if there is none.
     pub async fn text(&self, css: &str) -> String {
         self.ask(&format!("return {ALL}[0]?.innerText"), css).await
     }
 
-    /// What a field holds.
+    /// Returns the value of the named form field.
     pub async fn value(&self, name: &str) -> String {
         let css = format!("[name=\"{name}\"]");
         self.ask("return document.querySelector(arguments[0])?.value", &css).await
@@ -150,14 +151,15 @@ impl Browser {
         answer.ok().and_then(|text| text.as_str().map(str::to_owned)).unwrap_or_default()
     }
 
-    /// What `axe-core` finds wrong with the page as it is now, such as text without contrast and fields without labels.
+    /// Returns the accessibility violations that `axe-core` finds on the current page, such as low contrast
+    /// or unlabelled fields.
     pub async fn faults(&self) -> Vec<String> {
         const RUN: &str = "return axe.run(document, { resultTypes: ['violations'] }).then((found) =>
             found.violations.flatMap((rule) => rule.nodes.map((node) =>
                 `${rule.id} (${rule.help}): ${node.html.slice(0, 200)}: ${node.failureSummary}`)))";
-        // A form that is on its way is pale, and its page about to go.
+        // A form being submitted is dimmed and its page is about to be replaced, so wait for it.
         self.see_not("form[aria-busy]").await;
-        // It stays in a page until the browser loads another one.
+        // `axe-core` stays loaded until the browser navigates to another page.
         let there = self.client.execute("return 'axe' in window", Vec::new()).await;
         if !matches!(there, Ok(Value::Bool(true))) {
             self.client.execute(axe(), Vec::new()).await.expect("axe-core can be run");
@@ -166,7 +168,8 @@ impl Browser {
         serde_json::from_value(found).expect("texts")
     }
 
-    /// Fails when [`Browser::faults`] finds something. `OKNO_SHOTS` names a folder for a picture of the page: not all can be checked.
+    /// Asserts that [`Browser::faults`] finds nothing. If `OKNO_SHOTS` names a folder, it also saves a
+    /// screenshot there for manual review.
     pub async fn is_accessible(&self) {
         let faults = self.faults().await;
         if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
@@ -177,14 +180,14 @@ impl Browser {
         assert!(faults.is_empty(), "{}: {}", self.path().await, faults.join("\n"));
     }
 
-    // ---- Doing ----
+    // ---- Interacting with the page ----
 
-    /// Clicks the first element of this CSS that is in sight.
+    /// Clicks the first visible element that matches a selector.
     pub async fn click(&self, css: &str) {
         self.click_at(css, Locator::Css(css)).await;
     }
 
-    /// Clicks a link, a button or whatever else says this, as people find it.
+    /// Clicks the link, button, summary or label that contains this text.
     pub async fn press(&self, words: &str) {
         const KINDS: &str = "self::a or self::button or self::summary or self::label";
         let path = format!("//*[{KINDS}][contains(normalize-space(.), \"{words}\")]");
@@ -219,10 +222,11 @@ impl Browser {
         None
     }
 
-    /// Clicks twice, as people do who are used to it.
+    /// Double-clicks an element, as some users do by habit.
     pub async fn double_click(&self, css: &str) {
         self.see(css, "").await;
-        // A kiosk's screen takes no taps for a moment, so that the second of two does not hit the next screen.
+        // A kiosk ignores taps briefly after a screen change, so that a second tap does not hit the next
+        // screen. Wait until it accepts them.
         let script = "const box = document.querySelector(arguments[0]).getBoundingClientRect();
             const hit = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
             return !!hit?.closest(arguments[0])";
@@ -238,7 +242,7 @@ impl Browser {
         self.client.perform_actions(mouse).await.expect("two clicks");
     }
 
-    /// Types into a field by its name, after what stands there is gone.
+    /// Clears the named field and types text into it.
     pub async fn fill(&self, name: &str, text: &str) {
         let css = format!("[name=\"{name}\"]");
         self.see(&css, "").await;
@@ -262,7 +266,7 @@ impl Browser {
         self.until("the first page", "return !location.pathname.startsWith('/sign-in')", Vec::new()).await;
     }
 
-    /// Makes this browser a device.
+    /// Enrols this browser as a kiosk, board or workstation.
     pub async fn enrol(&self, cluster: &Cluster, home: &str, kind: &str, id: &str) {
         use okno_client::v1::AccountKind;
         let holder = match kind {
@@ -277,7 +281,8 @@ impl Browser {
         self.until("its first page", "return !location.pathname.startsWith('/device')", Vec::new()).await;
     }
 
-    /// From now on this page counts what it prints: nobody is there to answer the browser's questions about paper.
+    /// Replaces the page's print dialog, which nobody could answer, with a stub that counts prints and
+    /// records their text.
     pub async fn count_prints(&self) {
         let script = "window.printed = 0;
             const count = (within) => {
@@ -289,7 +294,7 @@ impl Browser {
         self.client.execute(script, Vec::new()).await.expect("a page");
     }
 
-    /// The words of what was printed last.
+    /// Returns the text of the last printed document.
     pub async fn paper(&self) -> String {
         self.ask("return window.paper", "").await
     }

@@ -3,7 +3,8 @@
 use okno_client::v1 as proto;
 use okno_drills::harness::cluster::shipped_catalogue;
 
-/// The shipped files with a holiday more. How many days a year works then is not told.
+/// Returns the shipped catalogue with an extra holiday. The year's `working_days` total is removed and its
+/// short days are cleared.
 pub fn with_holiday(day: &str) -> Vec<proto::CatalogueFile> {
     let mut files = shipped_catalogue();
     let year = format!("calendars/{}.toml", &day[..4]);

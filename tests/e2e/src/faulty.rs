@@ -1,10 +1,10 @@
-//! `okno-faulty`, the node with planted faults, for the tests that need one.
+//! Provides `okno-faulty`, the node built with injected bugs, for the tests that need it.
 
 use std::path::PathBuf;
 use std::process::Command;
 
-/// `OKNO_FAULTY_BIN`, or built into the folder the tests were built into: nothing to do when it is there and fresh. The
-/// whole workspace and all planted faults are named so that it is the same build as in `make test`.
+/// Returns the path of `okno-faulty`: `OKNO_FAULTY_BIN` if set, otherwise a build in the tests' own target
+/// folder. It uses the same packages and features as `make test`, so an up-to-date binary is not rebuilt.
 pub fn faulty() -> PathBuf {
     if let Some(path) = std::env::var_os("OKNO_FAULTY_BIN") {
         return path.into();
@@ -23,7 +23,8 @@ pub fn faulty() -> PathBuf {
         .args(["--example", "version"])
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
         .env("CARGO_TARGET_DIR", folder.parent().expect("<target>/<profile>"));
-    // What cargo tells a test of its package; some build scripts look at it, and would be run again here and the next time.
+    // Remove the package variables that cargo sets for tests. Some build scripts depend on them and would
+    // rerun, both now and in the next build.
     for (name, _) in std::env::vars_os() {
         let told = |text: &str| ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|begin| text.starts_with(begin));
         if name.to_str().is_some_and(told) {

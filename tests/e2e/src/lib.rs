@@ -1,5 +1,5 @@
-//! Tests of whole clusters of real processes. What starts and hurts them is the drills' harness, shared so that a test
-//! and a drill mean the same by "a node is killed".
+//! Support code for tests of whole clusters of real processes. Starting nodes and injecting faults is done by
+//! the drills' harness, so that tests and drills mean the same by "a node is killed".
 
 pub use okno_drills::harness::*;
 

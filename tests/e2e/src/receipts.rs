@@ -1,4 +1,4 @@
-//! Cases whose receipt a visitor holds, and the marks that visitors give them.
+//! Test fixtures for cases that have a receipt, and for the quality ratings that visitors give them.
 
 use crate::{desk, desk::Desk, eventually, people};
 use okno_client::v1::{self as proto, advance_case_request::Step};
@@ -47,7 +47,8 @@ pub fn mark(case: &proto::Case, marks: [u32; 5], phone: &str) -> proto::GiveMark
     proto::GiveMarkRequest { meta: None, receipt: receipt(case), marks, phone: phone.into() }
 }
 
-/// The shipped rules with all that they show in comments, for the quiet office and the service of tests.
+/// Builds a request that loads the shipped rating rules, with all commented-out examples enabled, for the
+/// quiet office and the test service.
 pub fn mark_rules() -> proto::LoadMarkRulesRequest {
     let lines = include_str!("../../../ops/marks/rules.toml").lines();
     let lines =
@@ -57,7 +58,8 @@ pub fn mark_rules() -> proto::LoadMarkRulesRequest {
     proto::LoadMarkRulesRequest { meta: None, text, dry_run: false }
 }
 
-/// Of yesterday, today and tomorrow in UTC: an office's today is among them.
+/// Builds a request for the rating summary from yesterday to tomorrow in UTC, which includes any office's
+/// current day.
 pub fn mark_summary(office: &str) -> proto::GetMarkSummaryRequest {
     let today = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).date();
     let [from, to] = [today.yesterday(), today.tomorrow()].map(|day| day.expect("a day").to_string());

@@ -1,7 +1,8 @@
-//! What a release left for later ones: a data directory, and what it answered on it (`tests/e2e/data/released/`).
+//! Recordings of past releases for compatibility tests: a data directory and the release's responses on it
+//! (`tests/e2e/data/released/`).
 //!
-//! A release is spoken to in the words of its own contracts (`proto/released/`), as a program does that was written against
-//! it. So an answer must be the recorded one field by field; what later contracts add is not seen.
+//! Calls use that release's own protobuf contracts (`proto/released/`), like a client written against it. A
+//! response must therefore equal the recorded one field by field, and fields added later are not seen.
 
 use crate::{
     channel,
@@ -25,21 +26,22 @@ use std::{
 };
 use tonic::{Status, transport::Channel};
 
-/// Fields that tell of the moment of answering instead of what is stored, and texts for people, which are reworded.
+/// Fields excluded from comparison: those that depend on the time of the response, and human-readable texts,
+/// which may be reworded.
 const MAY_DIFFER: &[&str] = &[
     "okno.v1.ReadMeta.applied_index",
     "okno.v1.ReadMeta.resume_token",
     "okno.v1.JournalEvent.text",
-    // Of a message that was put back into its channel since.
+    // This changes when a message is put back into its channel.
     "okno.v1.Delivery.accepted_at",
 ];
 
-/// `record.json`: how a release's node was stopped.
+/// The contents of `record.json`, which describes the state in which a release's node was stopped.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// The moment from which on the data are opened: a queue is in the middle of its day.
+    /// The clock time at which tests reopen the data, when a queue is in the middle of its day.
     pub moment: jiff::Timestamp,
-    /// What the release's own `okno verify` said of them.
+    /// The output of the release's own `okno verify` on the data.
     pub verified: Value,
 }
 
@@ -51,7 +53,7 @@ pub struct Question {
     /// Service and method, e.g. `CaseService/GetCase`.
     pub method: String,
     pub request: Value,
-    /// Messages that are read of a stream that has no end.
+    /// The number of messages to read from an endless stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<usize>,
 }
@@ -61,7 +63,7 @@ pub struct Question {
 pub struct Answered {
     #[serde(flatten)]
     pub question: Question,
-    /// One, unless the method answers with a stream.
+    /// The responses: exactly one, unless the method streams.
     pub answers: Vec<Value>,
 }
 
@@ -78,7 +80,7 @@ pub fn contracts(release: &str) -> DescriptorPool {
     DescriptorPool::decode(&image[..]).expect("a descriptor image")
 }
 
-/// Callers of a cluster's first node who know one release's contracts.
+/// Clients of a cluster's first node that use one release's contracts.
 pub struct Callers<'a> {
     cluster: &'a Cluster,
     contracts: DescriptorPool,
@@ -94,7 +96,8 @@ impl<'a> Callers<'a> {
         self.cluster
     }
 
-    /// Connectors get a certificate with their first call; everybody else has one of the development cluster.
+    /// Returns the gRPC channel of a caller. A connector's certificate is issued on first use; other callers
+    /// use the development cluster's.
     fn channel(&self, who: &str) -> Channel {
         let connect = || {
             let pair = match who.strip_prefix("connector/") {
@@ -113,7 +116,7 @@ impl<'a> Callers<'a> {
         methods.find(|found| found.name() == method).unwrap_or_else(|| panic!("{name} is no method"))
     }
 
-    /// One attempt, without the client library.
+    /// Makes a call in a single attempt, without the client library.
     pub async fn ask(&self, question: &Question) -> Result<Vec<Value>, Status> {
         let method = self.method(&question.method);
         let request = DynamicMessage::deserialize(method.input(), question.request.clone())
@@ -131,7 +134,8 @@ impl<'a> Callers<'a> {
         Ok(answers.iter().map(|answer| read(answer)).collect())
     }
 
-    /// Makes a change under a request id of its own; what was answered can be asked for again.
+    /// Makes a mutating call with a fresh request id. The result includes the request, so that it can be
+    /// replayed.
     pub async fn change(&self, who: &str, method: &str, mut request: Value) -> Result<Answered, Status> {
         request["meta"] = json!({ "request_id": okno_client::new_request_id().to_string(), "attempt": 1 });
         let question = Question::new(who, method, request);
@@ -164,7 +168,8 @@ fn forget(message: &mut DynamicMessage) {
     }
 }
 
-/// Names as in the contracts, defaults written out, 64-bit integers as numbers: as `oknoctl -o json` prints.
+/// Serialises a message as `oknoctl -o json` does: protobuf field names, explicit defaults and 64-bit
+/// integers as numbers.
 fn as_json(message: &DynamicMessage) -> Value {
     let options = SerializeOptions::new()
         .use_proto_field_name(true)
@@ -175,11 +180,11 @@ fn as_json(message: &DynamicMessage) -> Value {
         .expect("a message has a JSON form")
 }
 
-/// The first place in which two values differ, with what stands there; `None`: nowhere.
+/// Describes the first difference between two values, with its path. Returns `None` if they match.
 pub fn difference(recorded: &Value, now: &Value) -> Option<String> {
     match (recorded, now) {
         (Value::Object(before), Value::Object(after)) => {
-            // What is only there now was added.
+            // Keys that exist only in the new value are additions, not differences.
             before.iter().find_map(|(name, before)| {
                 let inside = difference(before, after.get(name).unwrap_or(&Value::Null));
                 inside.map(|text| format!(".{name}{text}"))
@@ -200,19 +205,19 @@ pub fn now() -> jiff::Timestamp {
     jiff::Timestamp::try_from(SystemTime::now()).expect("a moment of our time")
 }
 
-/// Whether [`at`] has started this process.
+/// Returns true if [`at`] started this process.
 pub fn has_own_clock() -> bool {
     Clock::own().is_some()
 }
 
-/// Sets the clock of this process, and of all it has started, which [`at`] gave it.
+/// Sets the fake clock that [`at`] gave to this process and its children.
 pub fn set_clock(moment: jiff::Timestamp) {
     let clock = Clock::own().expect("this process was started with a clock of its own");
     clock.set(clock.offset_ms() + moment.as_millisecond() - now().as_millisecond());
 }
 
-/// Runs this very program to its end with other arguments, its clock and that of all it starts beginning at `moment`. Returns
-/// what it printed; the error says that it failed, too.
+/// Runs this program again with other arguments, under a fake clock that starts at `moment` and is shared by
+/// its children. Returns its output, as an error if it fails or times out.
 pub async fn at(moment: jiff::Timestamp, arguments: &[&str], within: Duration) -> Result<String, String> {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let clock = Library::build(folder.path()).clock(1);
@@ -234,7 +239,7 @@ pub async fn at(moment: jiff::Timestamp, arguments: &[&str], within: Duration) -
     }
 }
 
-/// `okno verify` of a node that is stopped, as it was printed.
+/// Runs `okno verify` on a stopped node's data and returns its report.
 pub fn verified(binary: &Path, data: &Path) -> Value {
     let output = bare(binary).arg("verify").arg("--dir").arg(data).output().expect("okno can be started");
     let errors = String::from_utf8_lossy(&output.stderr);

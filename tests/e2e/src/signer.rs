@@ -10,7 +10,7 @@ use okno_signing::Signer;
 
 /// The СНИЛС in the certificate `officer`, as people write it.
 pub const OFFICER_SNILS: &str = "112-233-445 95";
-/// That in `colleague`.
+/// The СНИЛС in the certificate `colleague`.
 const COLLEAGUE_SNILS: &str = "12345678964";
 
 /// A detached signature by one of the trial's holders.
@@ -26,7 +26,7 @@ pub fn revoke(rig: &Rig, holder: &str) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Makes the certificate `colleague` the head's own.
+/// Registers the СНИЛС of the certificate `colleague` as the office head's.
 pub async fn enter_head(cluster: &Cluster) {
     let request = proto::PutSignatoryRequest {
         meta: None,

@@ -1,4 +1,5 @@
-//! Workstations of tests: one that stays attached and waits for notices; those that are processes are the harness's.
+//! An in-process test workstation that stays attached and waits for notices. The harness provides
+//! workstations that run as processes.
 
 use crate::{cluster::Cluster, people};
 use futures::StreamExt;

@@ -1,4 +1,4 @@
-//! `workstation …`: the part of a workstation as a program of its own, so that a test can kill or stop it
+//! Runs a simulated workstation as its own process, so that a test can kill or pause it
 //! ([`okno_drills::programs::workstation`]).
 
 fn main() -> std::process::ExitCode {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tonic::{Code, Request, client::Grpc};
 use tonic_prost::ProstCodec;
 
-/// What a web server may call for itself.
+/// The methods that a web server may call without a user's session.
 const OWN: &[&str] = &[
     "/okno.v1.AccountService/SignIn",
     "/okno.v1.ApplicantService/GetProgress",
@@ -59,7 +59,7 @@ async fn list(desk: &Desk) -> Result<usize, String> {
     desk.call(request).await.map(|found| found.cases.len()).map_err(|error| error.reason().to_owned())
 }
 
-/// A session counts at every node at once, may do what its person may, and ends when it is ended.
+/// Checks that a session is valid on every node at once, has its person's rights and ends on sign-out.
 async fn a_session_is_its_person(cluster: &Cluster, officer: &str) {
     let server = cluster.desk_at(1, "web", "pages");
     let own = accounts::sign_in(&server, Operator, officer, PASSWORD).await.expect("signed in");
@@ -155,6 +155,6 @@ async fn a_web_server_does_what_its_people_may_and_nothing_else() {
     a_session_is_its_person(&cluster, &one).await;
     guessing_is_slowed(&cluster, &other).await;
     a_device_uses_its_code_once(&cluster).await;
-    // Certificates work as ever.
+    // Certificate authentication still works.
     assert!(list(&cluster.officer()).await.is_ok());
 }

@@ -1,4 +1,4 @@
-//! What bad input gets: a clear error, and nothing lost or half done.
+//! Tests that invalid input gets a clear error, with nothing lost or half done.
 
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::cluster::{Cluster, bare, okno, sibling};
@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 use tonic::Code;
 
-/// Refusing to start takes no election: reading two files and a folder.
+/// Time limit for a node to refuse to start, which needs no election, only reading two files and a folder.
 const REFUSES_WITHIN: Duration = Duration::from_secs(20);
 
 fn assert_refused(error: &CallError, code: Code, reason: &str) {
@@ -45,7 +45,7 @@ async fn wrong_requests_are_refused_by_name_and_change_nothing() {
     assert!(matches!(error, CallError::Refused(_)), "{error}");
     assert_eq!(error.problem().code, Code::InvalidArgument);
 
-    // Steps that are impossible where the case is: the possible ones are named.
+    // A step that is impossible in the case's state is refused, and the possible ones are named.
     let case = officer.open(2).await.unwrap();
     let error = officer.step(&case, Step::Issue(proto::IssueStep::default())).await.unwrap_err();
     assert_refused(&error, Code::FailedPrecondition, "CASE_STEP_IMPOSSIBLE");
@@ -59,7 +59,7 @@ async fn wrong_requests_are_refused_by_name_and_change_nothing() {
     let error = officer.add("не номер", "х").await.unwrap_err();
     assert!(matches!(error.problem().code, Code::InvalidArgument | Code::NotFound), "{error}");
 
-    // Request ids: none, malformed, of another version, of tomorrow.
+    // Request ids that are malformed, of another UUID version or dated tomorrow are refused.
     for (id, what) in [("не номер", "malformed"), ("0191e0a0-0000-4000-8000-000000000000", "version 4")]
     {
         let mut add = desk::document(&case, "х");
@@ -81,7 +81,7 @@ async fn wrong_requests_are_refused_by_name_and_change_nothing() {
     assert!(matches!(error, CallError::Refused(_)), "{error}");
     assert_eq!(error.reason(), "REQUEST_ID_AHEAD");
 
-    // Nothing of all this is there.
+    // None of the refused requests changed anything.
     let found = officer.case(&case).await.unwrap();
     assert_eq!((found.documents.len(), found.steps.len()), (0, 0));
     assert_eq!(officer.call(list_office(0, "")).await.unwrap().cases.len(), before + 1);
@@ -169,7 +169,7 @@ async fn what_cannot_be_is_refused_and_what_is_doubtful_is_told() {
         let named: Vec<_> = error.problem().violations.iter().map(|(path, _)| path).collect();
         assert!(named.iter().any(|path| path.ends_with(field)), "{named:?}");
     }
-    // As Word and a spreadsheet write it.
+    // Values pasted from Word or a spreadsheet are normalised.
     let pasted = open(|person| {
         person.snils = format!("СНИЛС {}", person.snils.replace('-', "‑").replace(' ', "\u{a0}"));
         person.birth_date = "29 февраля 1980 г.".into();
@@ -182,7 +182,7 @@ async fn what_cannot_be_is_refused_and_what_is_doubtful_is_told() {
     };
     assert_eq!((person.snils, person.birth_date.as_str()), (people::snils(1), "1980-02-29"));
 
-    // A kind of document that the service does not know is taken, and told.
+    // A document kind unknown to the service is accepted with a warning.
     okno_e2e::queue::levelled(&cluster).await;
     for (kind, known) in [("pasport", false), ("Passport", true), ("other", true)] {
         let document = proto::AddDocumentRequest { kind: kind.into(), ..desk::document(&case, "1") };
@@ -304,8 +304,8 @@ async fn a_message_that_is_too_large_is_refused_and_the_next_one_is_not() {
     let officer = cluster.officer();
     let case = officer.open(1).await.unwrap();
 
-    // Beyond the bound of a message: turned away before anything looks into it. The client library would not even
-    // send it, so a bare connection does.
+    // An oversized message is rejected before it is parsed. The client library would not send it, so use a
+    // raw connection.
     let channel =
         desk::channel(&cluster.file, cluster.identity("operator", people::OFFICER), cluster.entry(1));
     let mut bare = proto::case_service_client::CaseServiceClient::new(channel)
@@ -320,7 +320,7 @@ async fn a_message_that_is_too_large_is_refused_and_the_next_one_is_not() {
         "{status}"
     );
 
-    // Within it, but longer than the field may be: refused by name.
+    // A message within the limit but with an overlong field is refused as invalid.
     let mut long = desk::document(&case, "длинно");
     long.note = "я".repeat(100_000);
     let error = officer.call(long).await.unwrap_err();
@@ -334,7 +334,8 @@ async fn a_message_that_is_too_large_is_refused_and_the_next_one_is_not() {
     assert_eq!(officer.case(&case).await.unwrap().documents.len(), 1);
 }
 
-/// Runs `okno check-config` on a node's settings with one change; returns what it says.
+/// Runs `okno check-config` on a node's settings with one change, expects it to fail and returns its error
+/// output.
 fn check_config(cluster: &Cluster, change: impl Fn(&str) -> String) -> String {
     let good = std::fs::read_to_string(&cluster.entry(1).settings).unwrap();
     let path = cluster.scratch().join("changed.toml");
@@ -365,7 +366,7 @@ async fn malformed_settings_are_told_with_line_key_and_what_was_expected() {
     let told = check_config(&cluster, |good| good.replace("[node]", "[node"));
     assert!(told.contains("changed.toml:"), "{told}");
 
-    // A path that leads nowhere is told by its key when the node starts.
+    // A missing file is reported when the node starts.
     let (status, told) = {
         let settings = cluster.entry(1).settings.clone();
         let text = good.replace("server.pem", "nowhere.pem");
@@ -377,7 +378,7 @@ async fn malformed_settings_are_told_with_line_key_and_what_was_expected() {
     assert!(!status.success() && told.contains("nowhere.pem"), "{told}");
 }
 
-/// Moves a directory by copying it whole.
+/// Copies a directory recursively.
 fn copy(from: &Path, to: &Path) {
     for entry in walkdir::WalkDir::new(from) {
         let entry = entry.unwrap();
@@ -401,7 +402,7 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     let own = cluster.scratch().join("own");
     std::fs::rename(&data, &own).unwrap();
 
-    // Of another node.
+    // The directory belongs to another node.
     cluster.terminate(other).await;
     copy(&cluster.entry(other).data, &data);
     let (status, told) = cluster.start_refused(follower, REFUSES_WITHIN);
@@ -410,14 +411,14 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     std::fs::remove_dir_all(&data).unwrap();
     cluster.start_node(other);
 
-    // Empty, under an id the others know: it never joins by itself.
+    // The directory is empty, but the others know this id. A node never joins by itself.
     std::fs::create_dir(&data).unwrap();
     let (status, told) = cluster.start_refused(follower, REFUSES_WITHIN);
     assert_eq!(status.code(), Some(1), "{told}");
     assert!(told.contains("has no identity") && told.contains("okno init"), "what to do is said: {told}");
     std::fs::remove_dir(&data).unwrap();
 
-    // Of another cluster: the settings say which one this is.
+    // The directory belongs to a different cluster than the settings name.
     let settings = cluster.entry(follower).settings.clone();
     let good = std::fs::read_to_string(&settings).unwrap();
     let foreign = good.replace(&cluster.file.cluster_id.to_string(), &uuid::Uuid::new_v4().to_string());
@@ -429,12 +430,12 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     assert!(told.contains(&format!("belongs to cluster {}", cluster.file.cluster_id)), "{told}");
     std::fs::write(&settings, &good).unwrap();
 
-    // Made anew under the same id: another incarnation, which the others turn away.
+    // A directory initialised again under the same id is a new incarnation, which the others reject.
     std::fs::rename(&data, &own).unwrap();
     let output = okno(&init_arguments(&cluster, follower).iter().map(String::as_str).collect::<Vec<_>>());
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     cluster.start_node(follower);
-    // It closes itself and says why; the others serve on.
+    // The node quarantines itself and reports why; the others keep serving.
     let status = okno_e2e::eventually("the new incarnation is closed", Duration::from_secs(30), async || {
         let status = cluster.status(follower).await.map_err(|error| error.to_string())?;
         if status.phase() == proto::NodePhase::Quarantined {
@@ -454,7 +455,7 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     assert!(at_new.once(proto::GetCaseRequest { read: desk::local(), case_id: case.clone() }).await.is_err());
     cluster.kill(follower);
 
-    // With its own directory it is one of them again.
+    // With its original directory, the node rejoins.
     std::fs::remove_dir_all(&data).unwrap();
     std::fs::rename(&own, &data).unwrap();
     cluster.start_node(follower);

@@ -1,4 +1,4 @@
-//! The life of a message, what is refused, and what the emulator can be told.
+//! Tests the emulated SMEV: the life cycle of a message, refusals and control commands.
 
 use crate::support::{State, TYPES, lint, part, sample, text, with_engine};
 use okno_emulator::smev::fault;
@@ -24,7 +24,7 @@ fn fault_of(reply: &str) -> String {
     }
 }
 
-/// The certificate of a good `SMEVSignature`, or what is wrong with it.
+/// Verifies a reply's `SMEVSignature`. Returns the signer's certificate, or the name of the error.
 fn signer_of(reply: &str) -> Result<Vec<u8>, &'static str> {
     let document = roxmltree::Document::parse(reply).map_err(|_| "no XML without a DTD")?;
     let message = xml::all(document.root_element(), "ResponseMessage").next().unwrap();
@@ -74,7 +74,7 @@ fn a_message_is_taken_once_and_its_answer_comes_until_it_is_acknowledged() {
         lint(TYPES, &part(&status, "GetStatusResponse").unwrap());
         assert_eq!(text(&status, "StatusCategory"), "requestIsRejectedBySmev");
 
-        // The other way: the portal asks, we answer.
+        // In the other direction, the portal sends a request and Okno responds.
         let asked = state.order(json!({"do": "ask-progress", "number": "1<2"}))["id"].clone();
         let request = state.get("GetRequest");
         lint(TYPES, &part(&request, "GetRequestResponse").unwrap());
@@ -188,7 +188,7 @@ fn each_lie_is_the_one_that_was_ordered() {
     });
 }
 
-/// One transfer in a session of its own; the last reply, and what was read.
+/// Runs one transfer in a new FTP session. Returns the last reply and the downloaded bytes.
 fn ftp(state: &State, login: (&str, &str), command: &str, put: &[u8]) -> (String, Vec<u8>) {
     let mut stream = BufReader::new(TcpStream::connect(state.ftp).unwrap());
     let mut say = |line: String| {

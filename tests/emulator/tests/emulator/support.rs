@@ -11,7 +11,8 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Runs a test in a process that has the GOST engine: OpenSSL reads of it only at the start.
+/// Reruns a test in a child process with the GOST engine, because OpenSSL reads its configuration only at
+/// startup.
 pub fn with_engine(test: impl FnOnce()) {
     if std::env::var_os("OKNO_TEST_HAS_ENGINE").is_some() {
         return test();
@@ -29,7 +30,7 @@ pub fn sample(name: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples").join(name)).unwrap()
 }
 
-/// Has `xmllint` judge a document by a public schema, if those are at hand.
+/// Validates a document against a public schema with `xmllint`. Does nothing unless `OKNO_VECTORS` is set.
 pub fn lint(schema: &str, document: &str) {
     let Some(vectors) = std::env::var_os("OKNO_VECTORS").map(PathBuf::from) else { return };
     let mut xmllint = Command::new("xmllint");
@@ -59,7 +60,7 @@ pub struct State {
     folder: tempfile::TempDir,
     pub http: SocketAddr,
     pub ftp: SocketAddr,
-    /// With which calls are signed.
+    /// The key that signs calls.
     pub key: Key,
     _runtime: tokio::runtime::Runtime,
 }
@@ -85,7 +86,8 @@ impl State {
         Key::read(self.folder.path(), name).unwrap()
     }
 
-    /// Head and body; both empty if the connection broke.
+    /// Sends an HTTP request and returns the response's head and body; both are empty if the connection
+    /// broke.
     pub fn http(&self, line: &str, headers: &str, body: &[u8]) -> (String, String) {
         let mut stream = TcpStream::connect(self.http).unwrap();
         let head = format!(
@@ -107,7 +109,7 @@ impl State {
         serde_json::from_str(&self.http(&format!("GET /control{path}"), "", b"").1).unwrap()
     }
 
-    /// An envelope whose `element` holds `inner` and is signed; `beside` follows it.
+    /// Builds an envelope in which the signed `element` contains `inner` and is followed by `beside`.
     pub fn envelope(&self, operation: &str, element: &str, inner: &str, beside: &str) -> String {
         let (spaces, name) = (Version::NEWEST.declarations(), element.split(' ').next().unwrap());
         let signed = format!("<{element} {spaces} Id=\"SIGNED\">{inner}</{name}>");
@@ -119,7 +121,7 @@ impl State {
         Reply::envelope("", &call)
     }
 
-    /// `file`: goes beside the envelope, as `cid:file`.
+    /// Posts an envelope and returns the response body. `file` is attached by MTOM as `cid:file`.
     pub fn post(&self, operation: &str, envelope: &str, file: Option<&[u8]>) -> String {
         let (kind, body) =
             file.map_or(("text/xml".into(), envelope.into()), |file| mtom::join(envelope, "file", file));
@@ -147,7 +149,7 @@ impl State {
         self.post("Ack", &self.envelope("Ack", "b:AckTargetMessage accepted=\"true\"", id, ""), None)
     }
 
-    /// There and back; the answer is acknowledged.
+    /// Sends a request, then fetches, acknowledges and returns its answer.
     pub fn ask(&self, content: &str) -> String {
         let id = new_id();
         let taken = self.send(&id, content);

@@ -8,7 +8,7 @@ pub const OFFICER: &str = "operator/lipova";
 /// Without these a case of [`people::SERVICE`] is not accepted.
 const DOCUMENTS: [&str; 3] = ["application", "passport", "title"];
 
-/// The lives of today's cases, by their steps.
+/// The sequence of steps for each of today's cases.
 const LIVES: [&[&str]; 18] = [
     &[],
     &["accept"],
@@ -55,7 +55,8 @@ fn step(name: &str) -> Value {
     }
 }
 
-/// One of each kind of applicant in turn; all are made up, all check digits are right.
+/// Returns fictitious applicant number `n`, cycling through the kinds of applicants. All check digits are
+/// valid.
 fn applicant(n: u32) -> Value {
     let name = json!({"last_name": "Пример", "first_name": "Пётр", "middle_name": "Петрович"});
     let contact = json!({"phone": "+70000000000", "address": "Вымышленск, ул. Тихая, 1"});
@@ -105,7 +106,7 @@ pub async fn advance(teller: &Teller<'_>, case: &str, steps: &[&str]) {
     }
 }
 
-/// Cases of the first day: one that nobody decides, one that nobody resumes, and one that is forgotten as a draft.
+/// Creates the first day's cases: one never decided, one never resumed and one abandoned as a draft.
 pub async fn long_ago(teller: &Teller<'_>) -> [String; 3] {
     let late = open(teller, OFFICER, 100, Value::Null).await;
     advance(teller, &late, &["accept", "send"]).await;
@@ -117,7 +118,7 @@ pub async fn long_ago(teller: &Teller<'_>) -> [String; 3] {
     [late, suspended, draft]
 }
 
-/// Waits until the timers of those days have marked the cases.
+/// Waits until timers have flagged the old cases' deadline and suspension as over.
 pub async fn have_aged(teller: &Teller<'_>, [late, suspended, _]: &[String; 3]) {
     eventually("the cases are marked", SOON, async || {
         let mut cases = Vec::new();

@@ -1,5 +1,5 @@
-//! A channel in the middle of its work: messages that wait, that are worked on, that were answered, refused and given up; and
-//! letters.
+//! Builds a busy channel, with waiting, in-progress, answered, refused and dead outbound messages, and some
+//! inbound messages.
 
 use crate::{
     cases::{self, OFFICER},
@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 const ADMIN: &str = "admin/dev";
 const CONNECTOR: &str = "connector/egrn-1";
 const INSTANCE: &str = "one";
-/// «Запрос» and «Ответ», as JSON has bytes.
+/// The request and answer bodies «Запрос» and «Ответ», in base64 as JSON encodes bytes.
 const SENT: &str = "0JfQsNC/0YDQvtGB";
 const RECEIVED: &str = "0J7RgtCy0LXRgg==";
 
-/// An accepted case that has asked the channel.
+/// Creates an accepted case that has sent a request through the channel.
 async fn asks(teller: &Teller<'_>, n: u32, code: &str) -> String {
     let case = cases::open(teller, OFFICER, n, Value::Null).await;
     cases::advance(teller, &case, &["accept"]).await;
@@ -31,7 +31,8 @@ async fn pulled(teller: &Teller<'_>) -> Value {
     let answer = teller.tell(CONNECTOR, "Connectors/PullMessages", pull).await;
     let delivery = &answer["deliveries"][0];
     if delivery["delivery"] != 1 {
-        // It waited for this attempt, and what comes after a wait is not remembered under its request id.
+        // The pull had to wait for this redelivery, and such a response is not stored under its request id,
+        // so it cannot be replayed.
         teller.forget_last();
     }
     let name = json!({"message_id": delivery["message_id"], "token": delivery["token"]});

@@ -17,7 +17,7 @@ const PORTAL: &str = "portal/region";
 /// Another queue system, and the connector that speaks for it.
 const OUTSIDE: (&str, &str) = ("elq", "connector/elq-1");
 
-/// Windows for every state, a second officer, and the settings of the queue.
+/// Sets up enough windows for every state, a second officer and the queue's settings.
 pub async fn furnish(teller: &Teller<'_>) {
     for number in ["4", "5", "6"] {
         let window = json!({"window": {"office": OFFICE, "number": number}});
@@ -52,7 +52,7 @@ fn reference(answer: &Value) -> Value {
     json!({"day": answer["ticket"]["day"], "number": answer["ticket"]["number"]})
 }
 
-/// Does something with a ticket at a window.
+/// Calls a `QueueService` method for a ticket at a window.
 async fn at(teller: &Teller<'_>, window: &str, ticket: &Value, method: &str, more: Value) -> Value {
     let mut request = json!({"office": OFFICE, "ticket": ticket, "window": window});
     request.as_object_mut().expect("an object").extend(more.as_object().cloned().unwrap_or_default());
@@ -76,7 +76,8 @@ async fn book(teller: &Teller<'_>, slot: &str) -> Value {
     teller.tell(PORTAL, "QueueService/BookSlot", request).await["booking"]["booking"].clone()
 }
 
-/// A day with visitors of every end, some of whom are left when it is over; and bookings for the next days.
+/// Plays a day with visits of every outcome, leaving some open at closing time, and makes bookings for the
+/// next days.
 pub async fn yesterday(teller: &Teller<'_>) {
     let served = take(teller, KIOSK, Value::Null).await;
     serve(teller, "1", &served).await;
@@ -185,7 +186,7 @@ pub async fn today(teller: &Teller<'_>) {
     .await;
 }
 
-/// What a queue could do from the first level on.
+/// Plays the queue operations that are available at feature level 1.
 pub async fn plain(teller: &Teller<'_>) {
     for window in ["1", "2", "3"] {
         take(teller, OFFICER, Value::Null).await;

@@ -1,12 +1,14 @@
-//! `record-release NAME FOLDER [young]`: what a release leaves for later ones (`scripts/record-release.sh`).
+//! `record-release NAME FOLDER [young]` records a release for later compatibility tests
+//! (`scripts/record-release.sh`).
 //!
-//! A node of the release that `OKNO_BIN` names lives through a made-up fortnight of a small centre, is stopped in the middle of a
-//! working day, started once more and asked for everything. FOLDER then holds its data directory, what `okno verify` said of it
-//! and every answer. NAME is that of its contracts in `proto/released/`.
+//! The node binary that `OKNO_BIN` names plays a fictitious fortnight of a small centre. It is stopped in the
+//! middle of a working day, restarted and queried for everything. FOLDER then holds its data directory, the
+//! report of `okno verify` and every response. NAME selects its contracts in `proto/released/`.
 //!
-//! `young`: a cluster whose founders stopped before it had reached its release's feature level, and which stayed below it.
+//! `young` records a cluster that was stopped before it reached its release's feature level, and so stayed
+//! below it.
 //!
-//! The fortnight is the same for every release: the clocks of the node and of its callers are set.
+//! The node and its callers run on a fake clock, so the fortnight is the same for every release.
 
 mod cases;
 mod exchange;
@@ -32,7 +34,7 @@ use teller::Teller;
 const FOUNDED: &str = "2026-11-09T02:10:00Z";
 const WITHIN: Duration = Duration::from_secs(600);
 const SOON: Duration = Duration::from_secs(30);
-/// What a data directory can do without: RocksDB's own log, the mark of a running node, and the space held in reserve.
+/// Files omitted from the recorded data directory: RocksDB's own log, the lock file and the reserved space.
 const LEFT_OUT: [&str; 3] = ["LOG", "lock", "reserve"];
 
 fn moment(text: &str) -> jiff::Timestamp {
@@ -81,7 +83,7 @@ async fn record(name: &str, folder: &Path, young: bool) {
         }
         teller.told()
     };
-    // What is only in a node's memory must not be in the answers.
+    // Restart, so that the responses do not depend on state that is only in memory.
     assert!(cluster.terminate(1).await.success());
     cluster.start_all();
     cluster.wait_ready().await;
@@ -116,7 +118,7 @@ async fn fortnight(teller: &Teller<'_>) {
     hall::today(teller).await;
 }
 
-/// Below the level of the whole queue and of channels there are cases and plain tickets.
+/// Plays the fortnight at feature level 1, which has only cases and plain tickets.
 async fn fortnight_of_the_young(teller: &Teller<'_>) {
     teller.cluster().fill().await;
     set_clock(moment("2026-11-24T03:50:00Z"));
@@ -124,7 +126,8 @@ async fn fortnight_of_the_young(teller: &Teller<'_>) {
     hall::plain(teller).await;
 }
 
-/// A new cluster raises its level within its first second, if it is not stopped before.
+/// Keeps a new cluster at feature level 1 by killing it before it raises its level, which happens within the
+/// first second.
 async fn stay_young(cluster: &mut Cluster) {
     cluster.start_all();
     eventually("the cluster is founded", SOON, async || {

@@ -1,4 +1,4 @@
-//! Everything a release is asked before it is stopped for good.
+//! The queries whose responses are recorded before a release's node is stopped for good.
 
 use crate::{
     cases::OFFICER,
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 const ADMIN: &str = "admin/dev";
 
-/// `young`: without what needs a higher feature level than the first.
+/// Runs all queries. `young` omits those that need a feature level above 1.
 pub async fn all(teller: &Teller<'_>, young: bool) -> Vec<Answered> {
     let mut answers = Vec::new();
     let mut questions = furniture(young);
@@ -28,7 +28,7 @@ pub async fn all(teller: &Teller<'_>, young: bool) -> Vec<Answered> {
     answers
 }
 
-/// Catalogue, directory, the cluster's own journal, and the queue.
+/// Returns the queries for the catalogue, the directory, the system journal and the queue.
 fn furniture(young: bool) -> Vec<Question> {
     let admin = |method: &str, request: Value| Question::new(ADMIN, method, request);
     let queue =

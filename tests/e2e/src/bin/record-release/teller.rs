@@ -1,4 +1,5 @@
-//! Makes the changes of the story, and keeps what was answered: asked again under the same request id, it must be the same.
+//! Makes the scenario's mutating calls and records their responses. A replay with the same request id must
+//! get the same response.
 
 use okno_e2e::{
     cluster::Cluster,
@@ -26,7 +27,7 @@ impl<'a> Teller<'a> {
         self.callers.cluster()
     }
 
-    /// Everything that was changed so far, with its answers.
+    /// Returns all recorded mutating calls with their responses.
     pub fn told(self) -> Vec<Answered> {
         self.told.into_inner()
     }
@@ -35,7 +36,8 @@ impl<'a> Teller<'a> {
     pub async fn tell(&self, who: &str, method: &str, request: Value) -> Value {
         let answered = eventually(method, SOON, async || {
             match self.callers.change(who, method, request.clone()).await {
-                // Nothing happened: a clock that was just set is not the cluster's time yet.
+                // The call was not applied: cluster time has not yet caught up with a clock that was just
+                // set.
                 Err(status) if status.code() == Code::Unavailable => Err(status),
                 Err(status) => panic!("{who} {method} {request}: {status}"),
                 Ok(answered) => Ok(answered),
@@ -47,19 +49,19 @@ impl<'a> Teller<'a> {
         answer
     }
 
-    /// The last change is not asked for again.
+    /// Removes the last call from the recording, so that it is not replayed.
     pub fn forget_last(&self) {
         self.told.borrow_mut().pop();
     }
 
-    /// Asks; it must be answered.
+    /// Makes a query, which must succeed.
     pub async fn ask(&self, question: &Question) -> Answered {
         let answers = self.callers.ask(question).await;
         let answers = answers.unwrap_or_else(|status| panic!("{question:?}: {status}"));
         Answered { question: question.clone(), answers }
     }
 
-    /// The answer of a method that gives one.
+    /// Makes a unary query and returns its response.
     pub async fn read(&self, who: &str, method: &str, request: Value) -> Value {
         self.ask(&Question::new(who, method, request)).await.answers.remove(0)
     }
