@@ -1,5 +1,5 @@
-//! Who is let in, and who no longer: certificates of the wrong authority, kind or cluster, revoked ones, and the
-//! rotation of all of them under load (R-S1, R-S4).
+//! Tests certificate authentication: certificates of the wrong authority, kind or cluster, revoked ones, and
+//! rotating all of them under load (R-S1, R-S4).
 
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::cluster::{Cluster, Pair};
@@ -9,11 +9,11 @@ use okno_e2e::pki::{Authority, Leaf, tomorrow};
 use okno_e2e::{eventually, people};
 use std::time::Duration;
 
-/// A changed file is taken over within this: it is watched, and looked at now and then besides.
+/// Time limit for a node to reload a changed file. Files are both watched and polled.
 const TAKEN_OVER_WITHIN: Duration = Duration::from_secs(30);
 const OFFICER_URI: &str = "okno://dev/operator/lipova";
 
-/// Nothing of a caller like this gets in: neither a read nor a write, by any node. Each says why.
+/// Asserts that every node refuses both reads and writes with this certificate, for the given reason.
 async fn assert_refused(cluster: &Cluster, pair: &Pair, reason: &str) {
     for node in cluster.ids() {
         let desk = Desk::connect(&cluster.file, pair, [cluster.entry(node)].into_iter());
@@ -49,7 +49,7 @@ async fn only_certificates_of_this_cluster_and_of_the_right_kind_get_in() {
     let nobody = clients.issue(folder, "nobody", &Leaf::client("https://example.com/operator/lipova", 5));
     assert_refused(&cluster, &nobody, "CERTIFICATE_WITHOUT_IDENTITY").await;
 
-    // One that is over. And a node's server certificate, which is no client's.
+    // An expired certificate, and a node's server certificate, which is not valid for clients.
     let mut over = Leaf::client(OFFICER_URI, 6);
     over.not_after = std::time::SystemTime::now() - Duration::from_secs(60);
     assert_refused(&cluster, &clients.issue(folder, "over", &over), "CERTIFICATE_EXPIRED").await;
@@ -67,7 +67,7 @@ async fn only_certificates_of_this_cluster_and_of_the_right_kind_get_in() {
     let error = cluster.desk("auditor", "revizor").open(1).await.unwrap_err();
     assert_eq!(error.problem().code, tonic::Code::PermissionDenied);
 
-    // And one that is as it must be does get in.
+    // A valid certificate is accepted.
     let fine = clients.issue(folder, "fine", &Leaf::client(OFFICER_URI, 9));
     cluster.desk_with(&fine).open(1).await.unwrap();
 }
@@ -203,7 +203,7 @@ async fn a_damaged_certificate_file_keeps_the_old_one_in_force() {
     let list = &cluster.file.authorities["clients"].revocation_list;
     let good = std::fs::read(list).unwrap();
     std::fs::write(list, &good[..good.len() / 2]).unwrap();
-    // The node says so where an operator looks, and goes on serving everybody it served.
+    // The node logs the problem and keeps serving with the old files.
     eventually("the alarm stands", TAKEN_OVER_WITHIN, async || {
         let log = cluster.log(1);
         if log.contains("the old ones stay in force") { Ok(()) } else { Err(()) }

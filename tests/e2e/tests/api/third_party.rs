@@ -11,9 +11,9 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-/// For an example to say its next line: longer than any interruption that the test causes.
+/// Time limit for an example to print its next line; longer than any interruption that the test causes.
 const SOON: Duration = Duration::from_secs(60);
-/// Lines of the list that is worked through.
+/// Number of visitors in the example's input list.
 const VISITORS: u32 = 240;
 
 #[tokio::test]
@@ -35,7 +35,7 @@ async fn third_party_clients_open_a_case_by_reflection() {
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{out}\n{err}");
 
-    // Both are there for our own client, too.
+    // Okno's own client sees both cases too.
     let cases: Vec<&str> = out.lines().filter_map(|line| line.rsplit(' ').next()).collect();
     assert_eq!(cases.len(), 2, "{out}");
     for case in cases {
@@ -60,7 +60,7 @@ struct Examples {
 }
 
 impl Examples {
-    /// Does what their README says, with everything that is made in a folder of its own.
+    /// Installs the examples as their README describes, with all generated files in a separate folder.
     fn set_up() -> Self {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto/examples");
         let tools = tools("examples");
@@ -93,7 +93,8 @@ impl Examples {
     }
 }
 
-/// A context of somebody who calls this node first, with the mark that Windows' editors put before a text.
+/// Writes a context file that tries node `first` first. It starts with a byte order mark, as Windows editors
+/// write.
 fn context(cluster: &Cluster, (kind, id): (&str, &str), first: u64) -> PathBuf {
     let mut nodes = cluster.ids();
     nodes.sort_by_key(|node| *node != first);
@@ -109,7 +110,7 @@ fn context(cluster: &Cluster, (kind, id): (&str, &str), first: u64) -> PathBuf {
     path
 }
 
-/// Calls the next visitor to window 1 and waits until the board says so; returns what it must have said.
+/// Calls the next visitor to window 1, waits until the board prints the call and returns that line.
 async fn visit(cluster: &Cluster, board: &Player) -> String {
     let officer = cluster.officer();
     officer.take_ticket(OFFICE, people::SERVICE).await.expect("given");
@@ -140,7 +141,7 @@ async fn the_examples_lose_and_double_nothing_when_the_leader_is_lost() {
     opening.says("060 ", SOON).await;
     cluster.kill(leader);
     opening.says("120 ", SOON).await;
-    // Then the program is lost as well, in the middle of a call, and started again with its notes.
+    // Kill the example too, in the middle of a call, and restart it with its saved progress.
     let before = cases_of(&opening);
     opening.kill();
     called.push(visit(&cluster, &board).await);
@@ -187,7 +188,7 @@ async fn a_line_that_was_refused_is_opened_once_it_is_corrected() {
     assert_eq!(cases_in(&cluster).await.len(), 1);
 }
 
-/// Number on paper → case, as the program has said.
+/// Parses the example's output into a map from paper form number to case id.
 fn cases_of(program: &Player) -> BTreeMap<String, String> {
     let pairs = program.said("").into_iter().filter_map(|line| {
         let (paper, case) = line.split_once(' ')?;

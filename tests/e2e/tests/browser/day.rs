@@ -1,6 +1,7 @@
-//! A day at the centre: a ticket from the kiosk, documents taken in while the leader dies, the receipt, the result handed out.
+//! Tests a day at the centre: a ticket from the kiosk, documents accepted while the leader dies, the receipt,
+//! and the result handed out.
 //!
-//! What is seen on the way are the pictures of the manual for clerks.
+//! The test also takes the screenshots for the clerks' manual.
 
 use super::{
     centre, home, officer,
@@ -76,7 +77,7 @@ async fn from_the_kiosk_to_handing_out() {
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#documents", "Заявление").await;
     println!("the leader died while she typed; the next step came within {:?}", killed.elapsed());
-    // That nobody led for a moment is soon over; that a node is gone stays, and hinders nobody.
+    // The notice about the missing leader clears soon. The one about the lost node stays, but blocks nothing.
     clerk.see("#notices p:only-child", "Нет связи с сервером").await;
     keep(&clerk, "trouble", upper(150)).await;
     cluster.start_node(leader);

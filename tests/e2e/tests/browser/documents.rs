@@ -1,4 +1,5 @@
-//! The way of one case's papers: scanned, receipted, handed to the authority by a register, back as a file, handed out on paper.
+//! Follows one case's documents: scanned, receipted, sent to the authority with a register, returned as a
+//! file and handed out on paper.
 
 use super::{
     centre,
@@ -60,7 +61,7 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     let issue = clerk.paper().await;
     assert!(issue.contains("бумажный экземпляр электронного документа"), "{issue}");
 
-    // The case has kept it all, and the receipt is the one that was signed.
+    // The case has retained everything, and a reprint of the receipt equals the original.
     find().await;
     clerk.see("h1 .state", "Выдано").await;
     clerk.see("#scan-1", "соответствует бумаге").await;

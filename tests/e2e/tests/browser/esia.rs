@@ -5,7 +5,7 @@ use okno_e2e::{accounts, browser::Browser, cluster::Cluster, members::oknoctl, p
 use serde_json::json;
 use std::process::Command;
 
-/// People of the emulator: the last has the name of the first.
+/// The ESIA ids of the emulator's users. `NAMESAKE` has the same name as `ANNA`.
 const ANNA: &str = "1000000001";
 const OTHER: &str = "1000000002";
 const NAMESAKE: &str = "1000000004";
@@ -38,7 +38,7 @@ async fn centre() -> (Cluster, Rig) {
     (cluster, rig)
 }
 
-/// Begins at the sign-in, and clicks this on ESIA's page.
+/// Starts signing in through ESIA and clicks `choice` on ESIA's page.
 async fn visit(browser: &Browser, home: &str, choice: &str) {
     browser.go(&format!("{home}/sign-in?to=/account")).await;
     browser.press("Войти через Госуслуги").await;
@@ -79,7 +79,7 @@ async fn an_officer_links_her_account_and_nobody_else_gets_in_by_it() {
         visit(&browser, home, &person(ANNA)).await;
         browser.see("main", "Привязана запись").await;
     }
-    // Her session ends with the link.
+    // Unlinking the ESIA account ends her session.
     assert_eq!(oknoctl(&cluster, &["account", "esia", people::OFFICER, "--unlink"]).await.code, 0);
     browser.go(&format!("{older}/account")).await;
     browser.see("h1", "Вход").await;
@@ -105,7 +105,7 @@ async fn an_officer_links_her_account_and_nobody_else_gets_in_by_it() {
         .await;
     browser.see("main", "не в этом браузере").await;
 
-    // One person of ESIA is one account, and ESIA is no way round the second factor.
+    // An ESIA user links to only one account, and ESIA does not bypass the second factor.
     accounts::hire(&cluster, "keeper", "Примерова Вера", "administrator").await;
     assert_eq!(oknoctl(&cluster, &["account", "esia", "keeper", ANNA]).await.reason, "ESIA_TAKEN");
     assert_eq!(oknoctl(&cluster, &["account", "esia", "keeper", OTHER]).await.code, 0);

@@ -31,7 +31,7 @@ async fn a_page_goes_on_at_another_node() {
     cluster.start_node(1);
     cluster.wait_ready().await;
 
-    // Another is cut off without a word.
+    // Another node hangs without closing its connections.
     let other = officer(&cluster, 2, 2).await;
     cluster.pause(2);
     let paused = Instant::now();

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 const KEEPER: &str = "berezina";
 
-/// Does what prints, and returns the words on the paper. Ends on the page of the sheet.
+/// Runs an action that prints, and returns the printed text. Ends on the page of the printed form.
 async fn printed(browser: &Browser, doing: impl Future<Output = ()>) -> String {
     browser.count_prints().await;
     doing.await;
@@ -23,7 +23,7 @@ async fn printed(browser: &Browser, doing: impl Future<Output = ()>) -> String {
     browser.paper().await
 }
 
-/// On the page of a case: prints a new form by its code, and comes back. Returns the words on the paper.
+/// From a case's page, prints a new form by its code, returns to the case and returns the printed text.
 pub async fn print_new(browser: &Browser, form: &str) -> String {
     browser.press("Напечатать новый бланк").await;
     let choose = "document.querySelector('#new-print select').value = arguments[0]";
@@ -34,7 +34,8 @@ pub async fn print_new(browser: &Browser, form: &str) -> String {
     paper
 }
 
-/// On the page "Выдать результат": prints the paper copy of what came last, and comes back. Returns the words on the paper.
+/// From the page "Выдать результат", prints a paper copy of the latest result, goes back and returns the
+/// printed text.
 pub async fn print_paper_copy(browser: &Browser) -> String {
     browser.press("Напечатать бумажный экземпляр").await;
     browser.fill("signer", "Регистраторов Иван Примерович").await;
@@ -53,7 +54,7 @@ async fn ask(browser: &Browser, script: &str) -> Value {
     browser.client.execute(script, Vec::new()).await.expect("the page answers")
 }
 
-/// For whoever wants to look: `OKNO_SHOTS` names a folder.
+/// Saves a screenshot if `OKNO_SHOTS` names a folder.
 async fn picture(browser: &Browser, name: &str) {
     let Some(folder) = std::env::var_os("OKNO_SHOTS") else { return };
     let path = std::path::Path::new(&folder).join(format!("forms-{name}.png"));
@@ -85,7 +86,8 @@ async fn a_region_changes_a_form_and_officers_print() {
     clerk.click("#back").await;
     clerk.see("#case-number", "").await;
 
-    // The template tries what gets past the check of its text: a handler, a picture from another address, the page's own hooks.
+    // This template passes the text check but tries an event handler, an external image and the page's own
+    // hooks.
     let keeper = Browser::open().await;
     keeper.sign_in(&home, KEEPER).await;
     keeper.press("Бланки").await;

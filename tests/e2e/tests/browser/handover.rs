@@ -62,7 +62,7 @@ pub async fn check_off(browser: &Browser, number: &str, ready: bool) {
     browser.see("#said .good", "получен результат").await;
 }
 
-/// `OKNO_SHOTS` names a folder for pictures of the pages.
+/// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
 async fn look(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
@@ -77,7 +77,7 @@ async fn add(desk: &Desk, case: &str, kind: &str) {
     desk.call(request).await.expect("a document");
 }
 
-/// Id and number.
+/// Creates an accepted case with documents of these kinds and returns its id and number.
 async fn accepted(desk: &Desk, visitor: u32, kinds: &[&str]) -> (String, String) {
     let case = desk.open(visitor).await.expect("a case");
     for kind in kinds {
@@ -146,7 +146,7 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.see("#unfinished", "Таких реестров нет").await;
     assert_eq!(desk.case(&cases[0].0).await.expect("the case").state(), proto::CaseState::ReadyForIssue);
 
-    // Nobody comes for it.
+    // The applicant never collects the result.
     desk.step(&cases[0].0, Step::MarkUnclaimed(proto::MarkUnclaimedStep {})).await.expect("unclaimed");
     clerk.press("Передача").await;
     clerk.click("#unclaimed button").await;

@@ -1,12 +1,12 @@
-//! What hands do: click twice, go back, open a second tab, sign out in the middle of a word, type what is no name. Nothing is
-//! lost by it, and nothing is done twice.
+//! Tests clumsy input: double clicks, the back button, a second tab, signing out while typing, and markup as
+//! a name. Nothing may be lost or done twice.
 
 use super::{centre, home, officer};
 use okno_client::v1 as proto;
 use okno_e2e::{accounts, browser::key, people};
 use serde_json::Value;
 
-/// A browser would run the one, a table's program would work out the other.
+/// Hostile names: a browser would execute this one, and a spreadsheet would evaluate `FORMULA`.
 const PICTURE: &str = "<IMG src=x onerror=alert(1)>";
 const FORMULA: &str = "=1+1";
 
@@ -73,7 +73,7 @@ async fn clumsy_hands_lose_nothing_and_do_nothing_twice() {
     let cases = cluster.officer().call(request).await.expect("cases are listed").cases;
     assert_eq!(cases.len(), 1, "{cases:?}");
 
-    // Strange names are text wherever they stand.
+    // Such names are displayed as plain text everywhere.
     let name = format!("{PICTURE} {FORMULA}");
     clerk.see("article.receipt dd", &name).await;
     clerk.press("Открыть дело").await;

@@ -1,4 +1,4 @@
-//! Fingers on a kiosk's screen: one ticket a visitor, however often they touch it.
+//! Tests that a kiosk gives each visitor one ticket, however often they tap the screen.
 
 use super::{centre, home};
 use okno_e2e::{browser::Browser, people};
@@ -21,7 +21,7 @@ async fn one_visitor_gets_one_ticket() {
         "the ticket's sheet, not the screen: {paper}"
     );
 
-    // Was that all? Back, and the same again: it is the same ticket.
+    // Going back and tapping again shows the same ticket.
     hall.client.back().await.expect("the screen before");
     hall.click(ANOTHER_QUESTION).await;
     hall.see(".slip .ticket", "001").await;

@@ -1,6 +1,6 @@
-//! Every page of every role passes `axe-core`: contrast, labels, headings, names of what can be clicked.
+//! Checks that every page of every role passes `axe-core`: contrast, labels, headings and names of controls.
 //!
-//! Pages are found as people find them, by their links, so that a new one is looked at without being named here.
+//! Pages are discovered by following links, so a new page is checked without being listed here.
 
 use super::{centre_with, home, officer};
 use okno_e2e::{accounts, browser::Browser, people};
@@ -50,7 +50,7 @@ async fn every_page_is_for_everybody() {
     walk.from(&["/kiosk", "/kiosk/setup", "/kiosk/sorry?reason=TICKETS_EXHAUSTED"]).await;
     browser.enrol(&cluster, &home, "board", "board-tikhaya").await;
     walk.from(&["/board/setup", "/board?office=tikhaya"]).await;
-    // What finds nothing anywhere may be blind.
+    // Plant a violation to prove that the checker works.
     let script = "document.querySelector('main').append(document.createElement('input'))";
     browser.client.execute(script, Vec::new()).await.expect("a field without a label");
     assert!(!browser.faults().await.is_empty());
@@ -61,7 +61,7 @@ async fn every_page_is_for_everybody() {
 struct Walk<'a> {
     browser: &'a Browser,
     home: &'a str,
-    /// One page of a kind is enough.
+    /// The kinds of pages seen so far; one page of each kind is checked.
     known: BTreeSet<String>,
     faults: Vec<String>,
 }
@@ -74,14 +74,15 @@ impl Walk<'_> {
         }
     }
 
-    /// Looks at this page, and at those that it leads to.
+    /// Checks this page and all pages reachable from it.
     async fn look(&mut self, path: &str) {
-        // Links that open another page, and no question about paper.
+        // Follow only links that open another page and do not print.
         const LINKS: &str = "return [...document.links]
             .filter((link) => link.origin === location.origin && !link.hash && !link.target && !link.search.includes('print'))
             .filter((link) => !link.hasAttribute('download'))
             .map((link) => link.pathname + link.search)";
-        // As a click on a link does. What is shown then has no mark.
+        // Navigate as a click would. The old page is marked, so the new one is recognised by having no
+        // marker.
         const GO: &str = "document.querySelector('main').dataset.left = 1; go(arguments[0])";
         const THERE: &str =
             "return !document.querySelector('main[data-left]') && document.readyState === 'complete'";
@@ -108,10 +109,10 @@ impl Walk<'_> {
     }
 }
 
-/// A page's path without what tells one case from another, and the names of what it is asked.
+/// Returns a page's kind: its path with ids replaced by `*`, and the names of its query parameters.
 fn kind(path: &str) -> String {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
-    // Reports open into each other without end; `reports.rs` looks at each of them.
+    // Reports link to each other endlessly; `reports.rs` checks each of them.
     if path.starts_with("/head/reports/") {
         return "/head/reports/*".to_owned();
     }

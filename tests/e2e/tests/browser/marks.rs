@@ -9,7 +9,8 @@ use okno_e2e::{
 };
 use std::time::Duration;
 
-/// The page passes `axe-core` and needs no scrolling sideways. With `OKNO_PICTURES`, its picture goes into that folder.
+/// Checks that the page passes `axe-core` and needs no horizontal scrolling. Saves a screenshot if
+/// `OKNO_PICTURES` names a folder.
 async fn look(browser: &Browser, name: &str) {
     if let Some(folder) = std::env::var_os("OKNO_PICTURES") {
         let picture = browser.client.screenshot().await.expect("a picture");
@@ -67,7 +68,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     hall.see("#trouble", "оценка уже поставлена").await;
     drop(hall);
 
-    // A browser does not begin narrower than 500 points.
+    // The browser cannot start narrower than 500 pixels, so resize it.
     let phone = Browser::open().await;
     phone.client.set_window_size(360, 900).await.expect("a telephone's screen");
     phone.go(&format!("{home}/mark?number={}", second.number)).await;
@@ -106,7 +107,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     phone.see("[data-figure=accepted]", "").await;
     look(&phone, "numbers").await;
 
-    // Who works here rates nothing, though the receipt is at hand.
+    // Signed-in staff cannot rate a case, even with its receipt.
     phone.sign_in(&home, people::HEAD).await;
     phone.go(&format!("{home}/mark?number={}", third.number)).await;
     phone.fill("code", &third.receipt_code).await;
@@ -121,7 +122,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     phone.see("#criteria tbody tr:last-child", "3,00").await;
     look(&phone, "summary").await;
 
-    // A call to the applicant stands on the case's page, with its number, its time and how it goes.
+    // The case's page lists a call to the applicant with its number, time and status.
     let admin = cluster.admin();
     admin
         .call(channel::install(include_str!("../../../../ops/telephone/calls-channel.toml")))

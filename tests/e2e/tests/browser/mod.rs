@@ -27,7 +27,7 @@ async fn centre() -> Cluster {
     centre_with(|_| ()).await
 }
 
-/// The same, with other settings.
+/// Like [`centre`], but lets `set` change the settings before the nodes start.
 async fn centre_with(set: impl FnOnce(&Cluster)) -> Cluster {
     let mut cluster = Cluster::prepare(3);
     set(&cluster);
@@ -40,7 +40,7 @@ async fn centre_with(set: impl FnOnce(&Cluster)) -> Cluster {
     cluster
 }
 
-/// The pages of a node.
+/// Returns the base URL of a node's web pages.
 fn home(cluster: &Cluster, node: u64) -> String {
     cluster.entry(node).pages.clone()
 }

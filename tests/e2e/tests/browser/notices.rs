@@ -8,7 +8,8 @@ use okno_e2e::{
     eventually, people,
 };
 
-/// With `OKNO_SHOTS`, a picture goes into that folder.
+/// Checks the page's accessibility and saves a screenshot of the element `css` if `OKNO_SHOTS` names a
+/// folder.
 async fn look(clerk: &Browser, name: &str, css: &str) {
     clerk.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
@@ -67,7 +68,7 @@ async fn the_choice_is_taken_at_the_reception_and_fates_stand_in_the_case() {
     clerk.see("#documents", "").await;
     clerk.keys(key::CTRL_ENTER).await;
 
-    // Nothing is ticked beforehand, and Enter would take the documents in as ever.
+    // No option is preselected, and Enter still accepts the documents.
     clerk.see("#accept button:focus", "Принять документы").await;
     clerk.see_not("#notify :checked").await;
     look(&clerk, "reception", "#notify").await;
@@ -85,7 +86,8 @@ async fn the_choice_is_taken_at_the_reception_and_fates_stand_in_the_case() {
     clerk.see("#told .said", "Образцова Анна").await;
     assert!(region.exim.letters(1).await[0].read("Subject").contains(&number));
 
-    // The number was wrong. One that takes no text messages is refused beside its field; the right one is told how things stand.
+    // The number was wrong. A landline is rejected next to the field; the correct number receives the case's
+    // current status.
     region.gateway.answers(200, r#"{"status":"ok"}"#);
     clerk.press("Изменить или отправить ещё раз").await;
     clerk.fill("phone", "8 3842 00-00-00").await;

@@ -9,9 +9,9 @@ use okno_e2e::{
 };
 use std::time::{Duration, Instant};
 
-/// Short, so that the test is.
+/// A short workstation lease, to keep the test short.
 const LEASE: &str = "8s";
-/// The cluster must know so soon that a window is unattended.
+/// Time limit for the cluster to detect an unattended window.
 const KNOWN_WITHIN: Duration = Duration::from_secs(30);
 const COLLEAGUE: &str = "klenova";
 

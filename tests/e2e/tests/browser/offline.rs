@@ -22,7 +22,8 @@ use tokio::time::sleep;
 
 const KEEPER: &str = "berezina";
 const TWO_HOURS: Duration = Duration::from_secs(2 * 3_600);
-/// What is promised, and what a busy machine may add to it with three browsers and four servers on two cores.
+/// The promised longest wait for a receipt. `BUSY` allows for running three browsers and four servers on two
+/// cores.
 const WAIT_MAX: Duration = Duration::from_secs(3);
 const BUSY: Duration = Duration::from_secs(3);
 
@@ -30,9 +31,9 @@ const BUSY: Duration = Duration::from_secs(3);
 enum Trouble {
     /// Connections are reset.
     Cut,
-    /// Packets are dropped, and nobody is told.
+    /// Packets are dropped silently.
     Silence,
-    /// The line is there for five seconds of every ten.
+    /// The link is up for five seconds of every ten.
     Flapping,
     LeaderLostInTheSync,
     /// Meanwhile the third node comes back from a backup.
@@ -45,7 +46,7 @@ struct Scene {
     machine: Machine,
     backups: String,
     officer: Account,
-    /// At the office's pages.
+    /// The clerk's browser, which uses the office server's pages.
     clerk: Browser,
     kiosk: Browser,
     board: Browser,
@@ -129,7 +130,7 @@ impl Scene {
         scene
     }
 
-    /// The clerk, with her second factor.
+    /// Signs the clerk in, with her second factor.
     async fn sign_in(&self, pages: &str) {
         let code = self.officer.factor.as_ref().expect("she has one").code().await;
         self.clerk.go(&format!("{pages}/sign-in")).await;
@@ -153,7 +154,7 @@ impl Scene {
         ticket
     }
 
-    /// Returns the number of the case.
+    /// Plays the scene with one failure and returns the case number.
     async fn play(&mut self, trouble: Trouble) -> String {
         let ticket = self.call().await;
         let clerk = &self.clerk;
@@ -170,13 +171,13 @@ impl Scene {
         clerk.keys(key::CTRL_ENTER).await;
         clerk.see("#documents", "Заявление").await;
         if trouble == Trouble::Silence {
-            // It has gone to the cluster, and the case that names it is made alone.
+            // The scan reaches the cluster, but the case that refers to it is created offline.
             scan_in_reception(clerk, &["page.jpg"], "1 страница").await;
         }
         clerk.keys(key::CTRL_ENTER).await;
         clerk.see("#accept button", "Принять документы").await;
 
-        // The line breaks as she presses the last button, twice.
+        // The link breaks just as she double-clicks the last button.
         self.machine.settled().await;
         if trouble == Trouble::Cut {
             self.machine.line.cut()
@@ -201,7 +202,8 @@ impl Scene {
         clerk.click("#strip [data-key=F10]").await;
         clerk.see("#strip [data-key=F2]", "").await;
 
-        // The day goes on. She signs in again, and calls somebody who is still on the way when the line is back.
+        // Two hours later she signs in again and calls a visitor, who has not yet arrived when the link is
+        // restored.
         self.time.forward(TWO_HOURS);
         self.sign_in(&self.machine.pages).await;
         let next = self.call().await;
@@ -235,7 +237,7 @@ impl Scene {
         number
     }
 
-    /// What needs the line says so, and takes nothing else down.
+    /// Checks that features that need the link say so, and break nothing else.
     async fn what_waits(&self, number: &str) {
         let clerk = &self.clerk;
         clerk.is_accessible().await;
@@ -314,7 +316,7 @@ impl Scene {
                 machine.line.mend();
             }
             Trouble::LeaderLostInTheSync => {
-                // More than one telling carries.
+                // Create more offline actions than fit in one sync request.
                 let officer = machine.sign_in(&self.officer).await.expect("signed in");
                 for visitor in 100..120 {
                     let case = officer.open(visitor).await.expect("opened");
@@ -341,7 +343,8 @@ impl Scene {
                     listed["backups"].get(0).map(drop).ok_or_else(|| "none yet".to_owned())
                 })
                 .await;
-                // A restored node is of another cluster: it answers, and the office must not believe it.
+                // A restored node belongs to a new cluster. It responds, but the office server must not trust
+                // it.
                 cluster.kill(3);
                 cluster.wipe(3);
                 let (id, to) =
@@ -367,7 +370,8 @@ impl Scene {
         }
     }
 
-    /// The service had ended at the centre: the case stands, and somebody is told.
+    /// Checks the conflict for a service that was withdrawn at the centre: the case remains valid, and staff
+    /// get a task.
     async fn task(&self, number: &str) {
         let clerk = &self.clerk;
         clerk.see("#task-count", "1").await;
@@ -375,7 +379,7 @@ impl Scene {
         clerk.see(".task[data-why=SERVICE_ENDED] a", number).await;
         clerk.is_accessible().await;
 
-        // The head sees both at the cluster's pages.
+        // The head sees both the conflict and the case on the cluster's pages.
         let head = Browser::open().await;
         head.sign_in(&home(&self.cluster, 1), people::HEAD).await;
         head.press("Расхождения").await;
@@ -392,7 +396,8 @@ impl Scene {
         self.offer_the_service(true).await;
     }
 
-    /// The machine is taken for dead: its head gives it up, the administrator admits it and invites another.
+    /// The office server is presumed dead: the head disconnects it, and the administrator readmits it and
+    /// invites a replacement.
     async fn given_up(&self) {
         let (centre, pages) = (Browser::open().await, home(&self.cluster, 1));
         self.machine.line.silence();
@@ -426,7 +431,7 @@ impl Scene {
     }
 }
 
-/// Since the Unix epoch.
+/// Returns the seconds since the Unix epoch.
 fn seconds(moment: prost_types::Timestamp) -> i64 {
     moment.seconds
 }

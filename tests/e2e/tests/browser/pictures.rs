@@ -8,9 +8,9 @@ use std::{
     path::Path,
 };
 
-/// Enough for letters with soft edges.
+/// Palette size; enough for anti-aliased text.
 const COLOURS_MAX: usize = 64;
-/// The manual is read over slow lines, too.
+/// Size limit of a picture, because the manual is also read over slow links.
 const BYTES_MAX: usize = 80_000;
 
 type Colour = [u8; 3];
@@ -23,7 +23,8 @@ pub struct Part {
     pub height: usize,
 }
 
-/// Keeps a part of the page under this name.
+/// Saves a part of the page as the manual's picture `name` if `UPDATE_GOLDENFILES` is set; otherwise checks
+/// that the picture exists.
 pub async fn keep(browser: &Browser, name: &str, part: Part) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../docs/pictures/{name}.png"));
     if std::env::var_os("UPDATE_GOLDENFILES").is_none() {
@@ -77,7 +78,7 @@ fn read(file: &[u8]) -> (usize, Vec<Colour>) {
         for place in 0..row.len() {
             let before = |row: &[u8]| place.checked_sub(channels).map_or(0, |place| row[place]);
             let (left, up, corner) = (before(&row), above[place], before(&above));
-            // What the line's filter has taken away.
+            // The prediction that the row's filter subtracted.
             let guess = match line[0] {
                 0 => 0,
                 1 => left,
@@ -116,7 +117,7 @@ fn write(rows: &[&[Colour]]) -> Vec<u8> {
 
     let mut packed = ZlibEncoder::new(Vec::new(), Compression::best());
     for row in rows {
-        // No filter: neighbours in a palette have nothing in common.
+        // Use no filter, because adjacent palette indexes are unrelated.
         let line: Vec<u8> = std::iter::once(0).chain(row.iter().map(|colour| places[colour])).collect();
         packed.write_all(&line).expect("memory");
     }
@@ -140,7 +141,7 @@ fn write(rows: &[&[Colour]]) -> Vec<u8> {
     file
 }
 
-/// The manual names buttons in «…» as the pages do, and shows pictures that are there.
+/// Checks that the labels that the manual quotes in «…» exist in the pages, and that its pictures exist.
 #[test]
 fn the_manual_speaks_as_the_pages_do() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");

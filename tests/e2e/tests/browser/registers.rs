@@ -13,7 +13,7 @@ const KEEPER: &str = "berezina";
 const MARKUP: &str = "<IMG src=x onerror=alert(1)>";
 const GUIDE: &str = "# Проверить: При приёме\n- Пришли все стороны сделки\n- Нет подчисток\n# Вопрос: Когда платить пошлину?\nДо подачи заявления.";
 
-/// Checks the page, and keeps a picture of it where `OKNO_SHOTS` names a folder.
+/// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
 async fn look(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
@@ -89,7 +89,7 @@ async fn define(browser: &Browser) {
         choose(browser, &format!("[name='column.{place}.source']"), source).await;
     }
     choose(browser, "[name='column.2.kind']", proto::ColumnKind::Number).await;
-    // The button that stays in sight may cover a box.
+    // Scroll down, because the sticky button may cover a checkbox.
     browser.client.execute("scrollTo(0, document.body.scrollHeight)", Vec::new()).await.expect("a page");
     browser.click(&format!("[value='{}']", people::SERVICE)).await;
     browser.press("Сохранить").await;
@@ -184,7 +184,7 @@ async fn enter(browser: &Browser) {
     look(browser, "entries").await;
 }
 
-/// The guide at a consultation and by its search.
+/// Checks the service guide in a consultation and through its search.
 async fn consult(browser: &Browser, home: &str) {
     browser.go(&format!("{home}/reception")).await;
     browser.fill("q", "регистрация прав").await;
