@@ -23,7 +23,7 @@ use std::{
 };
 
 const KEEPER: &str = "berezina";
-/// What an officer typed for an authority.
+/// Text that an officer typed as an authority's name, which a spreadsheet must not evaluate.
 const FORMULA: &str = "=1+1";
 const SERVICES: [(&str, u32); 4] =
     [(people::SERVICE, 7), ("sfr.unified-benefit", 5), ("mvd.residence", 3), ("rosreestr.extract", 2)];
@@ -33,10 +33,10 @@ about = "Отчёт, который регион добавил сам."
 chart = "bars"
 group = ["officer"]
 column = [{ figure = "issued", chart = true }]"#;
-/// Of a page as it travels: a second at 256 kbit/s.
+/// Size limit of a compressed page: one second at 256 kbit/s.
 const BYTES_MAX: usize = 32_000;
 
-/// What [`look`] has found: one run tells of all pages.
+/// The number of problems that [`look`] has found. They are counted so that one run reports all pages.
 static FAULTS: AtomicUsize = AtomicUsize::new(0);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -178,7 +178,7 @@ async fn work(cluster: &Cluster, today: Date) {
     }
 }
 
-/// A bar, a row, a figure, a case.
+/// Drills down from a chart's bar to a table row, a measure and a case.
 async fn down_to_a_case(browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head/reports/cases")).await;
     browser.see("table.report tfoot", "Всего\t17\t8\t0\t1\t").await;
@@ -202,7 +202,7 @@ async fn down_to_a_case(browser: &Browser, home: &str) {
     browser.see(".lying li", "").await;
 }
 
-/// Days, with what was entered late; and periods that are none.
+/// Checks reports by day, including late corrections, and invalid periods.
 async fn over_time(browser: &Browser, home: &str, today: Date) {
     let typed = |ago: i32| (today - ago.days()).strftime("%d.%m.%Y").to_string();
     browser.go(&format!("{home}/head/reports/complaints?by=day")).await;
@@ -237,7 +237,7 @@ async fn over_time(browser: &Browser, home: &str, today: Date) {
     assert!(bytes < BYTES_MAX);
 }
 
-/// Signs appear on a page that is open, and lead to their cases.
+/// Checks that early warnings appear on an open page and link to their cases.
 async fn trouble(cluster: &Cluster, browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head")).await;
     browser.see("#signs", "Признаков проблем нет").await;
@@ -263,7 +263,7 @@ async fn trouble(cluster: &Cluster, browser: &Browser, home: &str) {
     browser.see("main", "Черновик").await;
 }
 
-/// What the browser gets from an address, which is given as a script.
+/// Fetches a URL in the browser; `address` is a JavaScript expression.
 async fn fetched(browser: &Browser, address: &str) -> Vec<u8> {
     let script = format!(
         "return fetch({address}).then((answer) => answer.ok && answer.arrayBuffer())
@@ -273,7 +273,7 @@ async fn fetched(browser: &Browser, address: &str) -> Vec<u8> {
     STANDARD.decode(text.as_str().unwrap_or_else(|| panic!("{address} was refused"))).expect("base64")
 }
 
-/// Of a table's row as a page shows it.
+/// Parses the numbers of a table row as a page displays it.
 fn numbers(row: &str) -> Vec<f64> {
     row.split('\t')
         .filter_map(|cell| cell.trim().replace(',', ".").replace('−', "-").replace('\u{a0}', "").parse().ok())
@@ -317,7 +317,7 @@ fn spreadsheets(folder: &Path, shown: &[(String, Vec<f64>)]) {
                 times
             ]);
         }
-        // Pages round; a file may have a column of corrections more.
+        // Pages round numbers, and a file may have an extra column of corrections.
         let same = read.len() >= totals.len()
             && read.iter().zip(totals).all(|(read, shown)| (read - shown).abs() <= 0.5);
         assert!(same, "{name}: {read:?}, and the page has {totals:?}");

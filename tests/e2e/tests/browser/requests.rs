@@ -13,7 +13,7 @@ use okno_e2e::{
 use serde_json::json;
 use std::{path::PathBuf, process::Command};
 
-/// A picture of the page; kept where `OKNO_SHOTS` names a folder.
+/// Saves a screenshot in `OKNO_SHOTS` or the scratch folder and returns its path.
 async fn picture(cluster: &Cluster, browser: &Browser, name: &str) -> PathBuf {
     let folder = std::env::var_os("OKNO_SHOTS").map_or_else(|| cluster.scratch().to_owned(), PathBuf::from);
     let path = folder.join(format!("requests-{name}.png"));
@@ -73,7 +73,7 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     let saved = clerk.client.execute(saved, Vec::new()).await.expect("a download");
     assert!(saved.as_str().is_some_and(|xml| xml.contains("FNSVipULResponse")), "{saved}");
 
-    // A slip in a УИН is seen while it is typed, and is not sent.
+    // A typo in a УИН is flagged during typing, and the request is not sent.
     other(&clerk, "gmp.charges-by-uin").await;
     clerk.fill("f.uin", "1881 0000 0000 0000 0068").await;
     clerk.see(".checked", "не сходится контрольное число").await;
@@ -85,7 +85,7 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.see("#answer h2", "Сведений нет").await;
     clerk.see("#advice", "Это ответ, а не сбой").await;
 
-    // Of three charges one is to be paid. A reader of codes gets from the sheet what the charge says.
+    // One of three charges is due. The printed QR code must decode to the charge's details.
     other(&clerk, "gmp.charges-by-payer").await;
     clerk.press("Отправить запрос").await;
     clerk.see("[data-standing=annulled]", "аннулировано").await;
@@ -100,7 +100,7 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.has_printed(1).await;
     assert!(clerk.paper().await.contains(&uin));
     picture(&cluster, &clerk, "payment").await;
-    // A screen has two points for a module where a printer has a dozen: the reader is held closer.
+    // A screen has two pixels per QR module where a printer has a dozen dots, so enlarge the code.
     let closer = "const code = document.querySelector('[data-sheet]').contentDocument.querySelector('.qr');
         const side = 5 * code.viewBox.baseVal.width;
         code.style.cssText = `position: fixed; top: 0; left: 0; padding: 24px; background: #fff; width: ${side}px; height: ${side}px`";
@@ -123,7 +123,8 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.go(&format!("{home}/cases/{case}")).await;
     clerk.see("#prints td", "Платёжный документ").await;
 
-    // A person's account: ЕСИА refuses a document, the officer mends it. Then the exchange is paused.
+    // ЕСИА rejects a document for a person's account, and the officer corrects it. Then the channel is
+    // paused.
     let case = channel::accepted_case(&desk, 9999).await.expect("a case");
     let form = format!("{home}/cases/{case}/ask/esia.register/1");
     clerk.go(&form).await;

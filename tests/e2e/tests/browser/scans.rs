@@ -1,4 +1,5 @@
-//! Scans in the browser: from the reception to the officer's certification, bad files, a slow line, and no script.
+//! Tests scans in the browser: from reception to the officer's certification, with invalid files, a slow link
+//! and no JavaScript.
 
 use super::{centre, centre_with, home, officer};
 use fantoccini::Locator;
@@ -48,7 +49,7 @@ pub async fn scan_in_reception(browser: &Browser, samples: &[&str], extent: &str
     browser.see_not("#uploads > div").await;
 }
 
-/// On the page of a case's scan that is one file: "the scan matches the paper".
+/// Certifies that the scan matches the paper original. Starts on the page of a single-file scan.
 pub async fn certify(browser: &Browser) {
     choose(browser, "#certify [type=file]", &[sample("officer.sig")]).await;
     browser.click("#certify [type=submit]").await;
@@ -65,7 +66,8 @@ pub async fn add_result(browser: &Browser) {
     browser.see("#scan-files .unchecked", "подпись не проверена").await;
 }
 
-/// Waits until the page shows these pages (sample, its page, degrees), each with its picture, which lies on its side if it is turned so.
+/// Waits until these pages (sample, page number, degrees) are displayed, each with a correctly rotated
+/// thumbnail.
 async fn see_pages(browser: &Browser, pages: &[(&str, u32, u32)]) {
     let named = |(name, page, turn): &(&str, u32, u32)| {
         format!("{}-{page} {turn} {}", hex::encode(Sha256::digest(bytes(name))), turn % 180 == 90)
@@ -83,7 +85,7 @@ async fn on_page(browser: &Browser, place: usize, words: &str) {
     browser.click(&format!("[data-page]:nth-child({place}) [title='{words}']")).await;
 }
 
-/// `OKNO_SHOTS` names a folder for pictures of the pages.
+/// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
 async fn look(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
@@ -113,7 +115,8 @@ fn written(folder: &Path, name: &str, bytes: &[u8]) -> PathBuf {
     folder.join(name)
 }
 
-/// A JPEG of about so many kilobytes, unlike any other of another `mark`: the sample with comments.
+/// Returns the sample JPEG padded with comments to about this size. Different values of `mark` give different
+/// files.
 fn heavy(kilobytes: usize, mark: u8) -> Vec<u8> {
     let (jpeg, comment) = (bytes("page.jpg"), [&[0xff, 0xfe, 0x03, 0xfe], &[mark; 1_020][..]].concat());
     [&jpeg[..2], &comment.repeat(kilobytes.saturating_sub(jpeg.len() / 1_024)), &jpeg[2..]].concat()
@@ -147,7 +150,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     let arranged = [(tiff, 2, 180), (jpeg, 1, 0), (png, 1, 0)];
     see_pages(&clerk, &arranged).await;
 
-    // Bad files get their words, and change nothing.
+    // Invalid files get an error message and change nothing.
     let folder = tempfile::tempdir().expect("a folder");
     let bad = [
         (written(folder.path(), "паспорт.pdf", &bytes(jpeg)), "на самом деле — изображение JPEG"),
@@ -195,7 +198,8 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     clerk.see("#scan-1", "соответствует бумаге").await;
     look(&clerk, "case").await;
 
-    // Without the script the form carries the file itself; submit() passes by all of the script but what gathers the fields.
+    // Without JavaScript the form uploads the file itself. `submit()` bypasses all of the script except the
+    // part that collects fields.
     let large = heavy(1_300, 0);
     let script = "const form = document.querySelector('#add-scan-2').form;
         form.removeAttribute('data-at-once'); form.add.removeAttribute('data-upload')";
@@ -214,7 +218,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
         hex::encode(Sha256::digest(&large[700_001..]))
     );
 
-    // A scan that the case does not take: nothing is accepted without it.
+    // If the case refuses a scan, the case is not accepted without it.
     to_the_documents(&clerk, &home).await;
     choose(&clerk, "#documents td.scan input", &[written(folder.path(), "велик.jpg", &heavy(2_100, 1))])
         .await;
@@ -228,7 +232,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     see_pages(&clerk, &[(png, 1, 90)]).await;
 }
 
-/// The SHA-256 of what a link gives to be saved, from this byte on.
+/// Downloads a link's target from byte `from` on and returns its SHA-256.
 async fn downloaded(browser: &Browser, css: &str, from: u64) -> String {
     let script = "const headers = arguments[1] ? { range: `bytes=${arguments[1]}-` } : {};
     return fetch(document.querySelector(arguments[0]).href, { headers }).then(async (answer) => {
@@ -251,8 +255,8 @@ async fn see_progress(browser: &Browser, part: f64) {
 /// 256 kbit/s.
 const BYTES_A_SECOND: u32 = 32_000;
 
-/// An office's line to a node's pages. All its connections share the way up, first come first served, as in a modem's buffer.
-/// Returns its address and the bytes that went up.
+/// Starts a proxy that emulates an office's slow link to a node's pages. All connections share the uplink in
+/// FIFO order, as in a modem's buffer. Returns its address and a counter of uploaded bytes.
 async fn slow_line(pages: &str) -> (String, Arc<AtomicUsize>) {
     let (host, port) = pages.rsplit_once(':').expect("a port");
     let port: u16 = port.parse().expect("a port");
@@ -307,7 +311,7 @@ async fn typing_goes_on_while_twenty_pages_go_up_a_slow_line() {
     clerk.see(".check strong", "Образцова Анна Вымысловна").await;
     clerk.see("#uploads progress", "").await;
     clerk.see_not(".glance").await;
-    // The acceptance would fix the document without its pages: it waits for them.
+    // Acceptance would freeze the document without its pages, so it waits for the upload.
     clerk.click("#accept button").await;
     clerk.see("#trouble", "Файлы ещё загружаются").await;
     look(&clerk, "uploading").await;
@@ -322,7 +326,7 @@ async fn typing_goes_on_while_twenty_pages_go_up_a_slow_line() {
         scans_of(&cluster, &case).await.remove(0).files.into_iter().map(|file| file.name).collect();
     assert_eq!(names, (1..=20).map(|page| format!("лист {page}.jpg")).collect::<Vec<_>>());
 
-    // The page is loaded anew in the middle of a file. Chosen again, that goes on where it stopped.
+    // Reload the page in the middle of an upload. When the file is chosen again, the upload resumes.
     let large = [written(folder.path(), "большой.jpg", &heavy(300, 0))];
     choose(&clerk, "#add-scan-2", &large).await;
     clerk.see("#uploads progress", "").await;

@@ -1,4 +1,4 @@
-//! An officer signs in the page: by the CryptoPro plug-in, for which a stand-in speaks, and by a file.
+//! Tests signing in the browser, with a stub of the CryptoPro plug-in and with an uploaded signature file.
 
 use super::{
     home,
@@ -19,8 +19,9 @@ use serde_json::json;
 const KEEPER: &str = "berezina";
 const PLUG_IN: &str = "[data-plug-in]";
 
-/// What the extension's script puts into a page, with objects as strict as the real ones: properties are promises and are set by
-/// `propset_`. It computes nothing: `asked` has what is to be signed, and the test answers.
+/// A stub of the script that the extension injects. Its objects are as strict as the real ones: properties
+/// are promises, set through `propset_`. It does not sign; it stores the request in `asked` for the test to
+/// answer.
 const STAND_IN: &str = r"
     const object = (properties, methods = {}) => {
         for (const name of Object.keys(properties)) {
@@ -65,7 +66,7 @@ const STAND_IN: &str = r"
     addEventListener('message', ({ data }) => { if (data === 'cadesplugin_echo_request') postMessage('cadesplugin_loaded', '*'); });
 ";
 
-/// Checks the page, and keeps a picture of it where `OKNO_SHOTS` names a folder.
+/// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
 async fn look(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
@@ -156,7 +157,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     answer(&browser, &rig).await;
     browser.see("#scan-whole .note.good", "подпись верна Образцова Анна Ивановна").await;
 
-    // A decision, by the plug-in.
+    // Sign a decision with the plug-in.
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
     let request = proto::RequestInteragencyStep {
         authority: "rosreestr".into(),
@@ -174,7 +175,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.see(".note.good", "Подпись проверена и сохранена").await;
     browser.see_not("#signable [href$='/decision/1']").await;
 
-    // A request, by a file, while the signer is away.
+    // Sign a request with a file while the signer is down.
     browser.click("#signable [href$='/request/1']").await;
     browser.see("#statement", "<b>Выписка</b>").await;
     let text = browser

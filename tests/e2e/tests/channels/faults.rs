@@ -11,7 +11,7 @@ use std::time::Duration;
 
 #[tokio::test]
 async fn a_connector_that_dies_before_it_acknowledges_costs_no_time_and_no_attempt() {
-    // Only the loss of the stream can be it: the time to acknowledge is a minute.
+    // The acknowledgement timeout is a minute, so only the lost stream can cause a redelivery.
     let world = World::start(&Policy { ack_ms: 60_000, ..Policy::default() }).await;
     let (case, _) = world.case_that_asks("extract").await;
     let mut dies = Raw::attach(&world.connector("egrn-1"), "dies", 1).await;
@@ -21,7 +21,7 @@ async fn a_connector_that_dies_before_it_acknowledges_costs_no_time_and_no_attem
     assert_eq!((second.message_id.as_str(), second.delivery), (first.message_id.as_str(), 2));
     assert_eq!(second.failed_attempts, 0, "it may never have arrived");
     assert_ne!(second.token, first.token);
-    // The dead one comes back and speaks of what it had.
+    // The dead connector returns and tries to settle its old delivery.
     let late = world.connector("egrn-1");
     assert_eq!(
         late.call(settle(vec![complete(&first, b"late")])).await.unwrap_err().reason(),
@@ -36,7 +36,7 @@ async fn a_connector_that_dies_before_it_acknowledges_costs_no_time_and_no_attem
 async fn a_connector_that_hangs_loses_its_lease_and_its_old_token_counts_for_nothing() {
     let world = World::start(&Policy { ack_ms: 60_000, work_ms: 6_000, attempts: 8 }).await;
     let (case, _) = world.case_that_asks("extract").await;
-    // It acknowledges, and then its process stands still: no heartbeats, no verdict.
+    // The connector acknowledges and then hangs, sending no heartbeats and no verdict.
     let hanging = world.connector("egrn-1");
     let mut stream = Raw::attach(&hanging, "hangs", 1).await;
     let first = stream.delivery().await;
@@ -77,7 +77,7 @@ async fn a_stream_is_told_which_delivery_it_did_not_acknowledge_in_time() {
     let end = silent.end_of_delivery().await;
     assert_eq!((end.message_id, end.token), (first.message_id.clone(), first.token.clone()));
     assert_eq!(end.reason, "LEASE_UNHEARD");
-    // What it did not hear of is not counted against the message, and goes to the next.
+    // An unacknowledged delivery does not count as a failed attempt, and goes to the next connector.
     let second = pulled(&world.connector("egrn-2")).await;
     assert_eq!((second.message_id.as_str(), second.failed_attempts), (first.message_id.as_str(), 0));
     world.connector("egrn-2").call(settle(vec![complete(&second, b"heard")])).await.unwrap();
@@ -94,12 +94,12 @@ async fn an_acknowledged_delivery_outlives_its_stream() {
     stream
         .say(Up::Acknowledgement(proto::ConnectorAcknowledgement { deliveries: vec![name(&delivery)] }))
         .await;
-    // Said twice it is no harm, and when it is answered, the one above has been heard.
+    // Acknowledging twice is harmless, and the response proves that the first acknowledgement was processed.
     assert!(
         world.connector_at(follower, "egrn-1").call(acknowledge(&delivery)).await.unwrap().refused.is_empty()
     );
     drop(stream);
-    // Attached elsewhere, it settles what it has there.
+    // After attaching to another node, the connector settles the delivery there.
     let mut elsewhere = Raw::attach(&world.connector_at(leader, "egrn-1"), "moves", 1).await;
     let mut verdict = settle(vec![complete(&delivery, &answer_to(&sent))]);
     verdict.instance = "moves".into();
@@ -133,7 +133,7 @@ async fn the_leader_is_lost_while_connectors_work_and_each_message_is_answered_o
     let mut cases = all((0..12).map(|_| world.case_that_asks("extract"))).await;
     let leader = world.cluster.leader().await;
     world.cluster.kill(leader);
-    // Those who ask go on asking meanwhile.
+    // Cases keep sending requests meanwhile.
     cases.extend(all((0..6).map(|_| world.case_that_asks("extract"))).await);
     for (case, sent) in &cases {
         let exchange = world.ended(case, "answered").await;
@@ -144,7 +144,7 @@ async fn the_leader_is_lost_while_connectors_work_and_each_message_is_answered_o
     let figures = world.figures().await;
     assert_eq!((figures.live, figures.dead), (0, 0));
     assert_eq!(figures.ended_total, 18, "each was answered once");
-    // Outside at least once: every message was seen, none was forgotten.
+    // Delivery to connectors is at least once, so every message was seen.
     let seen: usize = good.iter().map(|good| good.seen().len()).sum();
     assert!(seen >= 18, "{seen}");
     for connector in good {
@@ -183,7 +183,7 @@ async fn a_token_of_before_stays_good_under_a_new_leader_for_one_full_lease() {
 
 #[tokio::test]
 async fn what_a_connector_no_longer_has_when_it_comes_back_is_not_waited_for() {
-    // Their full time would be a minute, and a new leader grants it anew.
+    // The leases would otherwise last a minute, and a new leader restarts them.
     let mut world = World::start(&Policy { ack_ms: 60_000, ..Policy::default() }).await;
     let cases = all((0..2).map(|_| world.case_that_asks("extract"))).await;
     let desk = world.connector("egrn-1");
@@ -231,7 +231,7 @@ async fn a_connector_that_is_told_to_end_settles_what_it_has() {
         (3, 0, 0),
         "nothing came back"
     );
-    // And with nobody there, what comes waits.
+    // With no connector attached, new messages wait.
     let (waits, _) = world.case_that_asks("side").await;
     world.waiting(1).await;
     let next = Good::start(&world.connector("egrn-2"), "next", echo);

@@ -1,4 +1,5 @@
-//! Connectors that lie, flood or loop: a clear refusal each, nothing lost, nobody else slowed.
+//! Tests connectors that send false verdicts, flood or reconnect in a loop. Each gets a clear refusal,
+//! nothing is lost and nobody else is slowed.
 
 use super::support::{
     CHANNEL, Good, Policy, Raw, World, acknowledge, answer_to, complete, echo, name, pull, pulled, reason,
@@ -10,7 +11,7 @@ use std::time::{Duration, Instant};
 
 #[tokio::test]
 async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
-    // It never acknowledges what it lies about, and keeps it.
+    // The connector never acknowledges its deliveries, so a long timeout lets it hold them.
     let world = World::start(&Policy { ack_ms: 60_000, ..Policy::default() }).await;
     let (case, sent) = world.case_that_asks("extract").await;
     let (other_case, _) = world.case_that_asks("extract").await;
@@ -21,7 +22,7 @@ async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
     two.sort_by_key(|delivery| delivery.message_id != format!("{case}.1"));
     let (own, other) = (&two[0], &two[1]);
 
-    // A token nobody gave, one that is none, and one of another message.
+    // Use an invented token, a malformed one, an empty one and another message's.
     for token in ["1.1.999999", "not a token", "", other.token.as_str()] {
         let lie = proto::Verdict { token: token.into(), ..complete(own, b"lie") };
         let refused = liar.call(settle(vec![lie])).await.unwrap_err();
@@ -42,7 +43,7 @@ async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
     };
     assert_eq!(second.call(foreign).await.unwrap_err().reason(), "FIELD_INVALID");
 
-    // Too much: one body, one call, and more than a node takes at all.
+    // Exceed the limits on one body, on one call and on the node's message size.
     let large = complete(own, &vec![b'x'; 65_537]);
     assert_eq!(liar.call(settle(vec![large])).await.unwrap_err().reason(), "BODY_TOO_LARGE");
     let many = settle(vec![complete(own, b""); 65]);
@@ -58,7 +59,7 @@ async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
     assert_eq!(reason(&huge), "MESSAGE_TOO_LARGE");
     assert!(began.elapsed() < Duration::from_secs(30), "a refusal, not a wait: {:?}", began.elapsed());
 
-    // After all that the message is still its own. One verdict counts; the lie in the same call hinders nothing.
+    // The connector still holds the message. A valid verdict counts despite an invalid one in the same call.
     let mixed = settle(vec![
         complete(own, &answer_to(&sent)),
         proto::Verdict { token: "1.1.999999".into(), ..complete(other, b"lie") },
@@ -99,7 +100,7 @@ async fn one_that_floods_or_attaches_in_a_loop_slows_nobody() {
     }
     assert_eq!(refused.as_deref(), Some("CONNECTOR_LOOPS"));
 
-    // It calls as fast as it can: what is over its bound is turned away at once.
+    // Calls beyond the connector's limit are rejected at once.
     let flooding = world.connector_at(node, "egrn-1");
     let calls = (0..200).map(|_| flooding.once(pull(1, 2_000)));
     let answers = super::support::all(calls).await;
@@ -132,16 +133,16 @@ async fn a_stream_that_breaks_its_rules_is_ended_with_a_reason() {
     assert_eq!(reason(&beating_to_the_end(older).await), "CONNECTOR_REPLACED");
     let mut elsewhere = Raw::attach(&world.connector_at(follower, "egrn-1"), "same", 1).await;
     let (_, replaced) = tokio::join!(
-        // Both beat, or they would be ended for their silence.
+        // Both send heartbeats, or their streams would be closed as silent.
         async { tokio::time::timeout(Duration::from_secs(8), elsewhere.delivery()).await },
         beating_to_the_end(newer),
     );
     assert_eq!(reason(&replaced), "CONNECTOR_REPLACED");
-    // One of which nothing is heard.
+    // A connector that sends nothing is disconnected.
     let silent = Raw::attach(&connector, "silent", 1).await;
     assert_eq!(reason(&silent.end().await), "CONNECTOR_SILENT");
 
-    // More credit than there may be brings no more than may be under way.
+    // Excessive credit does not raise the limit on deliveries in flight.
     let cases = super::support::all((0..3).map(|_| world.case_that_asks("side"))).await;
     let mut greedy = Raw::attach(&connector, "greedy", u32::MAX).await;
     for _ in &cases {
@@ -152,7 +153,7 @@ async fn a_stream_that_breaks_its_rules_is_ended_with_a_reason() {
             .await;
         connector.call(settled).await.unwrap();
     }
-    // What was settled by a call of its own is no longer on the stream: after a goodbye it ends by itself.
+    // Deliveries settled by unary calls are no longer pending on the stream, so it ends after a goodbye.
     greedy.say(Up::Goodbye(proto::ConnectorGoodbye {})).await;
     assert_eq!(beating_to_the_end(greedy).await.code(), tonic::Code::Ok);
     for (case, _) in &cases {

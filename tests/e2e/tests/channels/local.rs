@@ -1,4 +1,5 @@
-//! A connector that a node starts and looks after: `okno-https` before a TLS service of its own (R-I4).
+//! Tests a connector that a node starts and supervises: `okno-https`, calling a TLS service run by the test
+//! (R-I4).
 
 use super::support::{CHANNEL, Policy, SOON, World, answer_to};
 use okno_e2e::{
@@ -16,7 +17,8 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-/// A service that answers every request with its body turned round, to callers with a certificate of this authority.
+/// Starts a TLS service that answers each request with its reversed body. It requires client certificates
+/// from this authority.
 async fn service(authority: &Path, certificate: &Path, key: &Path) -> u16 {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(authority).expect("PEM")).expect("an authority");
@@ -67,7 +69,7 @@ async fn prepare(cluster: &Cluster, node: u64) {
     let folder = cluster.scratch();
     let uri = format!("okno://{}/connector/egrn-1", cluster.file.cluster);
     let own = cluster.authority("clients").issue(folder, "local", &Leaf::client(&uri, 71));
-    // The service is somebody else's: another authority, which signed a certificate for us.
+    // The service is external, so it uses another authority, which also issues our client certificate.
     let realm = &cluster.file.authorities["peers"];
     let outside = Authority::open(realm);
     let server = outside.issue(folder, "service", &Leaf::server("https://egrn.test/", 72));
@@ -118,7 +120,7 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
         "through the service and back"
     );
 
-    // Killed: the node starts it again.
+    // The node restarts a killed connector.
     let parent = world.cluster.pid(node).expect("it runs");
     let first = connector_of(parent).expect("a connector");
     signal_child(first, libc::SIGKILL);
@@ -127,7 +129,7 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     let second = connector_of(parent).expect("another one");
     assert_ne!(first, second);
 
-    // Paused: its stream falls silent and is ended; when it goes on, so does the work.
+    // A paused connector's stream is closed as silent; work continues when it resumes.
     signal_child(second, libc::SIGSTOP);
     let (case, _) = world.case_that_asks("extract").await;
     eventually("the silent stream is ended", SOON, async || {
@@ -139,7 +141,7 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     world.ended(&case, "answered").await;
     assert_eq!(world.figures().await.ended_total, 3);
 
-    // The node goes, and the connector with it: killed, or told to.
+    // The connector exits with its node, whether the node is killed or terminated.
     let last = connector_of(parent).expect("it runs");
     world.cluster.kill(node);
     let gone = async |process: u32| {

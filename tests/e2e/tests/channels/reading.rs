@@ -1,5 +1,5 @@
-//! What a channel holds that is no case's yet, and who reads it: letters that a person is to place, and what came with failed
-//! attempts. Each is proven by its hash, and each reading is recorded (R-I2, R-S1).
+//! Tests access to channel bodies that belong to no case yet: parked inbound messages and the responses of
+//! failed attempts. Each is verified by its hash, and each read is audited (R-I2, R-S1).
 
 use super::support::{CHANNEL, Policy, SOON, World, install, module, pulled, settle};
 use okno_client::{CallError, v1 as proto};
@@ -54,7 +54,7 @@ fn oknoctl(world: &World, arguments: &[&str]) -> Output {
     output.expect("oknoctl can be started")
 }
 
-/// Standard output of what must be done.
+/// Runs `oknoctl`, which must succeed, and returns its standard output.
 fn told(world: &World, arguments: &[&str]) -> String {
     let output = oknoctl(world, arguments);
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
@@ -102,7 +102,7 @@ async fn a_parked_letter_is_read_by_whoever_is_to_place_it_and_by_nobody_else() 
     assert_eq!((listed.len(), listed[0].number), (2, first));
     recorded(&world, ["ListParkedLetters", &format!("operator/{OFFICER}"), CHANNEL]).await;
 
-    // An officer may place it, and so may read it, at every node.
+    // An officer may assign a parked message, and so may read it, on every node.
     for node in world.cluster.ids() {
         let read = world.cluster.desk_at(node, "operator", OFFICER).call(letter(first)).await.unwrap();
         assert_eq!((&read.body[..], &read.sha256), (bytes, &sha256), "node {node}");
@@ -123,7 +123,7 @@ async fn a_parked_letter_is_read_by_whoever_is_to_place_it_and_by_nobody_else() 
     assert_eq!(reason(world.connector("egrn-1").call(letter(first)).await), "METHOD_NOT_ALLOWED");
     recorded(&world, ["GetChannelBody", "operator/nobody", "PERSON_UNKNOWN"]).await;
 
-    // What is not there, and what says nothing.
+    // Unknown messages, unknown channels and empty requests are refused.
     assert_eq!(reason(world.officer.call(letter(77)).await), "LETTER_UNKNOWN");
     let elsewhere = proto::GetChannelBodyRequest { channel: "nowhere".into(), ..letter(first) };
     assert_eq!(reason(world.officer.call(elsewhere).await), "CHANNEL_UNKNOWN");
@@ -141,7 +141,7 @@ async fn a_parked_letter_is_read_by_whoever_is_to_place_it_and_by_nobody_else() 
     assert_eq!(std::fs::read(&file).unwrap(), binary);
     assert_eq!(oknoctl(&world, &saved).status.code(), Some(2), "it overwrites nothing");
 
-    // Once a case has it, it is read there; what was dropped can still be looked at.
+    // An assigned message is read through its case; a dropped one remains readable here.
     let assign = proto::AssignLetterRequest {
         meta: None,
         channel: CHANNEL.into(),
@@ -205,7 +205,7 @@ async fn what_came_with_failed_attempts_is_kept_listed_and_proven() {
     assert!(told(&world, &["channel", "dead-letters", CHANNEL]).contains("RECEIVED"));
     let shown = told(&world, &["channel", "attempt", CHANNEL, &dead.message_id, &number]);
     assert!(shown.contains("bad gateway"), "{shown}");
-    // Dead letters are of cases of all offices: for who redrives them, and for auditors.
+    // Dead letters span all offices, so only those who redrive them and auditors may read them.
     assert_eq!(reason(world.officer.call(list.clone()).await), "ACCESS_DENIED");
     assert_eq!(reason(world.officer.call(attempt(&dead.message_id, 1)).await), "ACCESS_DENIED");
     let keeper = person(&world, "keeper", "administrator").await;
@@ -213,7 +213,7 @@ async fn what_came_with_failed_attempts_is_kept_listed_and_proven() {
     assert_eq!(reason(keeper.call(attempt("nobody.1", 1)).await), "MESSAGE_UNKNOWN");
     assert_eq!(reason(keeper.call(attempt(&dead.message_id, 77)).await), "FIELD_INVALID");
 
-    // Given up, it is the case's, as the other side's answer would be.
+    // After a discard, the bodies belong to the case, as an answer would.
     let discard = ["channel", "discard", CHANNEL, &dead.message_id, "--reason", "служба закрыта"];
     assert!(told(&world, &discard).starts_with("1 dead letters"));
     let exchange = world.ended(&case, "discarded").await;

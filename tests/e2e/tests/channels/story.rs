@@ -1,4 +1,4 @@
-//! What happens when all goes well, in every way a connector can work.
+//! Tests the normal operation of channels, in every mode that a connector can use.
 
 use super::support::{
     CHANNEL, CONNECTORS, Good, Policy, SOON, World, acknowledge, all, answer_to, complete, echo, install,
@@ -76,7 +76,7 @@ async fn several_messages_are_taken_completed_and_committed_in_one_call() {
         .unwrap();
     assert!(acknowledged.refused.is_empty(), "{acknowledged:?}");
 
-    // Four verdicts and the next messages, in one commit; said again it answers the same.
+    // One commit settles four messages and takes the next ones. A retry gets the same response.
     let mut call = settle(first.deliveries.iter().map(|d| complete(d, &answer_to(&d.body))).collect());
     call.take_messages = 64;
     call.meta = okno_e2e::desk::meta(okno_client::new_request_id(), 1);
@@ -95,7 +95,7 @@ async fn several_messages_are_taken_completed_and_committed_in_one_call() {
         let exchange = world.ended(case, "answered").await;
         assert_eq!(exchange.received.unwrap().bytes as usize, answer_to(sent).len());
     }
-    // A pull with nothing to take waits as long as it was told to, and takes nothing.
+    // A pull on an empty channel waits for the requested time and returns nothing.
     let empty = connector.call(pull(1, 100)).await.unwrap();
     assert!(empty.deliveries.is_empty() && empty.state.is_some());
     assert_eq!(world.figures().await.handed_total, 6);
@@ -214,7 +214,7 @@ async fn letters_come_once_and_are_routed_or_parked() {
         proto::GetMessageBodyRequest { case_id: case.clone(), body: letters[0].body.clone(), read: None };
     assert_eq!(world.officer.call(request).await.unwrap().body, "одно");
 
-    // The other one a person assigns.
+    // An officer assigns the other, parked message.
     let parked = proto::ListParkedLettersRequest { channel: CHANNEL.into(), ..Default::default() };
     let parked = world.cluster.admin().call(parked).await.unwrap().letters;
     assert_eq!((parked.len(), parked[0].reason.as_str()), (1, "LETTER_UNADDRESSED"));

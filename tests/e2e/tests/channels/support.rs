@@ -1,5 +1,5 @@
-//! A cluster with a channel, cases that ask it, and connectors of every kind: good ones, and ones that speak the wire
-//! themselves.
+//! Fixtures for channel tests: a cluster with a channel, cases that send requests through it, and connectors
+//! built on the SDK or on the raw protocol.
 
 use okno_client::v1 as proto;
 use okno_connectors::{Handler, Message, Setup, Verdict, Work};
@@ -34,7 +34,7 @@ impl World {
         Self::start_with(policy, async |_| {}).await
     }
 
-    /// With something done to the cluster before it starts.
+    /// Like `start`, but runs `before` on the cluster before its nodes start.
     pub async fn start_with(policy: &Policy, before: impl AsyncFnOnce(&Cluster)) -> Self {
         let mut cluster = Cluster::prepare_as(&Plan::of(3).setting(
             "channels",
@@ -67,7 +67,7 @@ impl World {
         channel::connector_at(&self.cluster, node, id)
     }
 
-    /// An accepted case that has asked, with a body of its own.
+    /// Creates an accepted case that has sent a request with a unique body. Returns the case id and the body.
     pub async fn case_that_asks(&self, code: &str) -> (String, Vec<u8>) {
         let visitor = {
             let mut visitors = self.visitors.lock().expect("a number");
@@ -81,7 +81,7 @@ impl World {
         channel::exchanges(&self.officer, case).await.expect("its exchanges")
     }
 
-    /// Waits until the only request of a case has ended, and how.
+    /// Waits until the case's only request reaches the state `how`.
     pub async fn ended(&self, case: &str, how: &str) -> proto::CaseExchange {
         eventually(&format!("the request of {case} is {how}"), SOON, async || {
             let exchange = self.exchanges(case).await.exchanges.swap_remove(0);
@@ -111,7 +111,7 @@ impl World {
 
 // ---- a connector on the SDK ----
 
-/// How the good connector works.
+/// A test connector's behaviour: the processing time and verdict for each message.
 type Does = Arc<dyn Fn(&Message) -> (Duration, Verdict) + Send + Sync>;
 
 struct Worker {
@@ -155,7 +155,7 @@ impl Good {
         self.seen.lock().expect("counts").clone()
     }
 
-    /// Told to end, and waited for.
+    /// Stops the connector and waits for it to exit.
     pub async fn end(self) {
         self.stop.cancel();
         tokio::time::timeout(SOON, self.task).await.expect("it ends in time").expect("it does not panic");

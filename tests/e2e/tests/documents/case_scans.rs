@@ -44,7 +44,7 @@ async fn scans_become_one_certified_document_that_outlives_the_leader() {
     let unknown = proto::NamedFile { id: "ab".repeat(32), name: String::new() };
     assert_eq!(officer.call(add(&[&unknown])).await.unwrap_err().reason(), "FILE_UNKNOWN");
 
-    // The last page comes first, lying on its side.
+    // Move the last page to the front and rotate it.
     let last = format!("{}:-90", added.pages.len());
     let said = oknoctl(&cluster, &["scan", "arrange", &case_id, &document.to_string(), &last, "1"]).await;
     assert_eq!(said.code, 0, "{said:?}");
@@ -76,7 +76,7 @@ async fn scans_become_one_certified_document_that_outlives_the_leader() {
     assert_eq!(officer.call(add(&[&late])).await.unwrap_err().reason(), "SCAN_FIXED");
     assert!(officer.client.download_file(&whole.id).await.unwrap().1.starts_with(b"%PDF-"));
 
-    // What the case names stays; what nothing names has its last day.
+    // Files that the case refers to are retained; unreferenced files have an expiry date.
     let goes = async |id: &str| {
         officer.call(proto::GetFileRequest { id: id.into(), ..Default::default() }).await.unwrap().goes_at
     };
