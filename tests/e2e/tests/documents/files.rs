@@ -1,4 +1,4 @@
-//! Files on real nodes: their way in and out, who may read them, their limits, and how copies are kept sound.
+//! Tests files on real nodes: upload and download, access control, limits and the repair of replicas.
 
 use okno_client::{CallError, CallOptions, v1 as proto};
 use okno_e2e::{
@@ -108,7 +108,7 @@ async fn restart(cluster: &mut Cluster, node: u64) {
     cluster.wait_ready().await;
 }
 
-/// Changes one bit where it lies; returns the bytes that are there then.
+/// Flips one bit of a file in place and returns its new contents.
 fn flip(path: &std::path::Path) -> Vec<u8> {
     use std::os::unix::fs::FileExt;
     let mut bytes = std::fs::read(path).unwrap();
@@ -149,7 +149,7 @@ async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
     let file = sent.await.unwrap();
     assert_eq!(heard[0], 990_000, "{heard:?}");
     assert_eq!((file.size, &*file.name), (1_000_000, "paper.txt"));
-    // Whoever did not hear the answer asks again.
+    // Finishing is idempotent, for clients that missed the response.
     assert_eq!(officer.call(finish(&first)).await.unwrap().file.as_ref(), Some(&file));
     let known = officer.call(get(&file.id)).await.unwrap();
     assert!(known.holders.len() >= 2 && known.goes_at.is_some(), "{known:?}");
@@ -201,7 +201,7 @@ async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
     }
     assert_eq!(sealed, 3 * 2 + 1, "two files on each node, and the upload that was left");
 
-    // The node of an upload is lost on the way.
+    // The node receiving an upload is lost midway.
     let (bytes, anywhere) = (paper(3, 3_000_000), cluster.officer());
     let mut lost = false;
     let sent = anywhere.client.upload_from(upload("on", &bytes), "", Cursor::new(&bytes), |at| {
@@ -240,7 +240,7 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     let blobs = walkdir::WalkDir::new(cluster.entry(1).data.join("blobs")).min_depth(2);
     assert_eq!(blobs.into_iter().count(), 0, "nothing stays of what was refused");
 
-    // Limits are told before the first byte.
+    // Limits are reported before any data is sent.
     let large = proto::Upload { size: (1 << 20) + 1, ..upload("large", &[]) };
     assert_eq!(reason(piece(&officer, &large, 0, &[]).await), "FILE_TOO_LARGE");
     let own = client.upload_file(OFFICE, "1.txt", &paper(1, 1_000_000)).await.unwrap();
@@ -259,14 +259,14 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
         assert_eq!(stranger.call(get(&own.id)).await.unwrap_err().to_string(), nothing);
         assert_eq!(reason(stranger.client.download_file(&own.id).await), "FILE_UNKNOWN");
     }
-    // Nor does finishing an upload of no bytes under the id.
+    // Finishing an empty upload under the file's id does not grant access either.
     let claim =
         proto::Upload { id: own.id.clone(), office: BUSY_OFFICE.into(), size: own.size, name: String::new() };
     let claim = proto::FinishUploadRequest { sha256: own.id.clone(), ..finish(&claim) };
     assert_eq!(reason(foreign.call(claim).await), "UPLOAD_INCOMPLETE");
     cluster.desk("auditor", "revizor").client.download_file(&own.id).await.unwrap();
 
-    // A connector reads what the message that it carries names, if that is the office's.
+    // A connector may read a file named in its current delivery, if the file belongs to the case's office.
     cluster.admin().call(channel::install(&channel::module(&Policy::default()))).await.unwrap();
     let case = channel::accepted_case(&officer, 1).await.unwrap();
     let body = format!("<files>{} {}</files>", own.id, theirs.id);
@@ -303,7 +303,7 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     let begun = upload("begun", &small);
     piece(&officer, &begun, 0, &small[..50]).await.unwrap();
     for level in ["warn", "stop_new"] {
-        // The highest there is: every disk has reached it.
+        // Use the highest possible threshold, which every disk has reached.
         let all = [("percent".to_owned(), toml::Value::from(100.0)), ("bytes".to_owned(), "1000TiB".into())];
         cluster.set("disk", level, toml::Table::from_iter(all));
     }
@@ -352,27 +352,28 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
     cluster.wait_ready().await;
     lies_on(&cluster, &[away], &id).await;
 
-    // One copy rots and another is removed; nobody asks for them.
+    // Corrupt one replica and remove another. The scrubber must find both without a read.
     let rotten = flip(&copy(&cluster, away, &id));
     std::fs::remove_file(copy(&cluster, third, &id)).unwrap();
     stands(&cluster, away, "the rot is found", |status| status.damaged >= 1 && status.lacking == 0).await;
     assert!(std::fs::read(copy(&cluster, away, &id)).unwrap() != rotten);
     lies_on(&cluster, &[third], &id).await;
-    // A reader who comes before the scrubber notices nothing.
+    // A read that precedes the scrubber still returns the correct bytes.
     flip(&copy(&cluster, third, &id));
     assert!(
         cluster.desk_at(third, "operator", people::OFFICER).client.download_file(&id).await.unwrap().1
             == bytes
     );
 
-    // Nor does one who wants a page drawn.
+    // Rendering a page of a corrupt replica also succeeds.
     let scan = officer.client.upload_file(OFFICE, "scan.png", &png()).await.unwrap().id;
     lies_on(&cluster, &[third], &scan).await;
     flip(&copy(&cluster, third, &scan));
     let page = proto::GetPictureRequest { file: scan, page: 1, ..Default::default() };
     assert!(!cluster.desk_at(third, "operator", people::OFFICER).call(page).await.unwrap().jpeg.is_empty());
 
-    // With every copy gone the nodes say so and serve on; the same bytes heal it.
+    // When all replicas are lost, the nodes raise an alarm and keep serving. Uploading the same bytes repairs
+    // the file.
     let gone = paper(2, 5_000);
     let gone_id = officer.client.upload_file(OFFICE, "2.txt", &gone).await.unwrap().id;
     lies_on(&cluster, &cluster.ids(), &gone_id).await;
@@ -388,7 +389,7 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
     officer.client.upload_file(OFFICE, "2.txt", &gone).await.unwrap();
     alarm(&cluster, "FILES_LOST", false).await;
 
-    // A member that keeps no files does not count for a quorum of them.
+    // A member that cannot store files does not count towards their quorum.
     std::fs::remove_file(key_of(&cluster, third)).unwrap();
     restart(&mut cluster, third).await;
     assert_eq!(cluster.remove_member(away).await.refused(), "FILES_BEHIND");
@@ -443,7 +444,7 @@ async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
     };
 
     clock.set(13 * DAY_MS);
-    // The last in the order of ids: when it has gone, the others were looked at.
+    // This orphan sorts last, so once it is removed, the others have been scanned.
     let orphan = "f".repeat(64);
     std::fs::create_dir_all(copy(&cluster, 1, &orphan).parent().unwrap()).unwrap();
     std::fs::write(copy(&cluster, 1, &orphan), "no commit names it").unwrap();
@@ -456,7 +457,7 @@ async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
     assert_eq!(officer.client.download_file(&held).await.unwrap().1, png());
 }
 
-/// Without what is mapped from the program's file.
+/// Returns a process's anonymous resident memory, which excludes pages mapped from its executable.
 fn anonymous_kib(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status.lines().find(|line| line.starts_with("RssAnon:")).unwrap();
@@ -472,7 +473,7 @@ async fn a_file_of_100_mb_takes_at_most_8_mb_of_a_nodes_memory() {
         lies_on(&cluster, &cluster.ids(), &id).await;
         assert!(officer.client.download_file(&id).await.unwrap().1 == bytes);
     };
-    // Connections and threads are there whatever the size.
+    // Warm up first, because connections and threads use memory regardless of file size.
     there_and_back(&paper(1, 1_000)).await;
     let pids: Vec<u32> = cluster.ids().into_iter().map(|node| cluster.pid(node).unwrap()).collect();
     let before: Vec<u64> = pids.iter().copied().map(anonymous_kib).collect();

@@ -32,7 +32,8 @@ fn form(case: &str, form: &str) -> proto::PrintCaseFormRequest {
     proto::PrintCaseFormRequest { case_id: case.into(), form: form.into(), ..Default::default() }
 }
 
-/// On a busy machine a receipt may come unkept, or before its number.
+/// Prints a form, retrying until the print is stored. On a busy machine, a receipt may be returned unstored
+/// or before it has a number.
 async fn kept(officer: &Desk, request: proto::PrintCaseFormRequest) -> (String, proto::CasePrint) {
     eventually("the sheet is kept", SOON, async || {
         let made = officer.call(request.clone()).await.map_err(|error| error.to_string())?;
@@ -81,7 +82,7 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     assert_eq!(print.file.as_ref().unwrap().id, hex::encode(Sha256::digest(&first)));
     assert_eq!((print.version, print.by.as_ref().unwrap().id.as_str()), (0, people::OFFICER));
 
-    // As Notepad saves it: three ways, one version.
+    // Notepad's three encodings of the same text give one version.
     let text = "<h1>Новая расписка</h1>\r\n<p>Дело {{ number }}</p>\r\n";
     let wide = [0xfeff].into_iter().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
     let old = text.chars().map(|sign| if sign.is_ascii() { sign as u8 } else { (sign as u32 - 0x350) as u8 });
@@ -109,7 +110,8 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
         "the name is put right: {corrected}"
     );
 
-    // One service has an application of its own; one that fails on a real case gives way.
+    // A service can override the application form. A template that fails on a real case falls back to
+    // another.
     let own = proto::PutFormRequest {
         service: SERVICE.into(),
         ..put("application", "своё {{ documents[0].name }}")
@@ -130,7 +132,7 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     assert_eq!(version(Some(1)).await.unwrap().template, text.replace('\r', ""));
     assert_eq!(reason(version(Some(4)).await), "FORM_UNKNOWN");
 
-    // The scan of the signed paper; it is no sheet itself.
+    // The scan of a signed form cannot be fetched as a printed form.
     let signed = oknoctl(&cluster, &["form", "signed", &read.number, "1", SCAN]).await.done();
     let scan = signed["print"]["signed"][0]["id"].as_str().unwrap().to_owned();
     assert_eq!(
@@ -173,7 +175,7 @@ async fn bad_templates_are_refused_and_a_receipt_prints_without_files() {
     let preview = proto::PreviewFormRequest { form: "receipt".into(), template: endless.into() };
     assert_eq!(reason(officer.call(preview.clone()).await), "ACCESS_DENIED");
 
-    // Many at once, and an officer works on.
+    // A flood of previews does not block an officer.
     let flood = futures::future::join_all((0..30).map(|_| admin.call(preview.clone())));
     let (flood, case) = tokio::join!(flood, channel::accepted_case(&officer, 1));
     assert!(flood.into_iter().all(|one| reason(one) == "TEMPLATE_INVALID"));
@@ -206,7 +208,7 @@ async fn bad_templates_are_refused_and_a_receipt_prints_without_files() {
     assert_eq!(reason(there.once(form(&case, "application")).await), "FILES_UNAVAILABLE");
 }
 
-/// R-C8.
+/// Tests certified paper copies of an extract and of a result (R-C8).
 #[tokio::test]
 async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
     let cluster = cluster().await;
@@ -248,7 +250,7 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
         "{sheet}"
     );
     assert_eq!(sheet.matches(&scan.id).count(), 2, "its picture and its digest");
-    // What came later does not stand on a receipt as taken in at the acceptance.
+    // A receipt must not list later documents as received at acceptance.
     let result = proto::AddDocumentRequest {
         kind: "result".into(), ..desk::document(&case, "выписка-итог")
     };

@@ -70,14 +70,14 @@ fn hand_over(transfer: &str) -> proto::HandOverTransferRequest {
     proto::HandOverTransferRequest { meta: None, transfer_id: transfer.into(), given_by, taken_by }
 }
 
-/// The register's sheet as it is kept.
+/// Prints a register and returns the stored sheet.
 async fn print(officer: &Desk, transfer: &str) -> String {
     let request = proto::PrintTransferRequest { meta: None, transfer_id: transfer.into() };
     let file = officer.call(request).await.unwrap().transfer.unwrap().print.unwrap();
     String::from_utf8(officer.client.download_file(&file.id).await.unwrap().1).unwrap()
 }
 
-/// Numbers of the ready cases with what they lack, read in pages of two.
+/// Lists the ready cases, two per page, as (case number, number of gaps in its document set).
 async fn ready(officer: &Desk, purpose: TransferPurpose) -> Vec<(String, usize)> {
     let (office, purpose) = (QUIET_OFFICE.into(), purpose.into());
     let mut request = proto::ListReadyCasesRequest { office, purpose, page_size: 2, ..Default::default() };

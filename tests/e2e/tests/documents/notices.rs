@@ -13,7 +13,7 @@ use std::time::Duration;
 
 const SOON: Duration = Duration::from_secs(90);
 
-/// Waits until the notices of a case stand so.
+/// Waits until the notices of a case have the expected states.
 async fn fates(desk: &Desk, case: &str, expected: &[&str]) -> Vec<proto::CaseNotice> {
     eventually(&format!("{expected:?}"), SOON, async || {
         let request = proto::ListCaseNoticesRequest { read: None, case_id: case.into() };
@@ -46,7 +46,7 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     let silent = officer.open(1).await.expect("a case");
     step(&silent, Step::Accept(Default::default())).await;
 
-    // The gateway is down; the letter arrives, and the case goes on.
+    // The SMS gateway is down, but the e-mail arrives and the case proceeds.
     region.gateway.answers(503, "на обслуживании");
     let case = portal.open(2).await.expect("a case");
     let wrong = portal.call(choice(&case, "", "8 3842 00-00-00")).await.expect_err("no mobile number");
@@ -66,7 +66,8 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     let name = people::person(2).name.expect("a name").last_name;
     assert!(notices[0].text.contains(&name), "{}", notices[0].text);
 
-    // New words without a release; those that cannot be filled, or tell a name by text message, are not taken.
+    // Texts can change without a release. Templates that fail to render, or that put a name into an SMS, are
+    // refused.
     let ready = "МФЦ: документы по делу {{ number }} готовы. {{ address or office }}";
     for bad in
         ["{{ name }}, готово", "{% for a in range(9999) %}{% for b in range(9999) %}{% endfor %}{% endfor %}"]
@@ -84,7 +85,8 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     region.load(&own, &[]).await.result().expect("loaded");
     assert_eq!(oknoctl(&region.cluster, &["notify", "rules"]).await.answer["text"], own);
 
-    // The result comes while the gateway is still down, and the leader dies: only what is true is sent, once it is back.
+    // The result arrives while the gateway is still down, and the leader dies. Once the gateway is back, only
+    // current notices are sent.
     step(&case, Step::SendToAuthority(Default::default())).await;
     step(&case, Step::ReceiveResult(Default::default())).await;
     step(&case, Step::MakeReady(Default::default())).await;
@@ -115,7 +117,7 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     let order = officer.call(order).await.expect("what the connector got is kept").body;
     assert!(!String::from_utf8_lossy(&order).contains(&name));
 
-    // A mailbox that is not there; then the night begins for text messages.
+    // An e-mail goes to a nonexistent mailbox; then quiet hours begin for SMS.
     let chosen =
         oknoctl(&region.cluster, &["notify", "choose", &number, "--email", "gone@example.test"]).await;
     chosen.result().expect("kept");
@@ -141,7 +143,7 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     assert!(listed["notices"].as_array().is_none_or(Vec::is_empty), "nothing without a choice: {listed}");
     assert_eq!(region.exim.letters(2).await.len(), 2);
     assert!(region.gateway.asked().iter().all(|asked| asked.body.contains("79000000001")));
-    // What an administrator tries first.
+    // Run the connector's self-checks, as an administrator would.
     for (options, code) in
         [(&["--check"][..], 0), (&["--try", "admin@example.test"], 0), (&["--try", "gone@example.test"], 2)]
     {

@@ -16,7 +16,7 @@ use proto::{ComplaintGround as Ground, ComplaintOutcome as Outcome, advance_case
 use std::{collections::BTreeMap, fmt::Debug, time::Duration};
 
 const SOON: Duration = Duration::from_secs(60);
-/// More than one page looks at.
+/// More entries than one page request scans.
 const MANY: u64 = 1_050;
 
 async fn cluster() -> Cluster {
@@ -25,7 +25,8 @@ async fn cluster() -> Cluster {
     cluster
 }
 
-/// What `oknoctl` prints for these words and further arguments; `Err`: what it complains of.
+/// Runs `oknoctl` with the space-separated `words` and then `more`. Returns its output, or its error output
+/// on failure.
 fn oknoctl(cluster: &Cluster, words: &str, more: &[&str]) -> Result<String, String> {
     let mut command = bare(&sibling("oknoctl"));
     let output = command
@@ -39,7 +40,7 @@ fn oknoctl(cluster: &Cluster, words: &str, more: &[&str]) -> Result<String, Stri
     if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
 }
 
-/// A file as Notepad saves "Unicode".
+/// Writes a file in Notepad's "Unicode" encoding (UTF-16) and returns its path.
 fn saved(cluster: &Cluster, text: &str) -> String {
     let path = cluster.file.context.with_file_name("saved.txt");
     let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));
@@ -81,7 +82,7 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
     let (officer, admin) = (cluster.officer(), cluster.admin());
     let (anybody, stranger) = (cluster.desk("web", "pages"), cluster.desk("operator", &people::writer(0)));
 
-    // The manual's own example, first without its leave to publish names.
+    // Use the manual's example, first without its permission to publish names.
     let manual = include_str!("../../../../docs/administrator/registers.md")
         .split("```toml")
         .nth(1)
@@ -115,7 +116,8 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
     assert_eq!(why(anybody.call(public("permits", "")).await), "REGISTER_UNKNOWN");
     assert_eq!(anybody.call(proto::ListRegistersRequest::default()).await.unwrap().registers, []);
 
-    // Public, with the column called harmless: the name is neither shown nor found.
+    // Even in a public register whose column is redefined as non-personal, the name is neither displayed nor
+    // searchable.
     let harmless = secret.replace("source = \"applicant-name\"", "");
     oknoctl(&cluster, "register put", &[&saved(&cluster, &harmless)]).unwrap();
     let seen = anybody.call(public("permits", "")).await.unwrap().entries.remove(0);
@@ -127,7 +129,7 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
     oknoctl(&cluster, "register put", &[&saved(&cluster, manual)]).unwrap();
     assert_eq!(numbers(&anybody, public("permits", "посетит")).await.0, [1]);
 
-    // By hand; sent twice, it is one entry.
+    // A manual entry that is sent twice is recorded once.
     let add = |holder: &str| proto::AddRegisterEntryRequest {
         meta: None,
         register: "permits".into(),
@@ -159,7 +161,8 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
         oknoctl(&cluster, "register entries permits --search семен", &[]).unwrap().contains("struck out")
     );
 
-    // Many, from many at once: numbers without a gap, every page once, and a search that goes on where a page gave up.
+    // Many concurrent entries get gapless numbers and appear on exactly one page, and a search resumes where
+    // a page's scan stopped.
     let many = stream::iter(0..MANY).map(|n| admin.call(add(&format!("Домовладелец д{n}"))));
     many.buffer_unordered(32).for_each(async |added| drop(added.unwrap())).await;
     let all = proto::ListPublicEntriesRequest { page_size: 200, ..public("permits", "") };

@@ -1,5 +1,5 @@
-//! Files outlive machines: backup and restore, new members, forced recovery (R-R6, R-R7). Upgrades have theirs in `released.rs` and
-//! `upgrade.rs`.
+//! Tests that files survive the loss of hosts: backup and restore, new members and forced recovery (R-R6,
+//! R-R7). Upgrades are covered in `released.rs` and `upgrade.rs`.
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::{fs, path::Path, time::Duration};
 use uuid::Uuid;
 
-/// A pair made for tests, known to everybody.
+/// A publicly known age key pair, for tests only.
 const SECRET: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
 const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
 const WITHIN: Duration = Duration::from_secs(180);
@@ -37,7 +37,8 @@ async fn missing(cluster: &Cluster, node: u64) -> Value {
         .clone()
 }
 
-/// Waits until the newest backup and the archive behind it reach `index`, with log and files; returns the backup's own index.
+/// Waits until the newest backup and its archive cover the log and files up to `index`. Returns the backup's
+/// own index.
 async fn archived(cluster: &Cluster, target: &str, index: u64) -> u64 {
     eventually(&format!("log and files archived up to {index}"), WITHIN, async || {
         let listed = oknoctl(cluster, &["backup", "list", "--target", target]).await.result()?;
@@ -65,7 +66,7 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
     cluster.set("backup", "same_medium", true);
     cluster.set("backup", "rate", "0B");
     let mut cluster = started(cluster).await;
-    // One of several pieces, and one that ends where a piece does.
+    // One file spans several pieces, and one ends exactly at a piece boundary.
     let mut papers = vec![cluster.paper(1, 1_300_000).await, cluster.paper(2, 512 * 1024).await];
     cluster.assert_papers(&papers).await;
     // Only now, so that the first backup has these two.
@@ -111,7 +112,8 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
     cluster.start_all();
     cluster.wait_ready().await;
 
-    // The offices work, with new files too, and are told about the old ones.
+    // Offices keep working, including with new files; reading an old file reports that it is not yet
+    // restored.
     let officer = cluster.officer();
     officer.open(1).await.expect("opened");
     let new = cluster.paper(5, 1_000).await;
@@ -130,7 +132,7 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
     let keyless = oknoctl(&cluster, &["restore-files", "--from", target]).await;
     assert!(keyless.code == 1 && keyless.error.contains("--identity"), "{keyless:?}");
 
-    // One is damaged on the target: the others come, and it does when it is whole again.
+    // One file is damaged in the backup. The others are restored, and it follows once it is repaired.
     let hurt = lying.iter().find(|path| text(path).contains(&papers[0].id)).expect("it lies there");
     let whole = fs::read(hurt).expect("readable");
     fs::write(hurt, &whole[..whole.len() - 1]).expect("written");
@@ -154,7 +156,7 @@ async fn a_new_member_gets_every_file_and_as_the_only_one_left_lists_what_it_lac
     for number in 0..5 {
         papers.push(cluster.paper(number, 1_000 + 60_000 * number as usize).await);
     }
-    // The commits of the files leave the log: only a copy of the database tells of them.
+    // The files' commits are compacted out of the log, so the new member learns of them only from a snapshot.
     let (named, load) = (applied(&cluster).await, Load::start(&cluster, 4));
     cluster.wait_cut(named, WITHIN).await;
     load.finish().await;
@@ -182,11 +184,11 @@ async fn a_new_member_gets_every_file_and_as_the_only_one_left_lists_what_it_lac
     cluster.wait_ready().await;
     cluster.assert_papers(&papers).await;
     assert_eq!(missing(&cluster, 4).await, json!([lacking.id]));
-    // The paper is scanned again.
+    // The document is scanned and uploaded again.
     lacking.upload(&cluster.officer()).await.expect("taken");
     cluster.assert_papers(&[lacking]).await;
 
-    // The only copy rots. It counts as missing, and a sound one is taken in its place.
+    // The only replica is corrupted. It counts as missing, and an intact upload replaces it.
     let Paper { id, bytes } = papers[3].clone();
     rot(&cluster, &papers[3]);
     cluster.gives(4, &papers[3]).await.expect_err("no wrong byte is given");
@@ -197,7 +199,7 @@ async fn a_new_member_gets_every_file_and_as_the_only_one_left_lists_what_it_lac
     cluster.assert_papers(&papers).await;
 }
 
-/// Flips a bit of node 4's copy, or flips it back.
+/// Flips a bit of node 4's replica; a second call restores it.
 fn rot(cluster: &Cluster, paper: &Paper) {
     let path = cluster.copy_of(4, paper);
     let mut bytes = fs::read(&path).expect("readable");

@@ -1,4 +1,5 @@
-//! Pages of scans on real nodes: drawn by the node's own program in a process apart, for those who may read the file.
+//! Tests rendering pages of scans on real nodes. A child process renders them, only for callers who may read
+//! the file.
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -34,7 +35,7 @@ async fn a_page_is_drawn_for_those_who_may_read_its_file() {
     for wrong in [ask(0, 0), ask(4, 0), ask(1, 45)] {
         assert_eq!(officer.call(wrong).await.unwrap_err().reason(), "FIELD_INVALID");
     }
-    // That the node remembers a picture shows it to nobody else.
+    // A cached picture is still subject to access control.
     let foreign = cluster.desk_at(1, "operator", &people::writer(0));
     assert_eq!(foreign.call(ask(3, 0)).await.unwrap_err().reason(), "FILE_UNKNOWN");
 

@@ -1,4 +1,4 @@
-//! Backups of a living cluster, and the way back after all of it was lost (R-R6, R-R7).
+//! Tests backups of a running cluster, and restoring after all its nodes are lost (R-R6, R-R7).
 
 use okno_client::{CallOptions, v1 as proto};
 use okno_e2e::{cluster::Cluster, desk, eventually, load::Load, people};
@@ -10,10 +10,10 @@ use std::{
 };
 use uuid::Uuid;
 
-/// A pair made for tests, known to everybody.
+/// A publicly known age key pair, for tests only.
 const SECRET: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
 const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
-/// What is promised is 10 s; a test beside others asks for less.
+/// Time limit for archiving the log. The promise is 10 s; tests running in parallel get more.
 const ARCHIVED_WITHIN: Duration = Duration::from_secs(40);
 
 async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Result<Value, String> {
@@ -38,11 +38,12 @@ impl Room {
         fs::write(&secret, SECRET).expect("written");
         cluster.set("backup", "target", text(&target));
         cluster.set("backup", "recipients", vec![PUBLIC]);
-        // A temporary folder is on the medium of the data.
+        // The temporary target is on the same disk as the data.
         cluster.set("backup", "same_medium", true);
-        // A log so short that it is cut long before the first backup is there: the archive must go on from it all the same.
+        // The log is compacted long before the first backup finishes; the archive must still continue from
+        // that backup.
         cluster.set("raft", "keep_log_entries", 100);
-        // The programs are in it, some 150 MB: nothing of this is about the pace.
+        // The backup includes about 150 MB of programs, so disable throttling.
         cluster.set("backup", "rate", "0B");
         oknoctl(&cluster, &["backup", "init", "--target", text(&target)]).await.expect("prepared");
         cluster.start_all();
@@ -72,7 +73,7 @@ async fn all_machines_are_lost_and_a_chosen_moment_comes_back() {
     let backup = made["backup"]["id"].as_str().expect("an id").to_owned();
     assert_eq!(made["backup"]["encrypted"], true);
     load.progress(300).await;
-    // A call whose answer the cluster remembers, in the archive only.
+    // Make a call whose remembered reply is only in the archive, not in the backup.
     let id = okno_client::new_request_id();
     let open = |number| {
         let mut request = desk::open(people::QUIET_OFFICE, number);
@@ -91,7 +92,7 @@ async fn all_machines_are_lost_and_a_chosen_moment_comes_back() {
         found.ok_or("none yet".to_owned())
     })
     .await;
-    // Behind the moment: this must not come back.
+    // These changes follow the restore point and must not be restored.
     let later = officer.open(2).await.expect("opened");
     let on_paper = officer.take_ticket(people::QUIET_OFFICE, "").await.expect("given");
     let leader = room.cluster.leader().await;
@@ -138,7 +139,7 @@ async fn all_machines_are_lost_and_a_chosen_moment_comes_back() {
     ledger.assert_on(&room.cluster, &room.cluster.ids()).await;
     let officer = room.cluster.officer();
     assert!(officer.case(&later).await.is_err(), "what came behind the moment is not there");
-    // Whoever holds its number is not called in somebody else's place.
+    // Numbering skips ahead, so that a lost ticket's number is not given to another visitor.
     let ticket = officer.take_ticket(people::QUIET_OFFICE, "").await.expect("given");
     assert_ne!(ticket.number, on_paper.number);
     assert_eq!(ticket.number, "У501");
@@ -157,7 +158,7 @@ async fn all_machines_are_lost_and_a_chosen_moment_comes_back() {
 #[tokio::test]
 async fn a_follower_backs_up_by_itself_and_another_goes_on_with_the_archive() {
     let mut room = Room::start().await;
-    // Due at once: there is none.
+    // The first backup is due immediately.
     let made_by = eventually("a backup nobody asked for", ARCHIVED_WITHIN, async || {
         let listed = oknoctl(&room.cluster, &["backup", "list"]).await?;
         listed["backups"][0]["node_id"].as_u64().ok_or("none yet".to_owned())
@@ -170,7 +171,7 @@ async fn a_follower_backs_up_by_itself_and_another_goes_on_with_the_archive() {
     officer.add(&case, "before").await.expect("added");
     let applied = room.cluster.status(leader).await.expect("answers").applied_index;
     room.archived(applied).await;
-    // Whoever archives: two of three go on, and the archive with them.
+    // Whichever node is killed, the other two keep serving and archiving.
     for node in room.cluster.ids() {
         room.cluster.kill(node);
         officer.add(&case, &format!("while node {node} is away")).await.expect("added");

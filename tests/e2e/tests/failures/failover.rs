@@ -9,8 +9,8 @@ use okno_e2e::people;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The product's aim is 1.5 s in the median and 3 s at worst (the failover measurement shows that); a test on a
-/// machine that does other things as well asks for less.
+/// Time limit for the next write after a failover. The product targets a median of 1.5 s and at most 3 s,
+/// which the failover benchmark measures; a test on a busy machine allows more.
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(10);
 
 #[tokio::test]
@@ -41,7 +41,7 @@ async fn all_nodes_are_killed_at_once_and_restarted() {
     let load = Load::start(&cluster, 8);
     load.progress(300).await;
     cluster.kill_all();
-    // What they left on their disks is whole by itself.
+    // Each node's data is consistent on its own.
     for node in cluster.ids() {
         cluster.assert_verified(node);
     }
@@ -60,7 +60,8 @@ async fn all_nodes_are_killed_at_once_and_restarted() {
 #[tokio::test]
 async fn a_follower_is_away_and_catches_up() {
     let mut cluster = Cluster::prepare(3);
-    // A leader that waits for its disk is silent: only who is away may have had a reason to stand for election.
+    // Use long election timeouts, so that a leader stalled on its disk causes no election and only the absent
+    // node could start one.
     cluster.set("raft", "election_min", "3s");
     cluster.set("raft", "election_max", "6s");
     cluster.start_all();
@@ -124,8 +125,7 @@ async fn a_leader_that_stands_still_is_replaced_and_serves_nothing_stale() {
     cluster.assert_alike().await;
 }
 
-/// Who asks a node that has lost the others hears why nothing comes of it, before the own timer ends the
-/// attempt.
+/// A node cut off from the others reports why it cannot serve before the client's attempt times out.
 #[tokio::test]
 async fn a_node_without_the_others_gives_its_reason_in_time() {
     let mut cluster = Cluster::start(3).await;

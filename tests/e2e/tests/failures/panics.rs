@@ -13,10 +13,10 @@ use tonic::Code;
 
 const PANIC_IN_DECIDE: &str = "test-faults: panic in decide";
 const PANIC_IN_EVOLVE: &str = "test-faults: panic in evolve";
-/// What a neighbour of a panicking entity is meant to answer within; on a machine whose disk is slower than that at the
-/// best of times, three times what the same call took before anything panicked. An aim that is printed beside the figure
-/// and not asserted: a busy machine may spoil it. Nodes log a panic without a backtrace, whatever the environment asks for
-/// (`node/server/tests/panic_hook.rs`), because looking up its names would hold the shard for a quarter of a second.
+/// Target latency for a neighbour of a panicking entity; on a slow disk, three times the latency before any
+/// panic. It is printed but not asserted, because a busy machine may miss it. Nodes log panics without a
+/// backtrace regardless of the environment (`node/server/tests/panic_hook.rs`), because resolving symbols
+/// would block the shard for a quarter of a second.
 const NEIGHBOUR_AIM: Duration = Duration::from_millis(100);
 
 fn poisoned(case: &str, note: &str) -> proto::AddDocumentRequest {
@@ -52,8 +52,8 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
         aim = aim.max(3 * timed(&officer, &neighbour, format!("прежде-{n}")).await);
     }
 
-    // Two panics, one in deciding and one in folding: each is told as not applied, nothing of it is there, and the
-    // case comes back by itself. Meanwhile the neighbour answers.
+    // Panic once in `decide` and once in `evolve`. Each is reported as not applied and leaves no trace, and
+    // the case recovers. Meanwhile the neighbour responds.
     let mut slowest = Duration::ZERO;
     for note in [PANIC_IN_DECIDE, PANIC_IN_EVOLVE] {
         let panics = officer.once(poisoned(&ill, note));
@@ -73,7 +73,7 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
     }
     officer.add(&ill, "между").await.unwrap();
 
-    // Again and again: it is quarantined, and says so instead of panicking once more.
+    // After repeated panics the case is quarantined, and refuses calls instead of panicking.
     let quarantined = eventually("the case is quarantined", Duration::from_secs(30), async || {
         slowest = slowest.max(timed(&officer, &neighbour, format!("ещё-{}", uuid::Uuid::now_v7())).await);
         match officer.once(poisoned(&ill, PANIC_IN_DECIDE)).await {

@@ -56,7 +56,7 @@ fn files(data: &Path, prefix: &str, suffix: &str) -> Vec<PathBuf> {
     found
 }
 
-/// Flips a byte in the middle.
+/// Corrupts the byte in the middle of a file.
 fn rot(path: &Path) {
     let mut bytes = fs::read(path).expect("the test's own files");
     let middle = bytes.len() / 2;
@@ -64,7 +64,8 @@ fn rot(path: &Path) {
     fs::write(path, bytes).expect("the test's own files");
 }
 
-/// Waits until the node stands closed; checks every surface that must tell, and that nothing else answers.
+/// Waits until the node is quarantined, then checks that every status interface reports it and that nothing
+/// else is served.
 async fn closed(cluster: &Cluster, node: u64, case: &str) -> proto::GetStatusResponse {
     let status = eventually("the node is closed", PATIENCE, async || {
         let status = cluster.status(node).await.map_err(|error| error.to_string())?;
@@ -133,9 +134,9 @@ async fn damaged_data_close_the_node_and_say_so() {
         cluster.start_node(node);
         let status = closed(&cluster, node, &case).await;
         println!("  {} / {}", status.reason, status.remedy);
-        // Nobody needs it.
+        // The cluster keeps working without this node.
         officer.add(&case, &format!("без него-{n}")).await.expect("a document is added");
-        // A second start tells the same, and how long it has been so.
+        // A restart reports the same reason, and since when it applies.
         cluster.terminate(node).await;
         assert!(data.join("quarantine.json").exists(), "{name}");
         cluster.start_node(node);
@@ -145,7 +146,8 @@ async fn damaged_data_close_the_node_and_say_so() {
         fs::remove_dir_all(&data).expect("the test's own files");
     }
 
-    // What was seen once counts, though the data look whole now; the database that is not there is another matter.
+    // A recorded quarantine applies even if the data now looks intact. A missing database is handled
+    // differently.
     copy(&whole, &data);
     let seen =
         r#"{"reason": "row digest differs", "remedy": "add it anew", "since": "2026-01-01T00:00:00Z"}"#;
@@ -172,8 +174,8 @@ async fn damaged_data_close_the_node_and_say_so() {
     cluster.assert_alike().await;
 }
 
-/// `okno verify` sees rot wherever a checksum stands, changes nothing, and says so of the log's tail where it can only
-/// doubt: recovery takes a damaged tail for the end.
+/// `okno verify` detects corruption wherever there is a checksum, and changes nothing. For a damaged log tail
+/// it can only warn, because recovery treats that as the end of the log.
 #[tokio::test]
 async fn verify_finds_rot_and_changes_nothing() {
     let mut cluster = Cluster::start(1).await;
@@ -210,7 +212,7 @@ async fn verify_finds_rot_and_changes_nothing() {
         ),
         (0, 0)
     );
-    // Nothing was changed: the same look gives the same, and recovery has not rewritten the log.
+    // Nothing was changed: a second run gives the same report, and the log was not rewritten.
     assert_eq!(verify(&data).1, report);
     let log = files(&data, "", ".log").pop().expect("the test's own files");
     assert_eq!(
@@ -219,7 +221,7 @@ async fn verify_finds_rot_and_changes_nothing() {
             .expect("the test's own files")
     );
 
-    // In the middle of the log: what was synced is gone, and identity knows.
+    // Corruption in the middle of the log loses synced entries, which `identity` reveals.
     rot(&log);
     let (code, report, told) = verify(&data);
     assert_eq!(code, Some(1), "{report}");
@@ -229,7 +231,7 @@ async fn verify_finds_rot_and_changes_nothing() {
         "{told} {report}"
     );
 
-    // In its last record: identity may or may not know, the doubt is told in any case.
+    // Corruption in the last record may escape `identity`, but always produces a warning.
     fs::copy(whole.join("db").join(log.file_name().expect("the test's own files")), &log)
         .expect("the test's own files");
     let mut bytes = fs::read(&log).expect("the test's own files");

@@ -1,5 +1,6 @@
-//! Power: what a supply says reaches people, and a node whose battery will not last leaves cleanly and comes back by
-//! itself (R-R3, R-R4). Needs Debian's nut-server. And systemd: readiness, and a watchdog fed by the node's progress.
+//! Tests power handling and systemd integration. UPS status must reach users, and a node on a low battery
+//! must shut down cleanly and come back by itself (R-R3, R-R4). systemd must get readiness, and watchdog
+//! pings only while the node makes progress. Needs Debian's nut-server.
 
 use okno_client::v1 as proto;
 use okno_drills::harness::ups::{HeldThread, Supplies};
@@ -11,7 +12,8 @@ use std::os::unix::net::UnixDatagram;
 use std::time::{Duration, Instant};
 
 const SOON: Duration = Duration::from_secs(30);
-/// A node that was told to leave ends what was begun, hands over, drains and flushes.
+/// Time limit for a graceful shutdown: finishing work in progress, handing over leadership, draining and
+/// flushing.
 const LEAVES_WITHIN: Duration = Duration::from_secs(60);
 /// How long a battery must be low before it is believed.
 const CONFIRM: Duration = Duration::from_secs(1);
@@ -20,11 +22,11 @@ async fn ready(cluster: &Cluster, node: u64) -> String {
     http::get(cluster.entry(node).health, "/readyz?verbose").await.unwrap_or_default()
 }
 
-/// What the tests and drills of power rest on.
+/// Checks the fake UPS that the power tests and drills rely on.
 #[tokio::test]
 async fn every_word_of_a_made_up_supply_is_heard_however_soon_the_next_one_comes() {
     let supplies = Supplies::start(&["u1"]).await;
-    // The driver looks once a second, and the next word comes right after: mostly within the second of the last.
+    // The driver polls once a second, and each status is usually set within a second of the previous one.
     for status in ["OB", "OB LB", "OL", "OB CAL LB", "OL CHRG"] {
         supplies.say("u1", status, 50, 900);
         eventually(status, SOON, async || {
@@ -72,7 +74,7 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     supplies.say("u1", "OL CHRG", 95, 1_700);
     station.notice("ALARM_OVER", SOON).await;
 
-    // It calibrates: on battery by its own will, and low before long. The node stays.
+    // During calibration the UPS deliberately runs its battery low. The node must keep running.
     supplies.say("u1", "OB LB CAL", 4, 20);
     eventually("it is known", SOON, async || {
         let said = ready(&cluster, 1).await;
@@ -125,7 +127,7 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     })
     .await;
 
-    // The replicated journal has it all, in order, for whoever asks later; the leader wrote it, whichever node that was.
+    // The replicated journal records all power events in order, whichever node was the leader.
     let admin = cluster.desk_at(2, "admin", "dev");
     let told = eventually("the journal has mains back", SOON, async || {
         let events = admin.client.call(proto::ListSystemEventsRequest::default()).await;
@@ -151,13 +153,14 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     assert!(told[0].text.starts_with("power: node 1: on battery"), "{}", told[0].text);
 }
 
-/// What a node tells systemd, with the time it was heard.
+/// A fake systemd socket that receives a node's notifications.
 struct Listener {
     socket: UnixDatagram,
 }
 
 impl Listener {
-    /// The next message that holds this line, or `None` after a while.
+    /// Waits for a message with a line that starts with `line`. Returns its arrival time, or `None` on
+    /// timeout.
     async fn hear(&self, line: &str, within: Duration) -> Option<Instant> {
         let until = Instant::now() + within;
         while Instant::now() < until {
@@ -178,7 +181,7 @@ impl Listener {
         None
     }
 
-    /// Forgets what was said so far.
+    /// Discards the messages received so far.
     fn forget(&self) {
         let mut bytes = [0; 4096];
         while self.socket.recv(&mut bytes).is_ok() {}
@@ -205,7 +208,7 @@ async fn systemd_hears_that_the_node_is_ready_and_nothing_when_raft_stands_still
         listener.hear("WATCHDOG=1", SOON).await.expect("the watchdog is fed");
     }
 
-    // The raft thread stands still, the rest of the process runs.
+    // Freeze the raft thread while the rest of the process runs.
     let held = HeldThread::hold(cluster.pid(1).expect("it runs"), "okno-raft").await;
     listener.hear("STATUS=standing still: the raft thread", SOON).await.expect("it is said");
     listener.forget();
@@ -214,7 +217,7 @@ async fn systemd_hears_that_the_node_is_ready_and_nothing_when_raft_stands_still
     let live = http::get(cluster.entry(1).health, "/livez").await.expect("the network threads turn");
     assert!(live.starts_with("HTTP/1.1 200"), "a stall of seconds is forgiven: {live}");
 
-    // It goes on, and so does the feed.
+    // When the thread resumes, so do the watchdog pings.
     drop(held);
     listener.hear("WATCHDOG=1", SOON).await.expect("fed again");
     let status = cluster.terminate(1).await;

@@ -1,5 +1,5 @@
-//! Members, copies and forced recovery with real processes under load: nothing acknowledged is lost, all members are alike,
-//! and every refusal says why.
+//! Tests membership changes, snapshots and forced recovery with real processes under load. Nothing
+//! acknowledged may be lost, all members must agree, and every refusal must give its reason.
 
 mod changes;
 mod moves;
@@ -22,12 +22,12 @@ const WRITERS: usize = 4;
 /// How long a node that must stay outside is watched.
 const WATCHED: Duration = Duration::from_secs(3);
 
-/// A log so short that whoever joins or was away lacks its beginning.
+/// Returns a plan with such short log retention that a joining or returning node needs a snapshot.
 fn short(nodes: usize) -> Plan {
     Plan::of(nodes).setting("raft", "keep_log_for", "1s").setting("raft", "keep_log_entries", 100)
 }
 
-/// A cluster that serves, filled, at the level from which members can be changed.
+/// Starts a cluster with test data and waits for the feature level that allows membership changes.
 async fn start(plan: &Plan) -> Cluster {
     let mut cluster = Cluster::prepare_as(plan);
     cluster.start_all();
@@ -42,7 +42,7 @@ async fn start(plan: &Plan) -> Cluster {
     cluster
 }
 
-/// Everything acknowledged is on every node, all nodes are alike, and what they leave behind is whole.
+/// Stops the load and checks that every acknowledged write is on every node and that all nodes agree.
 async fn check(cluster: &mut Cluster, load: Load) -> Ledger {
     let ledger = load.finish().await;
     ledger.assert_on(cluster, &cluster.ids()).await;
@@ -58,7 +58,7 @@ async fn stop_and_verify(cluster: &mut Cluster) {
     }
 }
 
-/// What a node that was taken out says of itself; then its process ends and it leaves the list.
+/// Checks that a removed node reports its removal, then stops it and drops it from the harness.
 async fn farewell(cluster: &mut Cluster, node: u64) {
     let (reason, remedy) = cluster.wait_closed(node, WITHIN).await;
     assert!(reason.starts_with("removed") && remedy.contains("okno init --join"), "{reason}; {remedy}");
