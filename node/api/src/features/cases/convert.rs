@@ -1,4 +1,4 @@
-//! Cases: commands from the wire, states and lists to it.
+//! Converts case commands from protobuf, and cases and their summaries to protobuf.
 
 use super::people;
 use crate::{
@@ -100,7 +100,7 @@ pub fn state(state: State) -> v1::CaseState {
     }
 }
 
-/// `None` for unspecified.
+/// Converts a protobuf case state. Returns `None` for the unspecified value.
 pub fn state_from(path: &str, value: i32) -> Converted<Option<State>> {
     let wire = v1::CaseState::try_from(value)
         .map_err(|_| Failure::field(path, "неизвестное состояние", "expected a state of CaseState"))?;
@@ -120,7 +120,7 @@ pub fn stamp_actor(stamp: &Stamp) -> Option<v1::Actor> {
     actor(&stamp.by, &stamp.workstation, &stamp.window)
 }
 
-/// A case in full. The service's name is the catalogue's of now.
+/// Converts a whole case. The service name is taken from the current catalogue.
 pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case {
     let root = case.head();
     let service = catalogue.service(&root.service);
@@ -182,7 +182,8 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
     }
 }
 
-/// When the result is due in the office, with the marks that timers have set.
+/// Returns the date by which the result is due in the office, with the `near` and `passed` flags that timers
+/// have set.
 pub fn case_deadline(case: &Case) -> Option<v1::Deadline> {
     let root = case.head();
     let due = root.due.as_ref()?;
@@ -229,7 +230,7 @@ fn document(document: &okno_domain::case::Document) -> v1::Document {
     }
 }
 
-/// What the steps brought, and what holds only in the present state.
+/// The response fields that are derived from a case's step history and its current state.
 struct Facts {
     suspension: Option<v1::Suspension>,
     reason: String,
@@ -239,7 +240,8 @@ struct Facts {
     received_by: String,
 }
 
-/// Results and reasons come from the steps that brought them: they stay known when the case is issued and archived.
+/// Derives the [`Facts`] of a case. Results and reasons are read from the steps that recorded them, so they
+/// remain available after the case is issued or archived.
 fn facts(case: &Case) -> Facts {
     let mut facts = Facts {
         suspension: None,
@@ -300,7 +302,7 @@ fn facts(case: &Case) -> Facts {
     facts
 }
 
-/// What was written down with a step, in one line.
+/// Returns the text that was recorded with a step, as one line.
 pub fn step_note(step: &Step) -> String {
     let join = |one: &str, other: &str| match (one.is_empty(), other.is_empty()) {
         (_, true) => one.to_owned(),

@@ -1,4 +1,5 @@
-//! A correction of applicants in words: which fields changed, from what to what, and why.
+//! Describes a correction of applicants' details for the case history: the changed fields, their old and new
+//! values, and the reason.
 
 use super::history::EventText;
 use crate::failure::Language;
@@ -31,7 +32,8 @@ pub fn tell(corrected: &Corrected, language: Language) -> EventText {
     EventText { kind: "applicants_corrected", text, details }
 }
 
-/// What people call a field. Those of whom a representative speaks for are told apart.
+/// Returns the human-readable label of a field. Fields of the person whom a representative acts for get a
+/// distinguishing suffix.
 fn label(path: &str, russian: bool) -> String {
     if let Some(own) = path.strip_prefix("principal.") {
         let whose = if russian { "представляемого" } else { "of the principal" };

@@ -1,4 +1,5 @@
-//! Journal events for people and machines: a stable name, a sentence in the caller's language, and the facts.
+//! Describes journal events for people and programs. Each event gets a stable kind name, a sentence in the
+//! caller's language, and key-value details.
 
 use super::{convert::step_note, corrections};
 use crate::failure::Language;
@@ -10,7 +11,7 @@ use okno_domain::{
 use okno_runtime::sys::{OwnEvent, PowerNote, PowerState, SysEvent};
 use std::collections::BTreeMap;
 
-/// An event in words.
+/// The description of one event: its stable kind name, localized text and details.
 pub struct EventText {
     pub kind: &'static str,
     pub text: String,
@@ -32,7 +33,7 @@ pub(crate) fn told<const N: usize>(
     EventText { kind, text, details: details.map(|(name, value)| (name.to_owned(), value)).collect() }
 }
 
-/// Describes an event of a case; events of other kinds have their name alone.
+/// Describes an event. Case events are described in full, and events of other entities only by their kind.
 pub fn tell(event: &AnyEvent, language: Language) -> EventText {
     match event {
         AnyEvent::Case(event) => tell_case(event, language),
@@ -102,7 +103,8 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
     }
 }
 
-/// Describes what the cluster did by itself or on request.
+/// Describes a system event, such as the quarantine of an entity, a raised feature level or a change of power
+/// state.
 pub fn tell_own(event: &OwnEvent, language: Language) -> EventText {
     match event {
         OwnEvent::System(SysEvent::Quarantined { entity, reason }) => told(
@@ -150,7 +152,8 @@ pub fn tell_own(event: &OwnEvent, language: Language) -> EventText {
     }
 }
 
-/// What passed between a case and channels: which, how they stand, and the hashes by which it can be proven (R-I2).
+/// Describes a case's exchanges with channels: their ids, their states, and the body hashes that prove what
+/// was sent and received (R-I2).
 fn tell_dealt(
     kind: &'static str,
     language: Language,
@@ -306,7 +309,7 @@ fn tell_case(event: &Event, language: Language) -> EventText {
             "messages were kept for their year".into(),
             [("exchanges", exchanges.len().to_string()), ("letters", letters.len().to_string())],
         ),
-        // It is shown from acceptance on, and by the case itself.
+        // The number is omitted here. The case itself shows it, and only from acceptance on.
         Event::NumberGiven(_) => told(
             "number_given",
             language,

@@ -1,4 +1,4 @@
-//! Applicants (R-C10), both ways.
+//! Converts applicants between protobuf and domain types (R-C10).
 
 use crate::{
     failure::Failure,
@@ -8,13 +8,14 @@ use okno_domain::{people as domain, typed};
 use okno_proto::v1;
 use std::sync::Arc;
 
-/// The applicants of a case as they came.
+/// Converts the applicants of a case from protobuf.
 pub fn applicants_from(applicants: Vec<v1::Applicant>) -> Converted<Vec<Arc<domain::Applicant>>> {
     let one = |(n, applicant)| applicant_from(&format!("applicants[{n}]"), applicant).map(Arc::new);
     applicants.into_iter().enumerate().map(one).collect()
 }
 
-/// An applicant as it came; `path` names it in errors.
+/// Converts an applicant from protobuf and normalizes its typed fields. `path` is the field path used in
+/// errors.
 pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain::Applicant> {
     use v1::applicant::Kind;
     let kind = applicant.kind.ok_or_else(|| {
@@ -151,7 +152,7 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
     v1::Applicant { kind: Some(kind) }
 }
 
-/// The code of a country, in capitals.
+/// Normalizes a country code to upper case.
 fn country_from(text: &str) -> String {
     typed::code(text).to_uppercase()
 }

@@ -1,7 +1,8 @@
-//! Watching cases: changes as this node applies them, told from its journal.
+//! Streams changes of cases to a client, reading them from this node's event journal as they are applied.
 //!
-//! The journal is the buffer: a slow reader is merely further behind in it, costs no memory, and resumes by log
-//! index on any node. Only a reader that takes nothing for long is told to come back.
+//! The journal serves as the buffer. A slow client is only further behind in it and uses no extra memory, and
+//! it can resume by log index on any node. A stream is closed only if its client reads nothing for
+//! [`SLOW_MAX`].
 
 use super::{convert, history};
 use crate::{
@@ -22,16 +23,17 @@ use okno_proto::v1::{self, watch_cases_response::Change as Told};
 use std::{collections::HashMap, pin::Pin, sync::Arc, time::Duration};
 use tonic::Status;
 
-/// Journal rows looked at in one turn, so that turns of many readers interleave.
+/// The maximum number of journal rows read in one batch, so that the reads of many watches interleave.
 const ROWS_MAX: usize = 256;
-/// A reader that takes nothing for this long is told to come back.
+/// The time after which the stream of a client that reads nothing is closed. The client can then resume.
 pub const SLOW_MAX: Duration = Duration::from_secs(30);
-/// Cases whose office and state one watch remembers.
+/// The maximum number of cases whose office and state one watch caches.
 const KNOWN_MAX: usize = 10_000;
 
 pub type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>;
 
-/// Begins a watch; `message.case_id`, if any, is checked.
+/// Starts a watch. If `message.case_id` is set, the caller must already have validated it and checked access
+/// to the case.
 pub fn start(
     backend: &Arc<Backend>,
     context: CallContext,
@@ -69,14 +71,14 @@ struct Watch {
     case: Option<String>,
     office: Option<String>,
     scope: Scope,
-    /// Everything up to this log index was told or does not concern the reader.
+    /// The log index up to which every change has been sent or filtered out.
     after: u64,
-    /// Office and state of cases met.
+    /// The cached office and state of the cases seen so far, by case id.
     known: HashMap<String, (String, State)>,
     reader: Reader<v1::WatchCasesResponse>,
 }
 
-/// One commit that moved a case.
+/// A commit that changed a case.
 struct Moved {
     index: u64,
     time_ms: i64,
@@ -86,15 +88,17 @@ struct Moved {
 }
 
 impl Watch {
-    /// Until the reader goes (`None`) or the watch has to end.
+    /// Sends changes until the client disconnects (`None`) or a failure ends the watch.
     async fn run(mut self) -> Option<Failure> {
         let mut slices = self.backend.query.subscribe();
-        // Sent at once, so that a reader whose stream breaks before anything happens knows where it began.
+        // Progress is sent at once, so that the client has a resume token even if the stream breaks before
+        // any change.
         if let Err(end) = self.send_progress().await {
             return end;
         }
         loop {
-            // Begins with what is there: it may have applied before the subscription.
+            // The journal is read before waiting, because commits may have been applied before the
+            // subscription.
             loop {
                 let (moved, through) = match self.look() {
                     Ok(found) => found,
@@ -123,7 +127,8 @@ impl Watch {
         }
     }
 
-    /// The next part of the journal: commits that changed cases, and the index up to which it was read.
+    /// Reads the next batch of the journal. Returns the commits that changed cases, and the index up to which
+    /// it has read.
     fn look(&self) -> Result<(Vec<Moved>, u64), Failure> {
         if let Some(id) = &self.case {
             let through = self.backend.query.applied().0;
@@ -180,7 +185,8 @@ impl Watch {
                 event: Some(event),
                 state: convert::state(state).into(),
             };
-            // A watch that resumes before a commit's last event gets the whole commit again: twice rather than never.
+            // Only a commit's last event advances the resume token. A client that resumes earlier gets the
+            // whole commit again, so events may repeat but are never lost.
             let told_through = if number + 1 == count { moved.index } else { moved.index - 1 };
             self.send(told_through, Told::Changed(changed)).await?;
         }
@@ -191,7 +197,7 @@ impl Watch {
         Ok(())
     }
 
-    /// Office of the case and its state before the commit, as far as this watch knows it.
+    /// Returns the case's office and its state before the commit, as far as this watch knows it.
     fn facts(&self, moved: &Moved) -> Result<(String, State), Failure> {
         if let Some(AnyEvent::Case(Event::Opened(opened))) = moved.events.first() {
             return Ok((opened.opening.office.clone(), State::Draft));
@@ -199,7 +205,8 @@ impl Watch {
         if let Some(known) = self.known.get(&moved.id) {
             return Ok(known.clone());
         }
-        // Seen for the first time: takes the present state, which is what a watch that has caught up shows.
+        // For a case not seen before, the current state is used. It is correct for a watch that has caught
+        // up.
         let case = self.backend.query.case(&moved.id).map_err(|error| self.backend.unreadable(error))?;
         Ok(case.map_or((String::new(), State::Unopened), |case| {
             (case.value.head().office.clone(), case.value.state())

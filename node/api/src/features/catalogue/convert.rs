@@ -1,4 +1,4 @@
-//! Services, authorities and production calendars.
+//! Converts services, authorities and production calendars to protobuf.
 
 use crate::wire::term;
 use okno_domain::catalogue::{
@@ -120,7 +120,8 @@ mod tests {
     use okno_domain::catalogue::{SourceFile, files};
     use okno_ops::embedded;
 
-    /// By this `oknoctl catalogue load` knows whether a region has records of its own: of the shipped ones, none.
+    /// `oknoctl catalogue load` compares API responses with files to detect a region's own records. The
+    /// shipped records must show no difference.
     #[test]
     fn shipped_records_are_told_as_their_files_have_them() {
         let shipped = embedded::catalogue_files();

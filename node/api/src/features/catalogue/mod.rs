@@ -1,4 +1,5 @@
-//! `okno.v1.CatalogueService`.
+//! Handlers of `okno.v1.CatalogueService`, which loads and serves the catalogue of services and production
+//! calendars.
 
 pub(crate) mod convert;
 
@@ -50,8 +51,8 @@ async fn load_catalogue(
 ) -> Result<v1::LoadCatalogueResponse, Failure> {
     let sources: Vec<SourceFile> =
         message.files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();
-    // Files name records of the catalogue as it is (an authority loaded before); the load itself is
-    // checked again on the leader when it decides.
+    // The files may refer to existing records, such as an authority loaded earlier. The leader validates the
+    // load again when it decides.
     let present = backend.query.world().catalogue.clone();
     let load =
         files::read(&sources, &present).map_err(|problems| Failure::Refused(check::refusal(&problems)))?;

@@ -1,4 +1,5 @@
-//! Channels: deliveries, verdicts, letters, figures.
+//! Converts channel types between protobuf and the domain: deliveries, verdicts (a connector's results),
+//! inbound messages and statistics.
 
 use crate::{
     failure::{Failure, Language},
@@ -17,16 +18,18 @@ use okno_domain::{
 use okno_proto::v1::{self, verdict::Said as Wire};
 use okno_runtime::channels::{ChannelHead, Delivered, Session};
 
-/// Items of one call: the domain's own bound, seen before a command is made of them.
+/// The maximum number of items in one call. This is the domain's limit, checked here before a command is
+/// built.
 const ITEMS_MAX: usize = okno_domain::channel::ITEMS_MAX;
-/// Bytes of bodies in one hand-out: 64 of the largest bodies would not fit one message.
+/// The maximum total size of the bodies in one dispatch, in bytes. 64 bodies of the maximum size would not
+/// fit in one gRPC message.
 pub const TAKE_BYTES_MAX: u32 = 768 * 1024;
-/// Reason for dropping a delivery that still counts: whoever asked no longer needs it.
+/// The reason code for a delivery that is still valid but that its requester no longer needs.
 pub const WITHDRAWN: &str = "WITHDRAWN";
-/// Characters of the name by which a connector's program calls itself.
+/// The maximum length of the software name that a connector reports, in characters.
 const SOFTWARE_MAX: usize = 100;
 
-/// A channel's code; its form is checked before it becomes a key.
+/// Validates a channel code and returns the channel's entity reference.
 pub fn channel_ref(code: &str) -> Converted<EntityRef> {
     required("channel", code)?;
     if !okno_domain::channel::settings::is_code(code) {
@@ -54,7 +57,8 @@ pub fn software_from(text: &str) -> String {
     text.chars().filter(|letter| !letter.is_control()).take(SOFTWARE_MAX).collect()
 }
 
-/// How much a call wants to take; 0 messages: nothing.
+/// Validates how many messages and bytes a call wants to lease. Zero messages means none, and zero bytes
+/// means the maximum.
 pub fn take_from(messages: u32, bytes: u32) -> Converted<Take> {
     let most = u32::from(okno_domain::channel::TAKE_MAX);
     if messages > most {
@@ -84,7 +88,8 @@ pub fn content(body: Bytes) -> Converted<Content> {
     Ok(Content(body.into()))
 }
 
-/// A malformed token becomes one that never counts: its verdict is answered like a late one.
+/// Parses a delivery token. A malformed token becomes one that never matches, so its verdict is treated like
+/// a late one.
 pub fn token(text: &str) -> Token {
     text.parse().unwrap_or(Token { generation: 0, term: 0, sequence: 0 })
 }
@@ -97,7 +102,7 @@ pub fn delivered_from(names: Vec<v1::DeliveryName>) -> Converted<Vec<Delivered>>
         .collect())
 }
 
-/// Bounds the length of an id that is not ours; ours have at most 128 characters.
+/// Truncates a caller-supplied id to 160 characters. Valid ids have at most 128.
 pub fn cut(mut id: String) -> String {
     if let Some((end, _)) = id.char_indices().nth(160) {
         id.truncate(end);
@@ -221,7 +226,7 @@ pub fn outcome(outcome: &Outcome) -> v1::ExchangeOutcome {
     }
 }
 
-/// `token`: of the delivery; the message is as it stood when it was handed out.
+/// Builds a delivery from its `token` and from the message as it was when it was dispatched.
 pub fn delivery(
     channel: &str,
     message: &Outgoing,

@@ -1,4 +1,5 @@
-//! `okno.v1.ChannelService`: channels for those who run them (R-I1, R-I4).
+//! Handlers of `okno.v1.ChannelService`, with which administrators install, inspect and control integration
+//! channels (R-I1, R-I4).
 
 pub(crate) mod convert;
 
@@ -31,9 +32,9 @@ use std::sync::Arc;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
-/// Dead or parked letters of one page.
+/// The default and maximum page size for lists of dead letters and parked inbound messages.
 const PAGE: (u32, u32) = (100, 1_000);
-/// Channels in one answer; a region has dozens.
+/// The maximum number of channels in one response. A region has dozens.
 const CHANNELS_MAX: usize = 1_000;
 
 fn unknown(code: &str) -> Failure {
@@ -52,7 +53,7 @@ impl Backend {
         self.command_to::<Channel>(context, request, target, command).await
     }
 
-    /// Pauses, resumes or drains a channel, and shows the result.
+    /// Pauses, resumes or drains a channel, and returns its statistics after the change.
     async fn steer(
         &self,
         context: &CallContext,
@@ -84,7 +85,8 @@ impl Backend {
         }
     }
 
-    /// A channel with its backlog. Rare and large, so it is read off the network threads.
+    /// Reads a channel with its whole backlog. This read is rare and large, so it must not block other
+    /// network tasks.
     async fn whole_channel(
         &self,
         context: &CallContext,
@@ -97,7 +99,7 @@ impl Backend {
         found.ok_or_else(|| unknown(code))
     }
 
-    /// May the caller look into these? A refusal is recorded as a denial.
+    /// Checks that the caller may read this category of messages. A refusal is recorded as a denial.
     fn expect_letters(&self, context: &CallContext, letters: Letters) -> Result<(), Failure> {
         let caller = context.caller();
         letters
@@ -107,7 +109,7 @@ impl Backend {
         Ok(())
     }
 
-    /// The body of a letter that belongs to no case yet.
+    /// Returns the body reference of an inbound message. Refuses if a case has already taken the message.
     fn letter_body(&self, channel: &str, number: u64) -> Result<BodyRef, Failure> {
         let letter = self.query.snapshot().and_then(|view| view.channel_letter(channel, number));
         let letter = letter.map_err(|error| self.unreadable(error))?;
@@ -133,7 +135,8 @@ impl Backend {
         if problems.is_empty() { Ok(()) } else { Err(Failure::Refused(check::refusal(&problems))) }
     }
 
-    /// Loads or claims processes. Returns how many records changed and how many were there already.
+    /// Sends a catalogue command that loads or claims processes, or loads data kinds. Returns the numbers of
+    /// changed and unchanged records.
     async fn processes_command(
         &self,
         context: &CallContext,
@@ -149,8 +152,8 @@ impl Backend {
         }
     }
 
-    /// The channel first, if the file has one, then the kinds of data, then the feeds. What would refuse those is looked for before anything is
-    /// changed; the leader looks again.
+    /// Installs a module file: its channel, if it has one, then its data kinds, then its feeds. The data
+    /// kinds are validated before anything is changed, and the leader validates them again.
     async fn install_file(
         &self,
         context: &CallContext,
@@ -205,10 +208,10 @@ impl Backend {
         request: WriteRequest,
         module: files::Module,
     ) -> Result<v1::InstallModuleResponse, Failure> {
-        // Three commits under one request. The ids of the later two follow from the first, so a retry repeats all
-        // three. The first commit claims the codes of the asks: the catalogue refuses here, before anything has
-        // changed, or not at all, whatever changes in between. If the channel refuses its settings, the claim stays; it
-        // belongs to the module and harms nothing.
+        // One request makes three commits. Their request ids all derive from the caller's, so a retry repeats
+        // all three. The first commit claims the codes of the module's outbound requests, so the catalogue
+        // refuses either here, before anything has changed, or not at all, whatever changes in between. If
+        // the channel refuses its settings, the claim remains. It belongs to the module and is harmless.
         let (claim, load) = (following(&request, 2), following(&request, 1));
         if !module.processes.is_empty() {
             let claimed = catalogue::Command::ClaimProcesses(module.processes.clone());
@@ -234,7 +237,7 @@ impl Backend {
     }
 }
 
-/// The request for a later commit of an installation.
+/// Derives the request for the `n`-th additional commit of an installation.
 fn following(request: &WriteRequest, n: u32) -> WriteRequest {
     WriteRequest {
         request_id: following_id(request.request_id, n),
@@ -246,7 +249,8 @@ fn following(request: &WriteRequest, n: u32) -> WriteRequest {
     }
 }
 
-/// The ids of the later commits. They carry the time of the first, by which request memory judges them.
+/// Derives the request id of an additional commit. It keeps the timestamp of `first`, because request
+/// deduplication checks the age of an id.
 fn following_id(first: Uuid, n: u32) -> Uuid {
     let derived = okno_domain::ids::derived(first, n);
     let mut bytes = *derived.as_bytes();
@@ -317,7 +321,7 @@ async fn show_channel(
     let meta = backend.read_meta();
     let head = backend.channel_head(&message.channel)?.ok_or_else(|| unknown(&message.channel))?;
     let local = message.read.is_some_and(|read| read.consistency() == v1::Consistency::Local);
-    // Only the leader knows who is attached; a local read leaves that out.
+    // Only the leader knows which connectors are attached, so a local read omits them.
     let attached = if local {
         Vec::new()
     } else {
@@ -376,7 +380,7 @@ async fn list_dead_letters(
     let filter = message.channel.as_bytes();
     let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
     let read = backend.whole_channel(&context, &message.channel, message.read.as_ref()).await?;
-    // Checked as of the read point, so that a role given a moment ago counts.
+    // Access is checked after the read barrier, so that a role granted a moment ago counts.
     backend.expect_letters(&context, Letters::Dead)?;
     backend.record_read(&context, &message.channel)?;
     let dead = read.value.dead().filter_map(|letter| match letter.state {
@@ -480,11 +484,12 @@ async fn get_channel_body(
         Some(Whose::Attempt(of)) => (Letters::Dead, format!("{channel}/message/{}", cut(&of.message_id))),
         None => return Err(expected()),
     };
-    // A role given a moment ago may not have applied here yet.
+    // A role granted a moment ago may not have been applied on this node yet.
     backend.read_point(&context, message.read.as_ref()).await?;
     backend.expect_letters(&context, letters)?;
     backend.channel_head(channel)?.ok_or_else(|| unknown(channel))?;
-    // Recorded first, because the answer tells something about a person even if there is no body.
+    // The read is recorded first, because the response reveals something about a person even if there is no
+    // body.
     backend.record_read(&context, &subject)?;
     let meta = backend.read_meta();
     let wanted = match message.whose {
@@ -506,7 +511,7 @@ async fn get_channel_body(
         Some(Whose::Letter(number)) => backend.letter_body(channel, number)?,
         None => return Err(expected()),
     };
-    // Bytes that do not match their hash are damage: reading them closes the node.
+    // A body that does not match its hash is corrupt, and reading it quarantines the node.
     let body = backend.body_bytes(&wanted)?.ok_or_else(body_forgotten)?;
     Ok(v1::GetChannelBodyResponse { body, sha256: Bytes::copy_from_slice(&wanted.sha256), meta })
 }
@@ -535,12 +540,12 @@ async fn drop_letter(
     Ok(v1::DropLetterResponse { meta })
 }
 
-/// An id that is not ours, cut for the log; ours have at most 128 characters.
+/// Truncates a caller-supplied id for the log. Valid ids have at most 128 characters.
 fn cut(id: &str) -> String {
     id.chars().take(128).collect()
 }
 
-/// A position in a list, as text that sorts like it.
+/// Formats a list position as text that sorts in list order.
 fn place(at_ms: i64, number: u64) -> String {
     format!("{at_ms:020}.{number:020}")
 }
