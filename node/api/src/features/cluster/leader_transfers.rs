@@ -1,9 +1,11 @@
-//! Hand-overs of leadership that this node carried out, by request id: a request memory of this node alone.
+//! Deduplicates leadership transfers by request id, in this node's memory only.
 //!
-//! Who leads is not replicated state, so a hand-over is no commit and cannot be remembered as one. The node that
-//! carried it out remembers the last ones: a repeated request is told how the first ended, and is not carried out
-//! twice. A retry at another node finds, if it named a target, that the target leads. If it named none and reaches the
-//! new leader, leadership moves on to a third node, which does no harm.
+//! Leadership is not replicated state, so a transfer is not a commit and the usual request deduplication does
+//! not cover it. Instead, the node that performed a transfer remembers it, and a retry there gets the
+//! original result.
+//!
+//! A retry on another node that names a target finds that the target already leads. A retry that names no
+//! target and reaches the new leader moves leadership once more, which is harmless.
 
 use crate::{backend::WriteRequest, failure::Failure};
 use okno_domain::entity::Principal;
@@ -11,7 +13,7 @@ use parking_lot::Mutex;
 use std::collections::VecDeque;
 use uuid::Uuid;
 
-/// Hand-overs remembered. People ask for them, one at a time, and repeat within minutes.
+/// The number of transfers that are remembered. People request them one at a time and retry within minutes.
 const KEPT: usize = 64;
 
 struct Done {
@@ -21,12 +23,14 @@ struct Done {
     leader: u64,
 }
 
-/// Invariant: at most [`KEPT`], oldest first, each request once.
+/// The recent transfers that this node performed. It holds at most [`KEPT`], oldest first, and each request
+/// at most once.
 #[derive(Default)]
 pub struct Transfers(Mutex<VecDeque<Done>>);
 
 impl Transfers {
-    /// The node that this request made the leader, if it was carried out here.
+    /// Returns the node that became leader if this node has already performed the request. Refuses a request
+    /// id that is reused with different content.
     pub fn known(&self, request: &WriteRequest) -> Result<Option<u64>, Failure> {
         let done = self.0.lock();
         let same = |one: &&Done| one.request_id == request.request_id && one.principal == request.principal;

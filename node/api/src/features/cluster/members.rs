@@ -1,9 +1,9 @@
-//! Changing the members, as `okno.v1.ClusterService` offers it: one step at a time, by the leader, answered when it is
-//! in force. A step that is done already succeeds, so a repeated call, and one whose outcome was unknown, come to the
-//! same end.
+//! Membership changes for `okno.v1.ClusterService`. The leader makes one change at a time and responds once
+//! it is in effect. A change that has already been made succeeds, so it is safe to repeat a call, even after
+//! an unknown outcome.
 //!
-//! Any node may be asked: one that follows has its leader do it, in the name of the caller, and passes the result on.
-//! The leader checks the caller's kind once more and never forwards a change.
+//! Any node accepts the call. A follower forwards it to the leader on the caller's behalf and relays the
+//! result. The leader checks the caller's kind again and never forwards a change.
 
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use bytes::Bytes;
@@ -26,12 +26,12 @@ use prost::Message;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};
 
-/// When to ask again if a change could not be taken now.
+/// The suggested retry delay when a change cannot be accepted now.
 const PAUSE: Duration = Duration::from_millis(500);
-/// How long a member's new address may take to answer: told beside the change, and no reason to wait.
+/// The time limit for probing a member's new address. It is short because the result is only advisory.
 const LOOK_WITHIN: Duration = Duration::from_secs(1);
 
-/// What a node that follows asks its leader.
+/// A membership change that a follower forwards to the leader.
 #[derive(Debug, Serialize, Deserialize)]
 struct Ask {
     by: Principal,
@@ -47,10 +47,10 @@ enum Step {
     Move { addresses: BTreeMap<u64, String> },
 }
 
-/// What its leader says.
+/// The leader's response to a forwarded membership change.
 #[derive(Debug, Serialize, Deserialize)]
 enum ChangeAnswer {
-    /// Encoded `okno.v1.MemberChange`.
+    /// The change succeeded. The bytes are an encoded `okno.v1.MemberChange`.
     Changed(Vec<u8>),
     Refused(Refusal),
     NotApplied {
@@ -62,13 +62,14 @@ enum ChangeAnswer {
     },
 }
 
-/// An address as people type it, if it is one: nothing is asked of anybody for another.
+/// Validates and normalizes a peer address that a user typed, so that an invalid one is refused locally.
 pub fn address(text: &str) -> Result<String, Failure> {
     let checked = Address::for_others(text);
     checked.map(String::from).map_err(|error| failure(ChangeError::Address(error)))
 }
 
-/// Carries out one step, or says what it would lead to; here, or where the leader is.
+/// Performs one membership change, or only reports its effect if `dry_run` is set. A follower forwards it to
+/// the leader.
 pub async fn change(
     backend: &std::sync::Arc<NodeBackend>,
     context: &CallContext,
@@ -80,7 +81,7 @@ pub async fn change(
     let by = Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() };
     match backend.cluster.role().role {
         Role::Follower { leader: Some(leader) } => {
-            // Below that level, the leader's program may not know this step.
+            // Below that feature level, the leader's binary may not know this kind of change.
             let (level, needs) = (backend.cluster.status().level, change.level());
             if matches!(change, MemberChange::Move { .. }) && level < needs {
                 return Err(failure(ChangeError::LevelLow { level, needs }));
@@ -99,7 +100,8 @@ pub async fn change(
     }
 }
 
-/// Carries out what another node was asked for. The payload is behind its form.
+/// Performs a change that the node `from` has forwarded, and returns the encoded response. `payload` excludes
+/// the leading format byte.
 pub async fn carry_out_for(cluster: &ClusterHandle, from: NodeId, payload: &[u8]) -> Bytes {
     let outcome = match codec::decode_wire::<Ask>(payload) {
         Ok(Ask { by, .. }) if by.kind != Kind::Admin.name() => Err(Failure::Refused(denied())),
@@ -109,7 +111,8 @@ pub async fn carry_out_for(cluster: &ClusterHandle, from: NodeId, payload: &[u8]
             Err(Failure::not_applied("NODE_CLOSED", PAUSE, "the leader cannot read the change"))
         }
     };
-    // Cannot fail: an answer is far smaller than the bound. An empty one would be read as "unknown".
+    // Encoding cannot fail, because a response is far below the size limit. An empty response would be read
+    // as an unknown outcome.
     codec::encode_wire(&tell(outcome)).unwrap_or_default()
 }
 
@@ -140,7 +143,8 @@ fn read(told: &[u8]) -> Result<v1::MemberChange, Failure> {
 
 fn step(change: MemberChange) -> Step {
     match change {
-        // Without the incarnation: the leader knows it from the handshake, and no caller may choose it.
+        // The incarnation is omitted: the leader learns it from the handshake, and a caller must not choose
+        // it.
         MemberChange::AddLearner { node_id, peer_address, .. } => {
             Step::Add { node_id, address: peer_address }
         }
@@ -178,7 +182,7 @@ async fn carry_out(
     dry_run: bool,
 ) -> Result<v1::MemberChange, Failure> {
     let served_by = cluster.status().node_id;
-    // Only the leader's view is new enough to say that the change is done already.
+    // Only the leader's view is current enough to report that the change has already been made.
     if cluster.role().leading_term().is_some() && so_already(cluster, &change) {
         return Ok(v1::MemberChange {
             before: Some(present(cluster)),
@@ -193,7 +197,8 @@ async fn carry_out(
     if index.is_some() {
         tracing::info!(?change, by = by.id, "the members were changed by an administrator");
     }
-    // The change is made: whoever asked must hear so before their time is over.
+    // The change has been made, so the probe must be short enough for the response to arrive before the
+    // caller's deadline.
     let absent = absent(cluster, &change).await;
     Ok(v1::MemberChange {
         before: Some(quorum(&plan.before)),
@@ -205,7 +210,8 @@ async fn carry_out(
     })
 }
 
-/// What stands in the way of reaching the members that the change names where it says.
+/// Probes the addresses that a change adds or moves, and describes those that are unreachable. Returns an
+/// empty string if all respond.
 async fn absent(cluster: &ClusterHandle, change: &MemberChange) -> String {
     let named: Vec<(u64, &String)> = match change {
         MemberChange::AddLearner { node_id, peer_address, .. } => vec![(*node_id, peer_address)],
@@ -221,7 +227,7 @@ async fn absent(cluster: &ClusterHandle, change: &MemberChange) -> String {
     futures::future::join_all(looks).await.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
-/// Is the change done already, as far as this node has applied?
+/// Returns true if the change is already reflected in this node's applied state.
 fn so_already(cluster: &ClusterHandle, change: &MemberChange) -> bool {
     let table = cluster.members();
     match change {

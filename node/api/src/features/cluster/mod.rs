@@ -1,4 +1,4 @@
-//! `okno.v1.ClusterService`: for those who run the cluster (R-O1).
+//! Handlers of `okno.v1.ClusterService`, with which administrators inspect and manage the cluster (R-O1).
 
 pub(crate) mod leader_transfers;
 pub mod members;
@@ -35,12 +35,12 @@ use tokio::sync::{broadcast::error::RecvError, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-/// Events of a page: by default, and at most.
+/// The default and maximum page size of the system event list.
 const EVENTS_PAGE: (u32, u32) = (50, 200);
-/// Notices that wait for one reader.
+/// The maximum number of notices queued for one client.
 const QUEUE_MAX: usize = 64;
 const ALIVE_EVERY: Duration = Duration::from_secs(10);
-/// A reader that takes nothing for this long is gone.
+/// The time after which a client that reads nothing is treated as disconnected.
 const SLOW_MAX: Duration = Duration::from_secs(30);
 
 fn member(status: &ClusterStatus, member: &MemberStatus) -> v1::Member {
@@ -159,7 +159,8 @@ async fn transfer_leader(
     let leads = matches!(backend.cluster.role().role, Role::Leader { .. });
     let leader = match transfers.known(&request)? {
         Some(leader) => leader,
-        // The wanted node leads already, as a rule because this is a retry of what another node carried out.
+        // The target node is already the leader, usually because this is a retry of a transfer that another
+        // node performed.
         None if leads && to == Some(backend.node_id) => backend.node_id,
         None => {
             let leader = backend.cluster.transfer_leader(to).await.map_err(transfer_failure)?;
@@ -290,7 +291,7 @@ async fn raise_level(
     mut message: v1::RaiseLevelRequest,
 ) -> Result<v1::RaiseLevelResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
-    // Only the leader hears every member for certain, and only it would write in the new form.
+    // Only the leader is sure to hear from every member, and only it would write in the new format.
     if !matches!(backend.cluster.role().role, Role::Leader { .. }) {
         let pause = Duration::from_millis(200);
         return Err(Failure::not_applied("NOT_LEADER", pause, "only the leader raises the level"));
@@ -306,7 +307,7 @@ async fn raise_level(
         let refusal = level_unsupported(to, &who.collect::<Vec<_>>().join(", "));
         return Err(Failure::Refused(refusal));
     }
-    // An office whose program cannot read the cluster's forms could not work alone.
+    // An office server that cannot read the cluster's data formats could not work offline.
     let outposts = backend.long_read(|| backend.query.snapshot()?.outposts())?;
     let outdated = outposts.iter().filter_map(|outpost| {
         let knows =
@@ -364,7 +365,7 @@ async fn list_system_events(
     };
     backend.read_point(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    // One more than the page: whether there is another page.
+    // Reads one more than the page holds, to know whether there is another page.
     let mut found = backend.long_read(|| backend.query.own_history(before, page.size + 1))?;
     let more = found.len() > page.size;
     found.truncate(page.size);
@@ -387,7 +388,7 @@ async fn watch_notices(
     tokio::spawn(async move {
         let _permit = permit;
         if let Some(failure) = tell_notices(&backend, &down).await {
-            // The reader may be gone already.
+            // The client may already have disconnected.
             let _ = down.send_timeout(Err(failure.status(context.language)), Duration::from_secs(1)).await;
         }
     });
@@ -409,7 +410,7 @@ fn own_events(entry: &OwnHistoryEntry, language: Language) -> impl Iterator<Item
     })
 }
 
-/// Until the reader goes (`None`) or the node does.
+/// Sends notices and keep-alives until the client disconnects (`None`) or the node stops.
 async fn tell_notices(
     backend: &NodeBackend,
     down: &mpsc::Sender<Result<v1::WatchNoticesResponse, Status>>,

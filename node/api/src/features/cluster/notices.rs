@@ -1,5 +1,6 @@
-//! What people at the workplaces must learn about the cluster (R-R1, R-R4): told to every attached workstation and
-//! to whoever watches notices. Each node tells what it sees itself, so notices arrive without a leader too.
+//! Notices about the cluster's condition for staff (R-R1, R-R4). They are sent to every attached workstation
+//! and to clients that watch notices. Each node reports what it observes itself, so notices arrive even when
+//! there is no leader.
 
 use okno_cluster::{ClusterHandle, ClusterStatus, MemberAlarm, MemberAlarms, NodePhase, api::Role};
 use okno_infra::{
@@ -16,13 +17,14 @@ use std::{
 use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
 
-/// How many notices a slow reader may miss before it is given the standing ones again.
+/// The number of notices by which a subscriber may lag. Beyond that, it is sent the active notices again.
 const BEHIND_MAX: usize = 256;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Kind of the notice that says that an alarm is over.
+/// The kind of the notice that reports the end of an alarm.
 const ALARM_OVER: &str = "ALARM_OVER";
 
-/// The node's notices. Invariant: `standing` holds the conditions that hold now, by their key.
+/// Broadcasts this node's notices. Invariant: `standing` holds exactly the conditions that are currently
+/// active, by key.
 pub struct Notices {
     state: Mutex<State>,
     told: broadcast::Sender<v1::Notice>,
@@ -34,7 +36,7 @@ struct State {
     standing: BTreeMap<String, v1::Notice>,
 }
 
-/// A notice in words.
+/// The content of a notice: its severity, its kind, and its text in both languages.
 pub struct Words<'a> {
     pub severity: v1::Severity,
     pub kind: &'a str,
@@ -49,14 +51,14 @@ impl Default for Notices {
 }
 
 impl Notices {
-    /// Tells something that happened.
+    /// Broadcasts a one-time notice.
     pub fn tell(&self, words: &Words<'_>) {
         let notice = self.make(&mut self.state.lock(), words);
-        // Nobody listens: nothing to do.
+        // Sending fails only if there are no subscribers.
         let _ = self.told.send(notice);
     }
 
-    /// Tells once that a condition holds from now on, under `key`.
+    /// Marks the condition `key` as active and broadcasts its notice, unless it is already active.
     pub fn raise(&self, key: &str, words: &Words<'_>) {
         let mut state = self.state.lock();
         if !state.standing.contains_key(key) {
@@ -66,7 +68,7 @@ impl Notices {
         }
     }
 
-    /// Ends a condition and says so, if it stood.
+    /// Clears the condition `key` and broadcasts the given notice, if the condition was active.
     pub fn clear(&self, key: &str, words: &Words<'_>) {
         let mut state = self.state.lock();
         if state.standing.remove(key).is_some() {
@@ -75,7 +77,7 @@ impl Notices {
         }
     }
 
-    /// The standing notices, and all from now on.
+    /// Returns the active notices and a receiver for all later ones.
     pub fn subscribe(&self) -> (Vec<v1::Notice>, broadcast::Receiver<v1::Notice>) {
         let state = self.state.lock();
         (state.standing.values().cloned().collect(), self.told.subscribe())
@@ -95,8 +97,8 @@ impl Notices {
     }
 }
 
-/// Watches the cluster until `stop` and tells what changes. Alarms of the cluster part, and a security log that takes
-/// nothing in, become alarms of the node.
+/// Polls the cluster's status until `stop` is cancelled, and publishes changes as notices. It also raises
+/// node alarms for the cluster layer's alarms and for a security log that cannot be written.
 pub async fn follow(
     cluster: Arc<ClusterHandle>,
     notices: Arc<Notices>,
@@ -134,7 +136,7 @@ pub async fn follow(
     );
 }
 
-/// Turns what the cluster part reports into alarms of this node.
+/// Sets and clears this node's alarms according to the cluster layer's status.
 fn follow_cluster(status: &ClusterStatus, alarms: &Alarms) {
     const FOLLOWED: [&str; 4] =
         [kinds::CLOCK_DEVIATES, kinds::CLOCK_STEP, kinds::HASH_DIFFERS, kinds::HASH_TIE];
@@ -166,7 +168,7 @@ fn follow_cluster(status: &ClusterStatus, alarms: &Alarms) {
     alarms.set(kinds::NO_LEADER, leaderless.then(|| "no leader is known to this node".to_owned()));
 }
 
-/// This node's alarms in the form in which members tell each other.
+/// Converts this node's alarms into the form that members exchange.
 fn to_members(alarms: &Alarms) -> Vec<MemberAlarm> {
     let standing = alarms.list().into_iter();
     standing
@@ -183,8 +185,8 @@ fn to_members(alarms: &Alarms) -> Vec<MemberAlarm> {
         .collect()
 }
 
-/// Tells workstations of alarms that people must know, whichever member they stand on; `told` are those whose notice
-/// stands.
+/// Raises and clears notices for the alarms that staff must know about, on any member. `told` holds the alarm
+/// kind and node of each active notice.
 fn tell_alarms(
     members: &[MemberAlarms],
     own: u64,
@@ -194,7 +196,7 @@ fn tell_alarms(
     let mut standing = BTreeSet::new();
     for member in members {
         for alarm in &member.alarms {
-            // Members that run a newer release tell of kinds that are unknown here.
+            // A member that runs a newer release may report alarm kinds that are unknown here.
             let Some(row) = kinds::find(&alarm.kind).filter(|row| row.tell) else { continue };
             standing.insert((row.kind, member.node));
             if !told.insert((row.kind, member.node)) {
@@ -234,7 +236,8 @@ fn key_of(kind: &str, node: u64) -> String {
     format!("alarm-{kind}-{node}")
 }
 
-/// Tells what changed since the last look; returns the leader if one is known.
+/// Publishes changes of the leader, member connections and quarantine since the last poll. Returns the last
+/// known leader.
 fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices) -> Option<u64> {
     let leader = match status.role {
         Role::Leader { .. } => Some(status.node_id),
@@ -309,7 +312,7 @@ fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices
             ),
         );
     }
-    // The last known leader, so that a change over a gap is told as one.
+    // The last known leader is retained, so that a change is still reported after a period without a leader.
     leader.or(leader_before)
 }
 

@@ -1,4 +1,4 @@
-//! `okno.v1.ComplaintService`.
+//! Handlers of `okno.v1.ComplaintService`, which records, closes, lists and counts complaints.
 
 pub(crate) mod convert;
 
@@ -31,7 +31,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
-/// Complaints that one call counts, about a second's work: far more than an office has in all its years.
+/// The maximum number of complaints that one call counts. This takes about a second, and is far more than an
+/// office ever receives.
 const COUNTED_MAX: u32 = 20_000;
 const COUNTED_AT_ONCE: usize = 200;
 
@@ -54,8 +55,9 @@ impl Backend {
         complaint.standing(&world.catalogue, &world.directory, self.wall_ms())
     }
 
-    /// The case of this id or number. People complain where they live, so it may be another office's; of that one the complaint
-    /// gets the number alone, since a case's id is for those who may read it.
+    /// Resolves the case that a complaint refers to, by id or number. People complain where they live, so the
+    /// case may belong to another office. The complaint then gets only the case's number, because its id is
+    /// reserved for those who may read it.
     async fn case_named(&self, context: &CallContext, text: &str) -> Result<Option<CaseNamed>, Failure> {
         if text.trim().is_empty() {
             return Ok(None);
@@ -128,7 +130,7 @@ async fn record_complaint(
         case: backend.case_named(&context, &message.case).await?,
     };
     let on = date_opt("registered_on", &message.registered_on)?;
-    // As a case's id does, it follows from the request: a retry records the same complaint.
+    // The id derives from the request, like a case id, so that a retry records the same complaint.
     let id = ids::case_id(&request.principal, ids::derived(request.request_id, 0));
     let target = EntityRef { kind: Kind::Complaint, id: id.clone() };
     let command = Command::Record { lodged: Box::new(lodged), on };

@@ -1,4 +1,5 @@
-//! `Connectors.NoteMessages`: what connectors say of outside systems that answer later.
+//! Handles `Connectors.NoteMessages`, with which connectors report on outside systems that respond
+//! asynchronously.
 
 use crate::{
     backend::{Backend, WriteRequest, wrong_reply},
@@ -25,7 +26,7 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, message_note::Said};
 
-/// Channels that are looked through for another poller; a region has a dozen.
+/// The maximum number of channels that are searched for another poller. A region has about a dozen.
 const CHANNELS_MAX: usize = 1_000;
 
 impl NodeBackend {
@@ -40,7 +41,8 @@ impl NodeBackend {
         channels::convert::within_call(message.notes.len())?;
         let notes = message.notes.into_iter().map(note_from).collect::<Result<Vec<_>, _>>()?;
         for note in &notes {
-            // A case's office will read them: a connector must not open others' files to it.
+            // The case's office will be able to read these files, so a connector may attach only files that
+            // it can read itself.
             for id in note.files() {
                 self.file_readable(context, *id).await?;
             }
@@ -64,7 +66,8 @@ impl NodeBackend {
         }
     }
 
-    /// A channel knows only its own poller. Of two that were granted at the same moment, the first to renew is refused.
+    /// Refuses if another channel holds the polling lease for `queue`. A channel knows only its own poller,
+    /// so two leases can be granted at the same moment. The first one to be renewed is then refused.
     fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<(), Failure> {
         let look = || {
             let view = self.query.snapshot()?;

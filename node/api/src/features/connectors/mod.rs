@@ -1,5 +1,6 @@
-//! `okno.v1.Connectors`: connectors take messages of a channel, answer them, and bring letters. Streams are in
-//! [`super::connector_streams`], the turn to take in [`super::hand_out`].
+//! Handlers of `okno.v1.Connectors`. A connector leases a channel's outbound messages, reports a verdict (the
+//! result) for each, and submits inbound messages. This file has the unary calls. The streaming call is in
+//! `streams`, and [`dispatch`] decides which caller gets the next messages.
 
 pub(crate) mod deferred;
 pub mod dispatch;
@@ -33,13 +34,14 @@ use std::{
 };
 use tonic::{Request, Response, Status, Streaming};
 
-/// The longest a pull may wait.
+/// The maximum time that a pull waits for messages.
 const PULL_WAIT_MAX: Duration = Duration::from_secs(30);
-/// What a pull that stops waiting leaves of the caller's deadline, for the hand-out itself.
+/// The part of the caller's deadline that a waiting pull reserves for the dispatch itself.
 const PULL_LEAD: Duration = Duration::from_millis(500);
 
 impl NodeBackend {
-    /// Who calls, and a place among the calls of its certificate: every call of a connector needs one.
+    /// Returns the calling connector's id and a permit for one concurrent call. Every unary call of a
+    /// connector must hold such a permit.
     fn connector_call(
         &self,
         context: &CallContext,
@@ -49,7 +51,7 @@ impl NodeBackend {
         Ok((connector, permit))
     }
 
-    /// Verdicts, and perhaps more messages, under the caller's own request id.
+    /// Submits verdicts and optionally leases more messages, in one command under the caller's request id.
     pub async fn exchange(
         &self,
         context: &CallContext,
@@ -71,7 +73,8 @@ impl NodeBackend {
         }
     }
 
-    /// What was handed out, with its bodies. A message whose body cannot be read is given back, not sent without it.
+    /// Builds the deliveries for dispatched messages, including their bodies. A message whose body cannot be
+    /// read is returned to the channel instead of being sent.
     pub async fn deliveries(
         &self,
         connector: &str,
@@ -103,7 +106,7 @@ impl NodeBackend {
         Ok(deliveries)
     }
 
-    /// The answer to verdicts and takes, as unary calls give it.
+    /// Builds the response of a unary call from its verdict results and dispatched messages.
     async fn settled(
         &self,
         connector: &str,
@@ -150,7 +153,8 @@ async fn pull_messages(
     let take = channels::convert::take_from(message.messages.max(1), message.bytes)?;
     let channel = message.channel;
     if backend.own_channel(&channel, &connector).is_err() {
-        // A channel installed a moment ago may not have applied here yet. After this read a refusal is right.
+        // A channel installed a moment ago may not have been applied here yet. After this read barrier, a
+        // refusal is reliable.
         backend.read_point(&context, None).await?;
     }
     let wait = Duration::from_millis(message.wait_ms.into()).min(PULL_WAIT_MAX);
@@ -276,7 +280,7 @@ async fn fetch_body(
         LeaderAnswer::Holds(Err(reason)) => return Err(refused(&reason)),
         _ => return Err(wrong_reply()),
     };
-    // This node may not have applied yet what the leader has.
+    // This node may lag behind the leader that confirmed the lease.
     backend.read_point(&context, None).await?;
     let held = backend
         .query
@@ -298,7 +302,7 @@ async fn fetch_body(
     Ok(v1::FetchBodyResponse { body })
 }
 
-/// Does this body belong to the message, or to an answer to one of its own requests?
+/// Returns true if `body` belongs to the message or to a response to one of its sub-requests.
 fn names(message: &Outgoing, body: &BodyRef) -> bool {
     let answers = message.subs.iter().filter_map(|sub| sub.answer.as_ref());
     let others = answers.flat_map(|answer| answer.body.iter().chain(&answer.others));
