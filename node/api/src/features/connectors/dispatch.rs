@@ -1,14 +1,15 @@
-//! How this node hands out messages of channels: whose turn it is to ask a channel for more, who is attached, and how
-//! many calls and streams of one connector are accepted.
+//! Dispatches channel messages to connectors on this node. It orders the callers that wait for messages,
+//! tracks attached sessions, and limits each connector's calls and streams.
 //!
-//! A hand-out is a command to the channel, forwarded like any other, so a node asks only when it is worth it: when its own
-//! rows show that something may leave, one asker a channel at a time. Pushes and pulls stand in the same line.
+//! A dispatch is a command to the channel and is forwarded to the leader like any other. A node therefore
+//! sends one only if its local state shows that a message may be ready, and for one caller per channel at a
+//! time. Streams and pulls wait in the same queue.
 //!
 //! Invariants:
-//! - of one channel, certificate and instance there is one session on this node: the newest;
-//! - a connector has at most [`CALLS_MAX`] calls and [`STREAMS_OF_ONE_MAX`] streams under way here, and attaches at most
-//!   [`ATTACHES_MAX`] times a window;
-//! - what is kept for a channel is dropped when its last caller has gone.
+//! - This node has one session per channel, certificate and instance: the newest.
+//! - A connector has at most [`CALLS_MAX`] calls and [`STREAMS_OF_ONE_MAX`] streams in progress here, and
+//!   attaches at most [`ATTACHES_MAX`] times per [`ATTACH_WINDOW`].
+//! - A channel's wait queue is dropped after its last caller has left.
 
 use okno_cluster::api::Proposer;
 use crate::{
@@ -46,79 +47,83 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast::error::RecvError, 
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// Calls of one connector in progress on one node: several for each of its workers.
+/// The maximum number of concurrent calls of one connector on one node. It allows several for each of its
+/// workers.
 const CALLS_MAX: usize = 32;
-/// Streams one connector may open within [`ATTACH_WINDOW`]. A process that restarts needs a few; one that attaches in a
-/// loop would burden everybody.
+/// The maximum number of streams that one connector may open within [`ATTACH_WINDOW`]. A restarting process
+/// needs a few, but one that attaches in a loop would slow down everyone.
 const ATTACHES_MAX: usize = 20;
 const ATTACH_WINDOW: Duration = Duration::from_secs(10);
-/// Streams of one certificate at a time: several times the processes that share a channel's work on a node, and far
-/// below the streams a node has.
+/// The maximum number of concurrent streams per certificate. It is several times the number of processes that
+/// share a channel's work on a node, and far below the node's total limit.
 const STREAMS_OF_ONE_MAX: usize = 16;
-/// Connectors whose calls and streams are counted: as many as the settings of many channels name.
+/// The number of tracked connectors at which idle ones are evicted. It covers all connectors that the
+/// settings of many channels name.
 const GUARDED_MAX: usize = 4_096;
-/// How long one hand-out may take: longer than electing a new leader.
+/// The time limit for one dispatch. It is longer than a leader election.
 const HAND_OUT_WITHIN: Duration = Duration::from_secs(10);
-/// How long the leader is asked about a delivery.
+/// The time limit for a request to the leader about deliveries.
 pub const ASK_WITHIN: Duration = Duration::from_secs(5);
-/// How long a caller that does not want to wait still waits for its turn: those before it are quick.
+/// The minimum time that a caller waits for its turn, even if it does not want to wait for messages. The
+/// callers ahead of it finish quickly.
 const TURN_WITHIN: Duration = Duration::from_secs(2);
-/// Shortest pause before a channel that had nothing is asked again, unless it changed.
+/// The minimum delay before an empty channel is tried again, unless it changes.
 const AGAIN_MIN: Duration = Duration::from_millis(50);
-/// Longest pause before a channel is looked at again, because clocks of nodes differ a little.
+/// The maximum delay before a channel is checked again. It is bounded because node clocks differ slightly.
 const LOOK_AFTER: Duration = Duration::from_secs(10);
-/// How often the leader is told of sessions.
+/// The interval at which this node reports its sessions to the leader.
 const TELL_EVERY: Duration = Duration::from_secs(2);
 
 section! {
     /// Streams of connectors, which carry the traffic of integration channels.
     pub struct ChannelsSection {
-        /// Pause between two heartbeats of a stream; three missed ones end it.
+        /// The interval between heartbeats on a stream. Three missed heartbeats end the stream.
         heartbeat: Duration = Duration::from_secs(5), between(Duration::from_millis(100), Duration::from_secs(60));
-        /// Streams of connectors at a time.
+        /// The maximum number of concurrent connector streams on this node.
         streams_max: usize = 256, between(1, SESSIONS_MAX);
     }
 }
 
-/// What a node knows of channels' traffic.
+/// This node's dispatch state: the wait queues of channels, the attached sessions, and the limits per
+/// connector.
 pub struct Traffic {
     pub keeper: Keeper,
-    /// Pause between heartbeats of streams.
+    /// The interval between heartbeats on a stream.
     pub heartbeat: Duration,
-    /// Streams at a time.
+    /// Limits the number of concurrent connector streams on this node.
     pub streams: Arc<Semaphore>,
     lines: Mutex<BTreeMap<String, Arc<Line>>>,
     sessions: Mutex<BTreeMap<(String, String, String), Attached>>,
     guards: Mutex<BTreeMap<String, Guard>>,
 }
 
-/// The line of those who want messages of one channel.
+/// The queue of callers that wait for one channel's messages. The holder of `turn` may dispatch.
 struct Line {
-    /// Log index of the channel's last commit known here.
+    /// The log index of the channel's latest commit known to this node.
     moved: watch::Sender<u64>,
     turn: tokio::sync::Mutex<LastHandOut>,
 }
 
-/// The result of the last hand-out.
+/// The result of the channel's last dispatch that returned no messages.
 #[derive(Default)]
 struct LastHandOut {
-    /// The channel had nothing more to give at this log index.
+    /// The log index at which the channel had nothing to dispatch.
     empty_at: u64,
-    /// It may have something again at this time, milliseconds since the epoch.
+    /// The time at which a message may become ready, in milliseconds since the Unix epoch.
     again_ms: Option<i64>,
 }
 
-/// A session as others see it.
+/// The entry of an attached stream in the session table.
 #[derive(Clone)]
 struct Attached {
     software: String,
     attached_ms: i64,
     shown: Arc<Shown>,
-    /// Cancelled when a newer session takes its place.
+    /// Cancelled when a newer session replaces this one.
     replaced: CancellationToken,
 }
 
-/// Figures that a session shows.
+/// The live statistics of a session, which are reported to the leader.
 #[derive(Debug, Default)]
 pub struct Shown {
     pub heard_ms: AtomicI64,
@@ -141,12 +146,13 @@ impl Guard {
         }
     }
 
-    /// Turns away a connector that attaches in a loop, or that has all the streams it may have, whatever names its
-    /// processes use.
+    /// Takes a permit for a new stream. Rejects a connector that attaches too often or has reached its stream
+    /// limit, regardless of the instance names it uses.
     fn attach(&mut self, now: Instant) -> Result<OwnedSemaphorePermit, Failure> {
         self.attached.retain(|at| now.duration_since(*at) < ATTACH_WINDOW);
         self.attached.push(now);
-        // Bounded: further attempts are not remembered, so the connector may attach again when the window is over.
+        // Further attempts are not recorded. This bounds the list and lets the connector attach again once
+        // the window has passed.
         self.attached.truncate(ATTACHES_MAX + 1);
         if self.attached.len() > ATTACHES_MAX {
             return Err(Failure::NotApplied {
@@ -163,14 +169,14 @@ impl Guard {
     }
 }
 
-/// What was handed out, with everything that stands with it.
+/// The result of a dispatch command: the leased messages, their time limits, and the results of any verdicts.
 pub struct HandedOut {
     pub exchanged: Exchanged,
-    /// Log index of the commit.
+    /// The log index of the commit.
     pub index: u64,
 }
 
-/// A place among the attached sessions, freed when it is dropped.
+/// A session's registration in the session table. Dropping it removes the entry.
 pub struct SessionSlot {
     traffic: Arc<Traffic>,
     name: (String, String, String),
@@ -181,7 +187,7 @@ pub struct SessionSlot {
 impl Drop for SessionSlot {
     fn drop(&mut self) {
         let mut sessions = self.traffic.sessions.lock();
-        // A newer session may have the place already.
+        // A newer session may already have replaced this entry.
         if sessions.get(&self.name).is_some_and(|own| Arc::ptr_eq(&own.shown, &self.shown)) {
             sessions.remove(&self.name);
         }
@@ -205,7 +211,7 @@ impl Traffic {
         }
     }
 
-    /// Takes a session's place, and tells the one that had it before.
+    /// Registers a session, and cancels any previous one with the same channel, connector and instance.
     pub fn attach(
         self: &Arc<Self>,
         channel: &str,
@@ -227,7 +233,7 @@ impl Traffic {
         SessionSlot { traffic: self.clone(), name, shown, replaced }
     }
 
-    /// Streams by channel.
+    /// Returns the number of attached streams per channel.
     pub fn attached(&self) -> BTreeMap<String, usize> {
         let mut count = BTreeMap::new();
         for (channel, _, _) in self.sessions.lock().keys() {
@@ -236,7 +242,7 @@ impl Traffic {
         count
     }
 
-    /// One more call of this connector; too many are turned away.
+    /// Takes a permit for one call of this connector. Fails if it has too many calls in progress.
     pub fn call_of(&self, connector: &str) -> Result<OwnedSemaphorePermit, Failure> {
         let calls = self.guard(connector, |guard| guard.calls.clone());
         calls
@@ -244,7 +250,7 @@ impl Traffic {
             .map_err(|_| Failure::exhausted("CONNECTOR_FLOODS", "the connector has too many calls under way"))
     }
 
-    /// Counts one more stream of this connector, for as long as the permit is kept.
+    /// Takes a permit for one stream of this connector. The stream is counted until the permit is dropped.
     pub fn attach_of(&self, connector: &str) -> Result<OwnedSemaphorePermit, Failure> {
         self.guard(connector, |guard| guard.attach(Instant::now()))
     }
@@ -266,7 +272,7 @@ impl Traffic {
         self.lines.lock().entry(channel.to_owned()).or_insert_with(fresh).clone()
     }
 
-    /// Wakes those who wait for channels that changed in this slice.
+    /// Wakes the callers that wait for channels changed by this slice of applied entries.
     fn applied(&self, slice: &AppliedSlice) {
         let entities = slice.entries.iter().filter(|entry| entry.moved);
         let lines = self.lines.lock();
@@ -285,7 +291,7 @@ impl Traffic {
         }
     }
 
-    /// Forgets lines in which nobody stands.
+    /// Removes the wait queues that have no callers.
     fn forget_lines(&self) {
         self.lines.lock().retain(|_, line| Arc::strong_count(line) > 1);
     }
@@ -307,7 +313,8 @@ impl Traffic {
             .collect()
     }
 
-    /// Ends the sessions that were named, but not newer ones in their places.
+    /// Cancels the sessions that the leader reports as replaced. The attach time must match, so a newer
+    /// session of the same name is not affected.
     fn replace(&self, told: &[(SessionName, i64)]) {
         let sessions = self.sessions.lock();
         for (name, attached_ms) in told {
@@ -318,7 +325,8 @@ impl Traffic {
     }
 }
 
-/// Follows what applies, and tells the leader who is attached, until the node stops.
+/// Runs until the node stops. Wakes waiting callers when commits are applied, and periodically reports the
+/// attached sessions to the leader.
 pub async fn follow(backend: Arc<NodeBackend>) {
     let mut slices = backend.query.subscribe();
     let mut tell = tokio::time::interval(TELL_EVERY);
@@ -335,7 +343,8 @@ pub async fn follow(backend: Arc<NodeBackend>) {
             _ = tell.tick() => {
                 backend.traffic.forget_lines();
                 let sessions = backend.traffic.sessions();
-                // Also once after the last session has gone, so that the leader does not have to wait for its silence.
+                // One empty report follows the end of the last session, so that the leader does not have to
+                // wait for a timeout.
                 if !sessions.is_empty() || told_some {
                     told_some = !sessions.is_empty();
                     tokio::spawn(tell_leader(backend.clone(), sessions));
@@ -355,7 +364,7 @@ async fn tell_leader(backend: Arc<NodeBackend>, sessions: Vec<Session>) {
 }
 
 impl NodeBackend {
-    /// The channel, if its settings name this connector.
+    /// Returns the channel's head if its settings list this connector, and refuses otherwise.
     pub fn own_channel(&self, code: &str, connector: &str) -> Result<ChannelHead, Failure> {
         let unknown = || Failure::Refused(refuse(CHANNEL_UNKNOWN).with("channel", code));
         let head = self.channel_head(code)?.ok_or_else(unknown)?;
@@ -365,10 +374,12 @@ impl NodeBackend {
         Err(Failure::Refused(refuse(CHANNEL_FOREIGN).with("channel", code).with("connector", connector)))
     }
 
-    /// Waits for this caller's turn and for something to take, and takes it. `None`: `until` came before, or nothing is
-    /// wanted any more. `want` is asked when the turn has come. The first hand-out goes under the caller's request id,
-    /// if there is one, so that a retry gets the same. A later one has no such id; if its answer is lost, the messages
-    /// come back by time-out.
+    /// Waits for this caller's turn and for available messages, and leases them. Returns `None` if `until`
+    /// passes first, the node stops, or the caller wants no more. `want` is evaluated when the turn comes.
+    ///
+    /// The first dispatch uses the caller's request id, if there is one, so that a retry gets the same
+    /// messages. Later dispatches use new ids. If such a response is lost, the messages return to the channel
+    /// when their leases expire.
     pub async fn take(
         &self,
         (connector, instance): (&str, &str),
@@ -379,7 +390,7 @@ impl NodeBackend {
         let line = self.traffic.line(channel);
         let turn_until = until.map(|until| until.max(Instant::now() + TURN_WITHIN));
         loop {
-            // A retry is answered from request memory, whatever the channel has now.
+            // A retry gets the stored response to its request id, whatever the channel holds now.
             let again = named.as_ref().is_some_and(|named| named.attempt > 1);
             let mut moved = line.moved.subscribe();
             let pause = {
@@ -395,13 +406,14 @@ impl NodeBackend {
                     None => {
                         let want = want();
                         if want.messages == 0 {
-                            // The connector said goodbye while it waited: the messages are for the next in line.
+                            // The connector sent its goodbye while waiting, so the messages are left for the
+                            // next caller.
                             return Ok(None);
                         }
                         let handed =
                             self.exchange_own((connector, instance), channel, (want, named.take())).await?;
-                        // Wait until it has applied here: then bodies can be read, and the next in line sees what is
-                        // left.
+                        // Once the commit is applied here, the bodies can be read and the next caller sees
+                        // what is left.
                         self.wait_for_own(handed.index).await?;
                         if !handed.exchanged.handed.is_empty() {
                             return Ok(Some(handed));
@@ -425,14 +437,15 @@ impl NodeBackend {
         }
     }
 
-    /// Takes messages without verdicts.
+    /// Sends a command that leases messages and submits no verdicts.
     async fn exchange_own(
         &self,
         (connector, instance): (&str, &str),
         channel: &str,
         (take, named): (Take, Option<WriteRequest>),
     ) -> Result<HandedOut, Failure> {
-        // From a stream, or from a pull that waited: a new id, used by this call only.
+        // A stream, or a pull that had to wait, has no request id to use and gets a new one for this call
+        // only.
         let (request_id, attempt, hash) = match named {
             Some(named) => (named.request_id, named.attempt, named.hash),
             None => (Uuid::now_v7(), 1, [0; 32]),
@@ -458,12 +471,14 @@ impl NodeBackend {
                 let pause = Duration::from_millis(retry_after_ms);
                 Err(Failure::not_applied(&reason, pause, "nothing was handed out"))
             }
-            // If messages were handed out after all, they come back when their acknowledgement times out.
+            // If messages were dispatched after all, they return to the channel when their acknowledgement
+            // times out.
             CallResult::Unknown { reason } => Err(Failure::Unknown { reason }),
         }
     }
 
-    /// Tells the leader that deliveries arrived. Returns a reason code for each that no longer counts.
+    /// Reports to the leader that the connector has received these deliveries. Returns one reason code per
+    /// delivery, which is empty if the delivery is still valid.
     pub async fn acknowledge(
         &self,
         connector: &str,
@@ -480,7 +495,7 @@ impl NodeBackend {
         }
     }
 
-    /// Asks the leader about deliveries.
+    /// Sends a request about leases or sessions to the leader.
     pub async fn ask_leader(&self, ask: Ask) -> Result<LeaderAnswer, Failure> {
         let told = self.traffic.keeper.ask(ask, Instant::now() + ASK_WITHIN).await;
         told.ok_or_else(|| {
@@ -488,26 +503,27 @@ impl NodeBackend {
         })
     }
 
-    /// Tells the leader which deliveries a process still has that attaches again. The others that went to it are given
-    /// back.
+    /// Reports to the leader which deliveries a reattaching process still holds. Its other deliveries return
+    /// to the channel.
     pub async fn resume(&self, connector: &str, channel: &str, instance: &str, holds: Vec<Delivered>) {
         let (channel, connector, instance) = (channel.into(), connector.into(), instance.into());
-        // If the leader does not hear it, the leases of what is lost run out by themselves.
+        // If this report is lost, the leases of the missing deliveries expire on their own.
         let _told = self.ask_leader(Ask::Resumed { channel, connector, instance, holds }).await;
     }
 
-    /// Tells the leader that the connection to whoever has these deliveries is lost.
+    /// Reports to the leader that the connection to the holder of these deliveries is lost. `gone` means that
+    /// the holder will not return for them.
     pub async fn give_back(&self, connector: &str, channel: &str, deliveries: Vec<Delivered>, gone: bool) {
         if deliveries.is_empty() {
             return;
         }
         let (channel, connector) = (channel.to_owned(), connector.to_owned());
-        // If the leader does not hear it, their leases run out by themselves.
+        // If this report is lost, the leases expire on their own.
         let _told = self.ask_leader(Ask::Lost { channel, connector, deliveries, gone }).await;
     }
 }
 
-/// How long to wait before the channel is asked; `None`: not at all.
+/// Returns the time to wait before the next dispatch attempt, or `None` to try now.
 fn pause_of(head: &ChannelHead, asked: &LastHandOut) -> Option<Duration> {
     let now = now_ms();
     let until = |at: i64| {
@@ -527,7 +543,7 @@ fn pause_of(head: &ChannelHead, asked: &LastHandOut) -> Option<Duration> {
 }
 
 impl Backend {
-    /// A channel as this node's rows have it.
+    /// Reads a channel's head from this node's store.
     pub fn channel_head(&self, code: &str) -> Result<Option<ChannelHead>, Failure> {
         self.query.snapshot().and_then(|view| view.channel_head(code)).map_err(|error| self.unreadable(error))
     }
@@ -545,7 +561,7 @@ impl Backend {
         })
     }
 
-    /// The bytes of a body, checked against its hash; `None`: they are not here.
+    /// Reads a body and verifies its hash. Returns `None` if the body is not stored here.
     pub fn body_bytes(&self, body: &BodyRef) -> Result<Option<Bytes>, Failure> {
         let read = self.query.snapshot().and_then(|view| view.body(body));
         read.map_err(|error| self.unreadable(error))

@@ -1,12 +1,12 @@
-//! Streams of connectors: messages go down as far as credit goes, verdicts and acknowledgements come up, heartbeats go both
-//! ways.
+//! The bidirectional stream of a connector. The node sends messages as far as the connector's credit allows,
+//! the connector sends acknowledgements and verdicts (results), and both sides send heartbeats.
 //!
 //! Invariants:
-//! - at most [`UNDER_WAY_MAX`] deliveries are under way on a stream, credit included, so that it buffers a bounded number of
-//!   bodies however slowly its client takes them;
-//! - a client that takes nothing, or of which nothing is heard, for three heartbeats is lost: what it did not acknowledge
-//!   is handed out again at once, what it did stays its own until its time;
-//! - after its goodbye a stream takes no more and ends when nothing is left on it.
+//! - Open deliveries plus unused credit never exceed [`UNDER_WAY_MAX`], so a stream buffers a bounded number
+//!   of bodies however slowly its client reads.
+//! - A client that reads nothing or sends nothing for three heartbeats is considered lost. Its unacknowledged
+//!   deliveries are dispatched again at once, and it keeps the acknowledged ones until their leases expire.
+//! - After the client's goodbye, the stream leases no more messages, and it ends when no delivery is open.
 
 use super::dispatch::{HandedOut, SessionSlot, now_ms};
 use crate::{
@@ -41,27 +41,28 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// Deliveries and credit of one stream together: 4 MiB with the largest bodies.
+/// The maximum of open deliveries plus unused credit on one stream. With the largest bodies this is 4 MiB.
 const UNDER_WAY_MAX: u32 = 64;
-/// Responses that wait for the client: every delivery once, and a few others.
+/// The maximum number of responses queued for the client: one per delivery, and a few others.
 const QUEUE_MAX: usize = UNDER_WAY_MAX as usize + 16;
-/// Verdicts and acknowledgements of one stream in progress; more of them wait in the connection.
+/// The maximum number of verdict and acknowledgement calls in progress on one stream. Further ones stay
+/// unread in the connection.
 const ACTIONS_MAX: usize = 8;
-/// How long hello may take.
+/// The time limit for the client's hello message.
 const HELLO_WITHIN: Duration = Duration::from_secs(5);
-/// How often a stream looks at what became of its deliveries.
+/// The interval at which a stream checks the state of its deliveries.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// Pause between two messages that say why nothing comes.
+/// The minimum interval between channel state messages, which tell the client why it receives nothing.
 const STATE_EVERY: Duration = Duration::from_secs(1);
-/// Pause before a hand-out is tried again that failed for a passing reason.
+/// The delay before a dispatch is retried after a transient failure.
 const TAKE_AGAIN: Duration = Duration::from_millis(300);
 
-/// How long to wait for a hand-out that was in progress when its stream ended.
+/// The maximum wait for a dispatch that was in progress when its stream ended.
 const RETURN_WITHIN: Duration = Duration::from_secs(12);
 
 pub type DownStream = Pin<Box<dyn Stream<Item = Result<v1::AttachConnectorResponse, Status>> + Send>>;
 
-/// Begins a stream; the first message must be hello.
+/// Starts a connector's stream. The first message must be a hello.
 pub async fn attach(
     backend: Arc<NodeBackend>,
     context: CallContext,
@@ -74,7 +75,7 @@ pub async fn attach(
     let hello = hello_of(&mut up).await?;
     channels::convert::channel_ref(&hello.channel)?;
     let instance = channels::convert::instance_from(&hello.instance)?;
-    // A channel that was installed just now may not have applied here.
+    // A channel installed a moment ago may not have been applied here yet.
     backend.read_point(&context, None).await?;
     let head = backend
         .own_channel(&hello.channel, &connector)
@@ -130,7 +131,7 @@ async fn hello_of(up: &mut Streaming<v1::AttachConnectorRequest>) -> Result<v1::
     }
 }
 
-/// A delivery that was sent to the client and is not known to be over.
+/// A delivery that was sent to the client and is not known to have ended.
 struct OpenDelivery {
     message: Arc<Outgoing>,
     token: Token,
@@ -138,25 +139,25 @@ struct OpenDelivery {
     told_withdrawn: bool,
 }
 
-/// A call with verdicts that is in progress.
+/// The context of a verdict submission that is in progress.
 struct Settling {
-    /// The message of its verdict, if it has one alone.
+    /// The message id, if the submission has exactly one verdict.
     alone: Option<String>,
-    /// Ids of verdicts that end a delivery.
+    /// The ids of the messages whose deliveries these verdicts end.
     ending: Vec<String>,
-    /// How much was to be taken.
+    /// The number of new messages that the client requested with the verdicts.
     wanted: u32,
 }
 
-/// The end of a call that the stream made for its client.
+/// The outcome of a call that the stream made on its client's behalf.
 enum Done {
     Acknowledged(Vec<Delivered>, Result<Vec<String>, Failure>),
     Settled(Settling, Result<(HandedOut, Option<v1::WriteMeta>), Failure>),
 }
 
-/// Why a stream ends.
+/// The reason why a stream ends.
 enum End {
-    /// The client is gone, or has finished.
+    /// The client has disconnected or finished, so no error is sent.
     Quiet,
     Told(Failure),
 }
@@ -170,17 +171,18 @@ struct Session {
     instance: String,
     place: SessionSlot,
     down: mpsc::Sender<Result<v1::AttachConnectorResponse, Status>>,
-    /// How long the client may be silent, and how long one response may wait to be taken.
+    /// The maximum time that the client may be silent, or may leave a response unread.
     patience: Duration,
-    /// Messages the client has room for, and bytes of one hand-out. Read when this stream's turn to take has come.
+    /// The number of messages that the client has room for. It and `credit_bytes`, the size limit of one
+    /// dispatch, are read when this stream's turn comes.
     credit: Arc<AtomicU32>,
     credit_bytes: Arc<AtomicU32>,
-    /// By message id.
+    /// The open deliveries, by message id.
     held: BTreeMap<String, OpenDelivery>,
     goodbye: bool,
-    /// The last state the client was told.
+    /// The channel state that was last sent to the client.
     said: Option<v1::ChannelState>,
-    /// One place among the streams of the node, one among those of the certificate.
+    /// The permits that count this stream against the node's limit and the certificate's limit.
     _permits: (OwnedSemaphorePermit, OwnedSemaphorePermit),
 }
 
@@ -194,7 +196,7 @@ impl Session {
             Ok(()) => self.serve(up, &mut taking).await,
             Err(end) => end,
         };
-        // Takes nothing more. A hand-out in progress is given back as soon as it is known.
+        // Stops leasing. Messages from a dispatch in progress are returned as soon as its result is known.
         self.credit.store(0, Ordering::Relaxed);
         if let Some(taking) = taking {
             tokio::spawn(return_taken(
@@ -204,7 +206,7 @@ impl Session {
                 taking,
             ));
         }
-        // Done before the client hears of the end, so that it finds its place free when it attaches again.
+        // Collects the deliveries to return: the unacknowledged ones, or all of them after a goodbye.
         let left: Vec<Delivered> = self
             .held
             .values()
@@ -213,7 +215,7 @@ impl Session {
             .collect();
         if let End::Told(failure) = &end {
             let status = Err(failure.status(self.language));
-            // It may be gone already.
+            // The client may already have disconnected.
             let _gone = self.down.send_timeout(status, Duration::from_secs(1)).await;
         }
         self.backend.give_back(&self.connector, &self.channel, left, self.goodbye).await;
@@ -253,7 +255,7 @@ impl Session {
                 Some(done) = actions.next() => self.on_done(done).await,
                 _ = look.tick() => {
                     if actions.len() >= ACTIONS_MAX {
-                        // While this node does not read, the client's silence does not count.
+                        // The client's silence does not count while this node is not reading from it.
                         heard = Instant::now();
                     }
                     if heard.elapsed() > self.patience {
@@ -276,7 +278,7 @@ impl Session {
         }
     }
 
-    /// Messages that may be sent now.
+    /// Returns the number of messages that may be sent now.
     fn room(&self) -> u32 {
         let under_way = u32::try_from(self.held.len()).unwrap_or(u32::MAX);
         self.credit.load(Ordering::Relaxed).min(UNDER_WAY_MAX.saturating_sub(under_way))
@@ -294,7 +296,7 @@ impl Session {
                 bytes: bytes.load(Ordering::Relaxed),
             };
             match backend.take((&connector, &instance), &channel, want, (None, None)).await {
-                // The leader changes, or a bound is reached: the stream goes on and tries again.
+                // The leader is changing or a limit was reached. The stream stays open and retries.
                 Err(Failure::NotApplied { .. } | Failure::Unknown { .. }) => {
                     tokio::time::sleep(TAKE_AGAIN).await;
                     Ok(None)
@@ -317,11 +319,11 @@ impl Session {
     }
 
     fn spend(&self, count: u32) {
-        // No race: only this task changes it.
+        // There is no race, because only this task changes the credit.
         self.credit.store(self.credit.load(Ordering::Relaxed).saturating_sub(count), Ordering::Relaxed);
     }
 
-    /// Adds credit, as much as fits beside the deliveries under way.
+    /// Adds credit, capped so that credit plus open deliveries stay within [`UNDER_WAY_MAX`].
     fn give_credit(&self, messages: u32) {
         let most = UNDER_WAY_MAX.saturating_sub(u32::try_from(self.held.len()).unwrap_or(u32::MAX));
         let credit = self.credit.load(Ordering::Relaxed).saturating_add(messages).min(most);
@@ -336,7 +338,8 @@ impl Session {
             self.held.insert(held.message.id.clone(), held);
             deliveries.push(delivery);
         }
-        // All are noted as held before the first is sent, so that what did not leave is given back with the rest.
+        // All deliveries are recorded as held before the first is sent, so that unsent ones are also returned
+        // if the stream breaks.
         for delivery in deliveries {
             self.send(Down::Delivery(delivery)).await?;
         }
@@ -394,9 +397,9 @@ impl Session {
             [verdict] => Some(verdict.message_id.clone()),
             _ => None,
         };
-        // Deliveries that end here make room for those taken in the same commit.
+        // Deliveries that these verdicts end make room for those leased in the same commit.
         let gone = ending.iter().filter(|id| self.held.contains_key(*id)).count();
-        // A connector may name one message twice.
+        // The subtraction saturates because a connector may name a message twice.
         let staying = self.held.len().saturating_sub(gone);
         let spoken_for =
             u32::try_from(staying).unwrap_or(u32::MAX).saturating_add(self.credit.load(Ordering::Relaxed));
@@ -408,7 +411,7 @@ impl Session {
         let verdicts = channels::convert::verdicts_from(message.verdicts)?;
         let (backend, context, channel) = (self.backend.clone(), self.context.clone(), self.channel.clone());
         Ok(Box::pin(async move {
-            // A new deadline: that of the call that opened the stream has passed.
+            // The call needs a new deadline, because that of the call that opened the stream has passed.
             let context = CallContext { deadline: Instant::now() + SETTLE_WITHIN, ..context };
             let settled = backend.exchange(&context, request, &channel, (verdicts, take)).await;
             Done::Settled(Settling { alone, ending, wanted }, settled)
@@ -431,7 +434,7 @@ impl Session {
                 }
                 Ok(())
             }
-            // There is no leader to keep leases at the moment; the next one grants a full lease.
+            // No leader is tracking leases at the moment. The next leader grants a full lease.
             Done::Acknowledged(_, Err(_)) => Ok(()),
             Done::Settled(Settling { ending, wanted, .. }, Ok((handed, meta))) => {
                 let results = handed.exchanged.results.clone();
@@ -458,7 +461,8 @@ impl Session {
                 Settling { alone: Some(message_id), wanted, .. },
                 Err(Failure::Refused(refusal)),
             ) => {
-                // A single verdict that does not count, a progress report included, is treated like one among several.
+                // The refusal of a single verdict, even a progress report, is sent as that verdict's result,
+                // as it would be in a batch.
                 if [DELIVERY_LOST.code, MESSAGE_UNKNOWN.code].contains(&refusal.reason.as_str()) {
                     self.held.remove(&message_id);
                 }
@@ -469,13 +473,14 @@ impl Session {
                 let settled = v1::SettleMessagesResponse { results: vec![result], ..Default::default() };
                 self.send(Down::Settled(settled)).await
             }
-            // A call that is refused as a whole ends the stream with the reason, and nothing of it counts. After any
-            // other failure the client repeats its verdicts under the same id, on a new stream.
+            // A batch that is refused as a whole has no effect and ends the stream with the reason. After any
+            // other failure, the client resends its verdicts with the same request id on a new stream.
             Done::Settled(_, Err(failure)) => Err(End::Told(failure)),
         }
     }
 
-    /// Tells the client which deliveries no longer count, and why nothing comes.
+    /// Notifies the client of deliveries that have ended or were withdrawn. If `tell_state` is set and the
+    /// client has room for messages, also sends the channel's state if it has changed.
     async fn look(&mut self, tell_state: bool) -> Result<(), End> {
         let view =
             self.backend.query.snapshot().map_err(|error| End::Told(self.backend.unreadable(error)))?;
@@ -485,7 +490,7 @@ impl Session {
                 .channel_message(&self.channel, held.message.sequence)
                 .map_err(|error| End::Told(self.backend.unreadable(error)))?;
             let Some(now) = now else {
-                // The message is answered, and by this connector: nobody else had its token.
+                // The message has been settled, and by this connector, because nobody else had its token.
                 over.push((held.message.id.clone(), held.token, None));
                 continue;
             };
@@ -517,7 +522,7 @@ impl Session {
         Ok(())
     }
 
-    /// Updates what others see of this session.
+    /// Updates the session's statistics.
     fn show(&self) {
         let count = |acknowledged: bool| {
             let held = self.held.values().filter(|held| held.acknowledged == acknowledged).count();
@@ -527,19 +532,20 @@ impl Session {
         self.place.shown.working.store(count(true), Ordering::Relaxed);
     }
 
-    /// Fails when the client is gone or takes nothing.
+    /// Sends a message to the client. Fails if the client has disconnected or does not read in time.
     async fn send(&self, message: Down) -> Result<(), End> {
         let response = Ok(v1::AttachConnectorResponse { message: Some(message) });
         self.down.send_timeout(response, self.patience).await.map_err(|_| End::Quiet)
     }
 }
 
-/// A settling message on a stream is the same request as a call of this method.
+/// The method under which verdicts on a stream are hashed, so that they count as the same request as the
+/// unary call.
 const SETTLE: &str = "/okno.v1.Connectors/SettleMessages";
-/// How long verdicts on a stream may take: longer than electing a new leader.
+/// The time limit for submitting verdicts from a stream. It is longer than a leader election.
 const SETTLE_WITHIN: Duration = Duration::from_secs(15);
 
-/// Waits for the hand-out in progress; for ever if there is none.
+/// Waits for the dispatch in progress. Never completes if there is none.
 async fn taken_of(taking: &mut Option<Taking>) -> Result<Option<HandedOut>, Failure> {
     match taking {
         Some(taking) => taking.await,
@@ -547,8 +553,9 @@ async fn taken_of(taking: &mut Option<Taking>) -> Result<Option<HandedOut>, Fail
     }
 }
 
-/// Gives back at once what was handed out to a stream that is gone, instead of waiting for the acknowledgement to time
-/// out. Bounded: a hand-out that waits for its turn finds that nothing is wanted, and one in progress has a deadline.
+/// Returns messages that were dispatched to a stream that has ended, without waiting for their
+/// acknowledgement to time out. The wait is bounded: a dispatch that is still queued finds no credit, and one
+/// in progress has a deadline.
 async fn return_taken(backend: Arc<NodeBackend>, connector: String, channel: String, taking: Taking) {
     let Ok(Ok(Some(handed))) = tokio::time::timeout(RETURN_WITHIN, taking).await else { return };
     let of = |message: &Arc<Outgoing>| match message.state {
@@ -559,12 +566,13 @@ async fn return_taken(backend: Arc<NodeBackend>, connector: String, channel: Str
     backend.give_back(&connector, &channel, deliveries, false).await;
 }
 
-/// Does the verdict end the delivery, if it counts?
+/// Returns true if the verdict ends its delivery when it is accepted.
 fn ends(verdict: &v1::Verdict) -> bool {
     !matches!(verdict.said, Some(v1::verdict::Said::Progress(_)) | None)
 }
 
-/// Why a delivery no longer counts, as its message shows; empty: its own connector ended it.
+/// Returns the reason why a delivery is no longer valid, derived from the message's current state. An empty
+/// string means that its own connector ended it.
 fn reason_of(now: &Outgoing, held: &OpenDelivery) -> &'static str {
     let lapses = [Lapse::Unheard, Lapse::Overdue, Lapse::Gone].map(Lapse::name);
     if now.unheard > held.message.unheard {

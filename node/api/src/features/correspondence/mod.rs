@@ -1,4 +1,5 @@
-//! `okno.v1.CorrespondenceService`.
+//! Handlers of `okno.v1.CorrespondenceService`, which records the requests that staff send to authorities by
+//! hand, and their answers.
 
 pub(crate) mod convert;
 
@@ -23,7 +24,8 @@ use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
-/// A request by hand holds its case in one of these until it is answered. A place in the list begins with the state's place here.
+/// The states in which a case waits for the answer to a manual request. The first byte of a page position is
+/// an index into this array.
 const WAITING_IN: [State; 2] = [State::Interagency, State::Suspended];
 
 impl Backend {

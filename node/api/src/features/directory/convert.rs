@@ -1,4 +1,4 @@
-//! Offices, windows and people.
+//! Converts offices, windows and people between protobuf and domain types.
 
 use crate::{failure::Failure, wire::Converted};
 use okno_domain::{
@@ -43,7 +43,7 @@ pub fn window_from(window: Option<v1::Window>) -> Converted<Window> {
     Ok(Window {
         office: window.office,
         number: window.number,
-        // A Latin letter that looks like a Russian one is that one.
+        // Latin letters that look like Cyrillic ones are replaced with them.
         ticket_groups: window.ticket_groups.iter().map(|letter| typed::ticket(letter)).collect(),
         workstation: window.workstation,
     })

@@ -1,5 +1,6 @@
-//! Offices, windows and people that somebody has typed, under the names that the directory has for them. What it does not know stays
-//! as it is, and is refused by whoever decides, or by a list that has nothing of it.
+//! Resolves typed office codes, window numbers and person ids to their spelling in the directory. An unknown
+//! value is left unchanged. It is refused later, by the entity that decides the command or by a list that
+//! finds nothing for it.
 
 use crate::wire::required;
 use crate::{backend::Backend, failure::Failure, middleware::CallContext};
@@ -14,30 +15,31 @@ use okno_domain::{refusal::OFFICE_FOREIGN, validators::expect_code};
 use okno_runtime::{CaseFilter, Read};
 
 impl Backend {
-    /// The code of an office.
+    /// Returns the directory's spelling of a typed office code, or the input if it is unknown.
     pub fn office_typed(&self, office: &str) -> String {
         let world = self.query.world();
         world.directory.office_typed(office).map_or(office, |known| &known.code).to_owned()
     }
 
-    /// The id of a person.
+    /// Returns the directory's spelling of a typed person id, or the input if it is unknown.
     pub fn person_typed(&self, id: &str) -> String {
         let world = self.query.world();
         world.directory.person_typed(id).map_or(id, |known| &known.id).to_owned()
     }
 
-    /// Refuses an office that does not exist. Asked when nothing was found of one: what has left the directory may still have cases and
-    /// tickets.
+    /// Refuses an office that is not in the directory. Call it only after a query found nothing, because a
+    /// removed office may still have cases and tickets.
     pub async fn expect_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
         if self.query.world().directory.office(office).is_none() {
-            // A refusal is a read: this node may lag.
+            // This node may lag, so it refuses only after a read barrier.
             self.read_point(context, None).await?;
         }
         let directory = self.query.world().directory.clone();
         if directory.office(office).is_some() { Ok(()) } else { Err(office_unknown(&directory, office)) }
     }
 
-    /// What there is of an office's queue.
+    /// Reads the part `share` of an office's queue. Returns `None` if the office has no queue yet. Refuses if
+    /// the office is unknown or is not in this office server's replica.
     pub async fn queue_of(
         &self,
         context: &CallContext,
@@ -52,7 +54,7 @@ impl Backend {
         Ok(queue)
     }
 
-    /// A list of cases with the office or the person it is of.
+    /// Resolves the office or officer that a case filter names.
     pub fn filter_typed(&self, mut filter: CaseFilter) -> CaseFilter {
         if let CaseFilter::Officer(officer) = &mut filter {
             *officer = self.person_typed(officer);
@@ -76,12 +78,12 @@ pub fn office_unknown(directory: &Directory, office: &str) -> Failure {
     Failure::Refused(with_known(unknown, "office", office, offices))
 }
 
-/// The number of a window.
+/// Returns the directory's spelling of a typed window number, or the input if it is unknown.
 pub fn window_typed(directory: &Directory, office: &str, window: &str) -> String {
     directory.window_typed(office, window).map_or(window, |known| &known.number).to_owned()
 }
 
-/// A queue's command with the windows it names.
+/// Resolves the window numbers in a queue command.
 pub fn with_window_typed(directory: &Directory, office: &str, mut command: Command) -> Command {
     let settle = |window: &mut String| *window = window_typed(directory, office, window);
     if let Command::Redirect { to: Destination::Window(window), .. } = &mut command {
@@ -115,7 +117,8 @@ pub fn with_window_typed(directory: &Directory, office: &str, mut command: Comma
 }
 
 impl Backend {
-    /// The code of an office whose papers the caller may read.
+    /// Resolves an office code and checks that the caller may read that office's records. A refusal is
+    /// recorded as a denial.
     pub(crate) fn own_office(&self, context: &CallContext, office: &str) -> Result<String, Failure> {
         let office = self.office_typed(required("office", office)?);
         expect_code("office", &office, 32).map_err(Failure::Refused)?;

@@ -1,4 +1,4 @@
-//! `okno.v1.DirectoryService`.
+//! Handlers of `okno.v1.DirectoryService`, which manages offices, windows, staff and queue settings.
 
 pub(crate) mod convert;
 pub(crate) mod lookup;
@@ -51,12 +51,12 @@ impl Backend {
         }
     }
 
-    /// The command with places and zones as the directory has them.
+    /// Normalizes a command's office, window and person codes and its time zone against the directory.
     async fn as_directory_has(&self, context: &CallContext, command: Command) -> Result<Command, Failure> {
         let settle = |command| self.query.world().directory.settled(command, self.query.applied().1);
         match settle(command.clone()) {
             Ok(command) => Ok(command),
-            // A refusal is a read: this node may lag.
+            // This node may lag, so it refuses only after a read barrier.
             Err(_) => {
                 self.read_point(context, None).await?;
                 settle(command).map_err(Failure::Refused)
@@ -64,7 +64,8 @@ impl Backend {
         }
     }
 
-    /// A change that counts only if its entry is as it was at a version that somebody read.
+    /// Makes a change conditional: it takes effect only if its entry is unchanged since the directory
+    /// `version` that the caller read.
     async fn resting(
         &self,
         context: &CallContext,
@@ -77,13 +78,14 @@ impl Backend {
         if level::allows(self.platform.level(), level::CALENDARS) {
             return Ok(Command::Resting { seen: entry.seen, change: Box::new(change) });
         }
-        // A save that is repeated finds its own change.
+        // A retry finds its own change already made, which is not a conflict.
         let directory = self.query.world().directory.clone();
         let again = self.seeing("", &directory, |context| directory.decide(&change, context));
         if again.is_ok_and(|decision| decision.events.is_empty()) {
             return Ok(change);
         }
-        // Older programs know no such command. What somebody changes within this moment is lost there.
+        // Older binaries have no conditional command, so the check is made here. A change made between this
+        // check and the commit is overwritten.
         self.expect_seen(&entry.seen, parts, version).map(|()| change)
     }
 
@@ -96,7 +98,7 @@ impl Backend {
         Err(Failure::Refused(self.with_who(parts, version, refusal)))
     }
 
-    /// The refusal with who changed the entry, and when, if the journal tells.
+    /// Adds to a refusal who changed the entry and when, if the journal has that information.
     fn with_who(&self, parts: &[PartName], version: u64, refusal: Refusal) -> Refusal {
         let entry = self.long_read(|| self.query.snapshot()?.directory_entry(parts, version));
         let Some((principal, time_ms)) = entry.ok().and_then(|entry| entry.changed) else { return refusal };
@@ -104,8 +106,8 @@ impl Backend {
         refusal.with("by", format!("{}/{}", principal.kind, principal.id)).with("at", at)
     }
 
-    /// Ends the account of somebody who leaves, before the directory forgets them: whoever gets the same id later must not get the old
-    /// password with it. Closing twice does no harm.
+    /// Closes a person's account before they are removed from the directory, so that someone who later gets
+    /// the same id does not inherit the password. Closing is idempotent.
     async fn close_account(&self, context: &CallContext, of: &WriteRequest, id: &str) -> Result<(), Failure> {
         if !level::allows(self.platform.level(), level::NUMBERS) || expect_code("person_id", id, 64).is_err()
         {
@@ -134,7 +136,8 @@ impl Backend {
     }
 }
 
-/// The entry is not there, and at which version it was not: whoever adds it can say so.
+/// Returns the not-found refusal for an entry. It includes the directory version, on which a client can base
+/// a conditional insert.
 fn unknown(directory: &Directory, what: &str) -> Failure {
     Failure::Refused(Refusal {
         class: RefusalClass::NotFound,
@@ -172,7 +175,7 @@ async fn put_office(
     request: WriteRequest,
     message: v1::PutOfficeRequest,
 ) -> Result<v1::PutOfficeResponse, Failure> {
-    // Another region has other holidays, another zone other hours.
+    // A change of region or time zone changes the holidays or opening hours, which may affect bookings.
     let office = message.office.clone().unwrap_or_default().code;
     let command = Command::PutOffice(convert::office_from(message.office)?);
     let (meta, version) = backend.directory_command(&context, request, command).await?;
@@ -238,7 +241,8 @@ async fn remove_person(
 ) -> Result<v1::RemovePersonResponse, Failure> {
     message.person_id = backend.person_typed(&message.person_id);
     let command = Command::RemovePerson { id: message.person_id.clone() };
-    // Before the account ends. Somebody who is gone was perhaps removed by this very request.
+    // The version is checked before the account is closed. A missing person is not checked, because an
+    // earlier attempt of this request may have removed them.
     if request.seen_version != 0 {
         let (parts, version) = (command.parts(), request.seen_version);
         backend.read_point(&context, None).await?;

@@ -1,4 +1,4 @@
-//! `okno.v1.DraftService`.
+//! Handlers of `okno.v1.DraftService`, which stores an office's unfinished input as named drafts.
 
 use crate::{
     backend::{Backend, WriteRequest, wrong_reply},
@@ -17,7 +17,7 @@ use okno_proto::v1::{self};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// Characters of a name.
+/// The maximum length of a draft's name, in characters.
 const NAME_MAX: usize = 64;
 
 fn target(office: &str, name: &str) -> Result<EntityRef, Failure> {

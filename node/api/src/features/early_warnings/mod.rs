@@ -1,5 +1,6 @@
-//! `okno.v1.TroubleService` (R-P4). Queues are judged when somebody asks. All other signs are found for all offices in one pass over
-//! the facts, and kept for a while, because every open page of a head asks every ten seconds.
+//! Handlers of `okno.v1.TroubleService`, which reports early warnings to heads of offices (R-P4). Queue
+//! warnings are computed on each request. All others are computed for all offices in one pass over the report
+//! facts and are cached, because every page that a head has open polls every ten seconds.
 
 use crate::{
     access::scope::Scope,
@@ -32,27 +33,31 @@ use std::{
 use tokio::sync::Mutex;
 use tonic::{Request, Response, Status};
 
-/// What was found is kept so many times as long as finding it took, within these bounds: a hundredth of a core at most.
+/// A result is cached for this multiple of its computation time, within the bounds of [`KEPT`]. This limits
+/// the cost to about 1% of a core.
 const KEPT_TIMES: u32 = 100;
 const KEPT: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
 const SIGNS_MAX: usize = 100;
-/// Open cases that are read, drafts and those that are due soon, each: three times what a million a year come to.
+/// The maximum number of open cases read for each of two groups: drafts, and cases due soon. It is three
+/// times the number expected at a million cases a year.
 const CASES_MAX: usize = 100_000;
 const PAGE: usize = 500;
 
 struct Found {
     at_ms: i64,
     until: Instant,
-    /// Each with its office; those that rest on the whole region have none.
+    /// The warnings of all offices. A region-wide warning has an empty office.
     signs: Vec<Sign>,
 }
 
-/// The journal's time stands still while nothing happens, and visitors wait on.
+/// Returns the later of replicated time and the local clock. Replicated time does not advance while nothing
+/// is written, but visitors keep waiting.
 fn now_ms(backend: &Backend) -> i64 {
     backend.query.applied().1.max(jiff::Timestamp::now().as_millisecond())
 }
 
-/// Signs name officers: so they are for those who answer for an office or for the region.
+/// Returns the offices whose warnings the caller may see. Warnings name officers, so only those responsible
+/// for an office or the region may see them.
 fn scope(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
     if context.caller().kind != identity::Kind::Operator {
         return Ok(Scope::All);
@@ -71,7 +76,7 @@ fn scope(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
 fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failure> {
     let world = backend.query.world();
     let watch = |office: &Office| {
-        // Beyond the calendars that are loaded, weekends are still known.
+        // For a day outside the loaded calendars, Monday to Friday count as working days.
         let works = |day: jiff::civil::Date| {
             world
                 .catalogue
@@ -82,7 +87,7 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
     };
     let mut offices: BTreeMap<&str, Watch<'_>> =
         world.directory.offices().map(|office| (office.code.as_str(), watch(office))).collect();
-    // The region goes by the days of its easternmost office.
+    // Region-wide warnings use the dates of the easternmost office.
     let Some(mut region) =
         world.directory.offices().max_by_key(|office| office.utc_offset_minutes).map(watch)
     else {
@@ -132,7 +137,7 @@ async fn found(
     }
     let view = backend.reports.view(backend.query.applied().0).await?;
     let own = backend.clone();
-    // It is kept also when whoever asked has stopped waiting.
+    // The result is cached even if the caller has stopped waiting.
     let work = move || {
         let (begun, at_ms) = (Instant::now(), now_ms(&own));
         let signs = find(&own, &view, at_ms)?;
@@ -236,7 +241,7 @@ async fn list_signs(
     }
     let found = found(&backend, kept, message.fresh).await?;
     let queues = of_queues(&backend, &scope)?;
-    // What is said of the whole region is not said again of each office.
+    // An office's warning is omitted if the same warning is reported for the whole region.
     let said = |sign: &Sign| {
         found
             .signs
@@ -251,7 +256,7 @@ async fn list_signs(
     let total = u32::try_from(signs.len()).unwrap_or(u32::MAX);
     signs.truncate(SIGNS_MAX);
     let mut signs = told(&backend, &signs, context.language == Language::English)?;
-    // An administrator is told how many cases there are, and not which.
+    // An administrator sees the number of cases, but not the cases themselves.
     if Scope::of(context.caller().kind, &context.caller().id, &backend.query.world().directory).is_err() {
         signs.iter_mut().for_each(|sign| sign.cases.clear());
     }

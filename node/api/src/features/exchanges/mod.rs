@@ -1,4 +1,5 @@
-//! `okno.v1.ExchangeService`: what a case asks of channels and what it got (R-I2, R-C11).
+//! Handlers of `okno.v1.ExchangeService`: the outbound requests that a case sends through channels, and the
+//! responses it receives (R-I2, R-C11).
 
 use crate::{
     backend::{Backend, WriteRequest, wrong_reply},
@@ -21,10 +22,12 @@ use okno_proto::v1::{self};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// Bodies of one ask: as many as a process may have requests.
+/// The maximum number of bodies in one `AskChannels` call, which equals the maximum number of requests in a
+/// process.
 const BODIES_MAX: usize = 16;
 
-/// The body was forgotten, or never was here.
+/// Returns the refusal for a message body that has been deleted after its retention period, or was never
+/// stored here.
 pub fn body_forgotten() -> Failure {
     Failure::refused(
         RefusalClass::NotFound,
@@ -88,7 +91,7 @@ fn exchange(exchange: &Exchange) -> v1::CaseExchange {
     }
 }
 
-/// All bodies that were exchanged about a case, by reference.
+/// Returns the references of all message bodies that were sent or received for a case.
 fn bodies_of(case: &Case) -> impl Iterator<Item = &BodyRef> {
     let exchanges = case
         .exchanges()
@@ -181,7 +184,7 @@ async fn get_message_body(
             "expected a body that ListExchanges names",
         ));
     }
-    // Bytes that do not match their hash are damage: reading them closes the node.
+    // A body that does not match its hash is corrupt, and reading it quarantines the node.
     let body = backend.body_bytes(&wanted)?.ok_or_else(body_forgotten)?;
     Ok(v1::GetMessageBodyResponse {
         body,
