@@ -1,4 +1,5 @@
-//! The command line of `okno`. Exit codes: 0 done, 1 refused or an invariant broken, 2 usage.
+//! The command line of `okno`. The exit code is 0 for success, 1 for a refusal or a broken invariant, and 2
+//! for wrong usage.
 
 use crate::{
     certificates, data,
@@ -30,70 +31,71 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Make a node, once, in an empty directory.
+    /// Initialise a new node in an empty data directory. Run it once per node.
     Init(InitArgs),
-    /// Tell a stopped node at which addresses the members are from now on. For when so many have moved that there is no leader;
-    /// run it on every node. With a leader: `oknoctl member move`.
+    /// Give a stopped node the members' new addresses. Run it on every node when so many have moved that
+    /// there is no leader. If there is a leader, use `oknoctl member move`.
     Move(MoveArgs),
     /// Run the node.
     Serve(SettingsArgs),
-    /// Check the settings and the files they name, and print what is in effect.
+    /// Check the settings and the files they name, and print the effective settings.
     CheckConfig(SettingsArgs),
-    /// Check the data of a stopped node: identity, log, hash chain, digest of all rows.
+    /// Verify a stopped node's data: its identity, log, hash chain and the digest of all rows.
     Verify(VerifyArgs),
-    /// Certificates for a region without an authority of its own: make, renew and revoke them
+    /// Issue, renew and revoke certificates, for a region that has no certificate authority
     Certificates(certificates::CertificatesArgs),
-    /// Run a cluster on this machine for development, and tell a story with it.
+    /// Run a development cluster on this host, and play a demo scenario on it.
     Dev(okno_dev::DevArgs),
-    /// Write manual pages and completion scripts into a folder; for packages.
+    /// Write man pages and shell completion scripts into a directory, for packaging.
     #[command(hide = true)]
     Paper { into: PathBuf },
-    /// Look into one file for the node that has started this process.
+    /// Process one scanned file on behalf of the node that started this process.
     #[command(hide = true, name = SCAN_WORKER)]
     ScanWorker,
 }
 
-/// Where settings come from; flag > environment > file > default.
+/// The sources of settings. Flags override environment variables, which override the file, which overrides
+/// the defaults.
 #[derive(Debug, Clone, Args)]
 struct SettingsArgs {
     /// Settings file.
     #[arg(long, value_name = "FILE", env = "OKNO_CONFIG", default_value = SETTINGS_PATH)]
     config: PathBuf,
-    /// One setting, for example `--set node.data_dir=/data`; may be repeated.
+    /// Override one setting, for example `--set node.data_dir=/data`. May be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     set: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 struct InitArgs {
-    /// Settings file to take the directory, cluster id and node id from.
+    /// Settings file that provides the data directory, cluster id and node id.
     #[arg(long, value_name = "FILE", env = "OKNO_CONFIG")]
     config: Option<PathBuf>,
-    /// Data directory; empty or absent.
+    /// Data directory. It must be empty or not exist.
     #[arg(long, value_name = "DIR", required_unless_present = "config")]
     dir: Option<PathBuf>,
     /// The cluster's id, the same on all nodes.
     #[arg(long, value_name = "UUID", required_unless_present = "config")]
     cluster_id: Option<Uuid>,
-    /// This node's id; never used before in this cluster.
+    /// This node's id. It must never have been used in this cluster.
     #[arg(long, value_name = "N", required_unless_present = "config")]
     node_id: Option<u64>,
     /// The full initial member list, the same on all nodes: `1=host:7401,2=host:7401,3=host:7401`.
     #[arg(long, value_name = "LIST")]
     members: String,
-    /// Join a cluster that is there: the list is the one it began with, which does not hold this node. Then
-    /// `oknoctl member add` on any member lets it in.
+    /// Join an existing cluster. `--members` must be the cluster's initial member list, which does not
+    /// include this node. Afterwards, run `oknoctl member add` against any member.
     #[arg(long)]
     join: bool,
 }
 
 #[derive(Debug, Args)]
 struct MoveArgs {
-    /// Data directory of a stopped node; otherwise the settings file's.
+    /// Data directory of a stopped node. Defaults to the one in the settings.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// The members with their addresses from now on, the same on all nodes: `1=new1:7401,2=new2:7401,3=new3:7401`. Those left
-    /// out stay where they are.
+    /// The members' new addresses, the same on all nodes: `1=new1:7401,2=new2:7401,3=new3:7401`. Members that
+    /// are not listed retain their addresses.
     #[arg(long, value_name = "LIST")]
     members: String,
     #[command(flatten)]
@@ -102,18 +104,20 @@ struct MoveArgs {
 
 #[derive(Debug, Args)]
 struct VerifyArgs {
-    /// Data directory of a stopped node; otherwise the settings file's. Only with the settings, which name their key, scans and
-    /// forms are read through.
+    /// Data directory of a stopped node. Defaults to the one in the settings. With this flag the contents of
+    /// scans and forms are not verified, because only the settings name their encryption key.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// Where full files of the node's security log were taken to: they are checked with those in the data directory.
+    /// Directory with the node's archived security log files. They are verified together with those in the
+    /// data directory.
     #[arg(long, value_name = "DIR")]
     security_archive: Option<PathBuf>,
     #[command(flatten)]
     settings: SettingsArgs,
 }
 
-/// Runs the command line to its exit code. Call it on the main thread, before any runtime.
+/// Parses the command line, runs the command and returns its exit code. Call it on the main thread, before
+/// any tokio runtime is started.
 pub fn run() -> ExitCode {
     let cli = Cli::parse();
     let outcome = match cli.command {
@@ -139,7 +143,7 @@ pub fn run() -> ExitCode {
     }
 }
 
-/// Why the command did nothing.
+/// The exit code and error message of a failed command.
 struct Refusal {
     code: u8,
     text: String,
@@ -208,7 +212,8 @@ fn init(arguments: &InitArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The members are told another port than the node listens on for them. That is right only behind something that maps ports.
+/// Returns a warning if the node's port in the member list differs from the port on which it listens for
+/// peers. Such a setup works only behind a port mapping.
 fn other_port(made: &IdentityRecord, listens: u16) -> Option<String> {
     let own = made.members.iter().find(|member| member.node_id == made.node_id)?;
     let told: Address = own.peer_address.parse().ok()?;
@@ -237,7 +242,7 @@ fn tell_moves(arguments: &MoveArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The data directory named, or that of the settings.
+/// Returns the data directory given by `--dir`, or else the one in the settings.
 fn directory(named: Option<&PathBuf>, settings: &SettingsArgs) -> Result<PathBuf, Refusal> {
     match named {
         Some(directory) => Ok(directory.clone()),
@@ -273,7 +278,7 @@ fn verify(arguments: &VerifyArgs) -> Result<(), Refusal> {
         None => {
             let settings = load(&arguments.settings)?;
             key = Some(settings::key_path(&settings));
-            // Nothing may have gone there yet.
+            // The archive directory does not exist until the first file is archived.
             let usual = settings.security.archive_of(settings.node.id).filter(|folder| folder.is_dir());
             archive = archive.or(usual);
             settings.node.data_dir

@@ -1,14 +1,17 @@
-//! The data directory: made once by `okno init`, opened by one process at a time, and checked against the settings.
+//! A node's data directory. `okno init` creates it once, only one process opens it at a time, and it must
+//! match the settings.
 //!
 //! ```text
-//! <data>/identity    who this node is (double-slot, checksummed)
-//! <data>/db/         RocksDB
-//! <data>/security.log, its full files, and security.end: where its chain goes on behind them
-//! <data>/moved.json  new addresses of members, if the node was told any while it was stopped
-//! <data>/quarantine.json  why the node stays closed, once its data were found wrong
-//! <data>/lock        held while a process uses the directory
+//! <data>/identity         the node's identity (two slots, checksummed)
+//! <data>/db/              RocksDB
+//! <data>/security.log     the security log; its rotated files are beside it
+//! <data>/security.end     the head of the security log's hash chain at the last rotation
+//! <data>/moved.json       new member addresses, if `okno move` was run
+//! <data>/quarantine.json  the reason for the node's quarantine, if its data failed a check
+//! <data>/lock             locked while a process uses the directory
 //! ```
-//! A node id dies with its data: a missing identity is never made anew.
+//!
+//! A node id cannot be reused once its data are lost, so a missing identity is never recreated.
 
 use crate::settings::Settings;
 use okno_ops::volume;
@@ -59,20 +62,20 @@ pub enum DataError {
     Storage(#[from] StorageError),
 }
 
-/// What `okno init` is told.
+/// The parameters of `okno init`.
 #[derive(Debug, Clone)]
 pub struct InitPlan {
     pub directory: PathBuf,
     pub cluster: Uuid,
     pub node_id: u64,
-    /// The full initial member list: the same on all.
+    /// The complete initial member list, which must be the same on all nodes.
     pub members: Vec<Member>,
-    /// The node joins a cluster that is there, whose initial list does not hold it.
+    /// True if the node joins an existing cluster and is therefore not in the initial member list.
     pub join: bool,
 }
 
-/// Makes a node: identity and empty database directory. Refuses a directory that holds anything but what a file system
-/// puts into a fresh volume.
+/// Initialises a node by creating its identity and an empty database directory. Refuses a directory that
+/// contains anything other than the entries of a fresh volume, such as `lost+found`.
 pub fn init(plan: &InitPlan) -> Result<IdentityRecord, DataError> {
     let listed = plan.members.iter().any(|member| member.node_id == plan.node_id);
     if !listed && !plan.join {
@@ -101,7 +104,7 @@ pub fn init(plan: &InitPlan) -> Result<IdentityRecord, DataError> {
         later: Later { joined: plan.join, ..Later::default() },
         ..IdentityRecord::new(plan.cluster, plan.node_id, Uuid::new_v4(), plan.members.clone())
     };
-    // Last: a directory without identity is not a node, so an interrupted init is seen.
+    // Create the identity last. A directory without one is not a node, so an interrupted init is detected.
     let identity = Identity::create(Box::new(FileIdentityMedium::new(directory.join("identity"))?), record)?;
     for name in ["lock", DATABASE, "identity"] {
         hand_over(directory, name);
@@ -110,8 +113,8 @@ pub fn init(plan: &InitPlan) -> Result<IdentityRecord, DataError> {
     Ok(identity.record().clone())
 }
 
-/// Whoever owns the directory will run the node: what root makes there is theirs. In some containers and on some mounts nothing
-/// can be given away; then whoever made it runs the node.
+/// Gives a file that root created to the owner of `directory`, who will run the node. Errors are ignored:
+/// some containers and mounts forbid changing the owner, and there the creator runs the node.
 fn hand_over(directory: &Path, name: &str) {
     let path = directory.join(name);
     if let (Ok(owner), Ok(made)) = (directory.metadata(), path.metadata())
@@ -122,7 +125,7 @@ fn hand_over(directory: &Path, name: &str) {
     }
 }
 
-/// Writes a file of the directory, whole and synced or not at all.
+/// Atomically and durably writes `text` and a newline to the file `name` in `directory`.
 pub fn publish(directory: &Path, name: &str, mut text: Vec<u8>) -> io::Result<()> {
     text.push(b'\n');
     let unfinished = format!("{name}.new");
@@ -134,8 +137,9 @@ pub fn publish(directory: &Path, name: &str, mut text: Vec<u8>) -> io::Result<()
     File::open(directory)?.sync_all()
 }
 
-/// Closes a directory that was there to strangers: a fresh volume is open to all. Where modes cannot be changed, as on some
-/// mounts or in another's directory, whoever made it decides; the database has a mode of its own.
+/// Removes the permissions of other users from `directory`, because a fresh volume is open to everyone.
+/// Errors are ignored: on some mounts, or in another user's directory, the mode cannot be changed, and the
+/// database directory has its own mode anyway.
 fn close_to_strangers(directory: &Path) {
     if let Ok(found) = directory.metadata() {
         let mode = found.permissions().mode() & !0o007;
@@ -143,7 +147,7 @@ fn close_to_strangers(directory: &Path) {
     }
 }
 
-/// Held while the directory is used; the kernel releases it when the process ends.
+/// An exclusive lock on the data directory. The kernel releases it when the process exits.
 #[derive(Debug)]
 pub struct Lock {
     _file: File,
@@ -167,7 +171,7 @@ impl Lock {
     }
 }
 
-/// An opened data directory.
+/// A locked data directory and its identity.
 pub struct DataDirectory {
     pub path: PathBuf,
     pub identity: Identity,
@@ -185,7 +189,7 @@ impl DataDirectory {
         Ok(Self { path: path.to_owned(), identity, lock })
     }
 
-    /// The directory must be the one the settings speak of.
+    /// Checks that the directory's cluster id and node id match the settings.
     pub fn check(&self, settings: &Settings) -> Result<(), DataError> {
         let record = self.identity.record();
         let foreign =
@@ -204,8 +208,9 @@ impl DataDirectory {
         Ok(())
     }
 
-    /// The live database, as `identity` names it, and whether it was ever opened. Refuses a database that is gone:
-    /// opening would make an empty one, and a node that lost its log must not come back as if it had none.
+    /// Returns the path of the live database that `identity` names, and whether it has ever been opened.
+    /// Fails if the database is missing, because opening it would create an empty one, and a node that lost
+    /// its log must not rejoin as if it never had one.
     pub fn database(&self) -> Result<(PathBuf, bool), DataError> {
         let record = self.identity.record();
         let path = self.path.join(&record.live_directory);
@@ -213,9 +218,9 @@ impl DataDirectory {
         if !path.is_dir() {
             return Err(gone(path, "the database that `identity` names is not there").into());
         }
-        // This file names the manifest. RocksDB makes and syncs it when a database is opened for the first time.
+        // RocksDB creates and syncs `CURRENT`, which names the manifest, when it first opens a database.
         let made = path.join("CURRENT").exists();
-        // `identity` changes only when a database is open.
+        // `identity` is updated only while a database is open, so an update proves that one existed.
         if record.sequence > 0 && !made {
             let io = |source| DataError::Io { path: path.clone(), source };
             return Err(match std::fs::read_dir(&path).map_err(io)?.next() {
@@ -233,7 +238,7 @@ impl DataDirectory {
         Ok(RocksEngine::open(self.database()?.0, options)?)
     }
 
-    /// Identity and lock, for those who go on with them.
+    /// Splits the directory into its identity and its lock.
     pub fn into_parts(self) -> (Identity, Lock) {
         (self.identity, self.lock)
     }
@@ -257,8 +262,8 @@ pub(crate) mod tests {
         unlocked(|| DataDirectory::open(directory))
     }
 
-    /// Does it once the lock is free: a process that a neighbouring test forks holds the lock until it has executed its
-    /// own program.
+    /// Retries `open` until the lock is free. A child process forked by a concurrent test inherits the lock
+    /// until it calls exec.
     pub(crate) fn unlocked<T>(open: impl Fn() -> Result<T, DataError>) -> Result<T, DataError> {
         let until = std::time::Instant::now() + std::time::Duration::from_secs(10);
         loop {

@@ -1,10 +1,11 @@
-//! `okno move`: tells a stopped node at which addresses the members are, when so many have moved that no leader can be had
-//! for `oknoctl member move`.
+//! `okno move`: gives a stopped node the members' new addresses. It is for when so many members have moved
+//! that no leader can be elected to run `oknoctl member move`.
 //!
-//! `moved.json` beside `identity` keeps them. The member list in `identity` stays as it is, because the hash chain begins with
-//! it, and the table of members is the cluster's. What the file says counts until a leader has moved members later
-//! ([`okno_cluster::Moved`]); a leader that knows it does so itself. So nobody need remove the file, and a cluster made of these
-//! data by a recovery does not heed it.
+//! The addresses are stored in `moved.json` in the data directory. The member list in `identity` cannot
+//! change, because the hash chain starts from it, and only the cluster may change the replicated member
+//! table. The file applies until a leader commits a later move ([`okno_cluster::Moved`]), which a leader that
+//! has the file does automatically. The file therefore never needs to be removed, and a cluster recovered
+//! from these data ignores it.
 
 use crate::data::{self, DataDirectory, DataError};
 use okno_cluster::{Moved, core::pins};
@@ -21,18 +22,18 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, io, path::Path, sync::Arc};
 use uuid::Uuid;
 
-/// Name of the file in the data directory.
+/// The name of the file in the data directory that stores the new addresses.
 const FILE: &str = "moved.json";
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Note {
     cluster: Uuid,
-    /// Term and index of the last entry in the log.
+    /// The term and index of the last log entry when the addresses were given.
     since: Place,
     members: BTreeMap<u64, String>,
 }
 
-/// A member that is elsewhere from now on.
+/// A change of one member's peer address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Move {
     pub node_id: u64,
@@ -40,8 +41,9 @@ pub struct Move {
     pub to: String,
 }
 
-/// Tells the node of this directory where members are; those not named stay where they are. Returns those that move: none if
-/// the cluster knows all of it already, and then nothing told before counts any more either.
+/// Stores new addresses for `members` in a stopped node's data directory. Members that are not listed retain
+/// theirs. Returns the changes relative to the member table. If there are none, also discards any addresses
+/// stored earlier.
 pub fn tell(directory: &Path, members: &[Member]) -> Result<Vec<Move>, DataError> {
     let data = DataDirectory::open(directory)?;
     let record = data.identity.record();
@@ -75,7 +77,7 @@ pub fn tell(directory: &Path, members: &[Member]) -> Result<Vec<Move>, DataError
     Ok(open.into_iter().map(|(node_id, to)| Move { node_id, from: from(node_id), to }).collect())
 }
 
-/// The members as this node knows them, and where its log ends.
+/// Returns this node's member table, and the term and index of its last log entry.
 fn known(data: &DataDirectory, record: &IdentityRecord) -> Result<(Members, Place), DataError> {
     let engine: Arc<dyn Engine> = match data.database()? {
         (path, true) => Arc::new(RocksEngine::open_read_only(path, &RocksOptions::default())?),
@@ -89,7 +91,8 @@ fn known(data: &DataDirectory, record: &IdentityRecord) -> Result<(Members, Plac
     Ok((if table.current.is_empty() { pins::initial(record) } else { table }, place))
 }
 
-/// What the node was told, if it is still of this cluster.
+/// Reads the addresses that `okno move` stored. Returns no addresses if the file is missing or belongs to
+/// another cluster.
 pub fn told(directory: &Path, cluster: Uuid) -> Result<Moved, DataError> {
     let path = directory.join(FILE);
     let note = match std::fs::read(&path) {
@@ -136,7 +139,7 @@ mod tests {
         assert_eq!(moves, [Move { node_id: 2, from: "b:1".into(), to: "b:2".into() }]);
         assert_eq!(told(path, CLUSTER).expect("reads").addresses[&2], "b:2");
         assert_eq!(told(path, Uuid::from_u128(8)).expect("reads"), Moved::default(), "another cluster's");
-        // Some take over others' addresses.
+        // Members may take over each other's addresses.
         assert_eq!(tell(path, "1=b:1,2=c:1,3=a:1").expect("members").len(), 3);
         for (text, why) in [("4=d:1", "they are [1, 2, 3]"), ("1=b:1", "another member's, node")] {
             let error = tell(path, text).expect_err(text).to_string();

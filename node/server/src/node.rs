@@ -1,11 +1,9 @@
-//! A node's life: start in order, serve, stop in order.
+//! The lifecycle of a node. Startup does the cheap checks before it opens the database. Its order is:
+//! settings, data directory lock, identity, certificates, sockets, database, cluster, peer listener, runtime,
+//! client listener. A node with corrupt data does not exit, but starts in quarantine (see [`crate::stores`]).
 //!
-//! Start: settings → lock of the data directory → identity → certificates → listeners bound → database → cluster →
-//! peers' listener → runtime → clients' listener → ready. What can be refused cheaply is refused before anything
-//! is opened. A node whose data are wrong does not end: it starts closed (see [`crate::stores`]).
-//!
-//! Stop, on SIGTERM or SIGINT: not ready → leadership handed over → no new calls, those in flight end → runtime →
-//! cluster → database. SIGHUP reads certificates again.
+//! On SIGTERM or SIGINT, the node reports that it is not ready, transfers leadership, drains calls in flight,
+//! and then stops the runtime, the cluster and the database. SIGHUP reloads the certificates.
 
 mod health;
 
@@ -81,31 +79,31 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::transport::Server;
 use tonic_health::ServingStatus;
 
-/// Grace for a connection that was asked to end for its age.
+/// The time that a connection has to close gracefully after it reaches its maximum age.
 const AGE_GRACE: Duration = Duration::from_secs(120);
-/// How often connections that are too old are looked for.
+/// The interval between scans for connections that have outlived their maximum age.
 const AGE_LOOK_EVERY: Duration = Duration::from_secs(20);
-/// Entries committed and not yet applied beyond which a node is not ready for reads.
+/// The number of committed but unapplied entries above which a node reports that it is not ready.
 const APPLY_LAG_MAX: u64 = 20_000;
-/// A node that lacks more entries than this is catching up: what it serves from its own rows is old.
+/// A node more than this many entries behind another member is not ready, because its reads are stale.
 const CATCHING_UP_MIN: u64 = 1_000;
-/// How long handing leadership over may take on the way down.
+/// The timeout for transferring leadership at shutdown.
 const HAND_OVER_MAX: Duration = Duration::from_secs(3);
-/// HTTP/2 windows of clients: large enough that small calls never wait for a window.
+/// The HTTP/2 window of a client stream. It is large enough that small calls never wait for flow control.
 const STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 
-/// Metadata of a call: a few names and a trace.
+/// The maximum size of a call's metadata, which holds only a few names and a trace context.
 const HEADERS_BYTES_MAX: u32 = 16 * 1024;
 
-/// Everything that is wrong with the files that the settings name, or soon will be; each finding names file and setting.
+/// Returns all current and upcoming problems with the settings and the files that they name.
 pub fn check_files(settings: &Settings) -> Vec<Finding> {
     let power = power::check_files(&settings.power).err().map(|error| Finding::fault(format!("{error:#}")));
     let files = power.into_iter().chain(web::check_files(&settings.web)).chain(listeners::check(settings));
     files.chain(doubts(settings)).collect()
 }
 
-/// Runs a node until it is told to stop.
+/// Runs a node until a signal or a power failure stops it.
 pub fn run(settings: Settings) -> Result<()> {
     let logs = logs::install(&settings.log).map_err(|detail| anyhow!(detail))?;
     panics::install();
@@ -119,17 +117,17 @@ pub fn run(settings: Settings) -> Result<()> {
         .build()
         .context("starting the network threads")?;
     let outcome = runtime.block_on(serve(settings, logs));
-    // Tasks that still wait must not hold up the end: everything durable is closed by now.
+    // Remaining tasks must not delay the exit, because all durable state is already closed.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
 }
 
-/// The sockets, bound before anything is opened.
+/// The listening sockets, which are bound before the database is opened.
 struct Sockets {
     clients: TcpListener,
     peers: TcpListener,
     ops: TcpListener,
-    /// `None`: this node serves no pages.
+    /// The socket for browsers, or `None` if this node serves no pages.
     web: Option<TcpListener>,
 }
 
@@ -150,39 +148,39 @@ impl Sockets {
     }
 }
 
-/// Everything that outlives the start.
+/// The components of a running node.
 struct Node {
     settings: Settings,
     cluster: Arc<ClusterHandle>,
     runtime: Arc<Mutex<Option<RuntimeHandle>>>,
-    /// `None`: the node is quarantined and its data are left alone.
+    /// The database, or `None` if the node started in quarantine and must not touch its data.
     home: Option<Arc<okno_storage::snapshot::RocksHome>>,
     alarms: Arc<Alarms>,
-    /// Which work is taken in, as the keepers of disk and power say.
+    /// Admission control: the classes of work that the disk and power monitors currently allow.
     intake: Arc<Intake>,
     logs: Arc<Logs>,
     traces: Arc<Traces>,
     security: SecurityLog,
     sides: Sides,
-    /// `None`: no target is set.
+    /// The backup service, or `None` if no backup target is configured.
     backups: Option<Arc<backups::Backups>>,
     files: Arc<Shelf>,
     figures: Arc<reports::facts::Figures>,
-    /// Who attends the windows, while this node leads.
+    /// Tracks which workstations are present at the service windows, while this node is the leader.
     attendance: Arc<Attendance>,
     machines: Arc<Machines>,
-    /// How the connectors beside this node get on.
+    /// The status of the connector processes that this node supervises.
     connectors: Arc<connectors::Connectors>,
     life: Arc<watchdog::Life>,
     /// The thread that serves pages.
     pages: Mutex<Option<pages::Pages>>,
-    /// Taken by their keeper; `None`: the settings name none.
+    /// The power monitor, until its task takes it. `None` if no power supply is configured.
     supplies: Mutex<Option<power::Power>>,
-    /// Cancelled when the node must leave for want of power.
+    /// Cancelled when the node must shut down because power is failing.
     leave: CancellationToken,
-    /// Ends streams and background tasks.
+    /// Cancelled to end streams and background tasks.
     stop: CancellationToken,
-    /// Ends the clients' listener; connections go on until their calls are done.
+    /// Cancelled to stop accepting clients. Open connections remain until their calls finish.
     stop_clients: CancellationToken,
     stop_peers: CancellationToken,
     tasks: TaskTracker,
@@ -190,7 +188,7 @@ struct Node {
 }
 
 async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
-    // Before anything that takes time: a signal during the start must not be lost.
+    // Install the handlers before any slow step, so that a signal during startup is not lost.
     let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
     let mut hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
@@ -201,7 +199,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     if let Some(supplies) = &mut supplies {
         tokio::select! {
             waited = supplies.wait(&settings.node.data_dir) => waited?,
-            // Nothing is open yet.
+            // Nothing needs an orderly shutdown yet.
             _ = terminate.recv() => return Ok(()),
             _ = interrupt.recv() => return Ok(()),
         }
@@ -278,7 +276,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let reload = Arc::new(Notify::new());
     node.start(sockets, peer_service, &reload).await?;
     drop(starting);
-    // Ready means started: a quarantined node is up, to say why it is closed.
+    // For systemd, ready means started. A quarantined node also stays up, to report the reason.
     systemd::notify(&[sd_notify::NotifyState::Ready]);
     loop {
         tokio::select! {
@@ -369,7 +367,7 @@ impl Node {
             ],
             self.stop.clone(),
         ));
-        // Serves until the very end, so that it can say that the node stops.
+        // Serve metrics and health until the very end, so that they can report the shutdown.
         let stop = self.stop_peers.clone();
         self.tasks.spawn(async move {
             let served =
@@ -396,7 +394,7 @@ impl Node {
             self.life.clone(),
             self.stop.clone(),
         ));
-        // A quarantined node serves no connector.
+        // A quarantined node starts no connectors.
         if self.home.is_some() {
             for (name, connector) in self.settings.connectors.clone() {
                 let connectors = self.connectors.clone();
@@ -406,7 +404,7 @@ impl Node {
         Ok(())
     }
 
-    /// The keepers of disk and data; a quarantined node leaves its data alone.
+    /// Starts the disk, scrub, file and report tasks, unless the node started in quarantine.
     fn look_after_data(&self, metrics: &mut Metrics, backend: &Arc<NodeBackend>) {
         let Some(home) = self.home.clone() else { return };
         let (disk, scrub): (Arc<disk::Figures>, Arc<scrub::Figures>) = Default::default();
@@ -491,14 +489,14 @@ impl Node {
         figures: &Arc<ListenerFigures>,
     ) {
         let bounds = ListenerBounds {
-            // Enough for two connections of every other member: an old one may still be closing when the new one comes.
+            // Each member needs two: its old connection may still be closing when the new one arrives.
             connections_max: 64,
             handshakes_max: 16,
             handshake_timeout: self.settings.peers.handshake_timeout,
         };
         let incoming =
             tls::accept(socket, self.sides.peers.clone(), bounds, figures.clone(), self.stop_peers.clone());
-        // Frames of log entries: windows large enough not to wait for a round trip.
+        // Log entries are streamed, so the windows are large enough to avoid waiting for a round trip.
         let window = 8 * 1024 * 1024;
         let server = Server::builder()
             .layer(FrontLayer(front))
@@ -544,7 +542,7 @@ impl Node {
             let mut builder = tonic_reflection::server::Builder::configure()
                 .register_encoded_file_descriptor_set(okno_proto::FILE_DESCRIPTOR_SET)
                 .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
-            // On the port for clients, so without the service for peers.
+            // This is the client port, so reflection omits the peer services.
             for name in rpc::service_names().chain(["grpc.health.v1.Health"]) {
                 builder = builder.with_service_name(name);
             }
@@ -586,10 +584,10 @@ impl Node {
         Ok(services)
     }
 
-    /// In order; see the module.
+    /// Shuts the node down in the order that the module documentation describes.
     async fn stop(self) -> Result<()> {
         tracing::info!("stopping");
-        // From here on the node is not ready, and streams are told to resume elsewhere; calls go on.
+        // From here on, the node is not ready and streams must resume elsewhere. Other calls continue.
         self.stop.cancel();
         if let Some(backups) = &self.backups {
             backups.stop();
@@ -601,7 +599,7 @@ impl Node {
                 Err(_) => tracing::warn!("leadership was not handed over in time"),
             }
         }
-        // One time for both. Pages go first, because they call the services.
+        // Pages and clients share one drain deadline. Pages drain first, because they call the services.
         let drained_until = tokio::time::Instant::now() + self.settings.node.drain_timeout;
         let pages = self.pages.lock().take();
         if let Some(pages) = pages {
@@ -610,7 +608,7 @@ impl Node {
         self.stop_clients.cancel();
         let runtime = self.runtime.lock().take();
         let drained = async {
-            // The listener's task ends when the last connection has; idle ones end at once.
+            // Wait for the last client connection to close. Idle ones close immediately.
             while self.sides.clients.connections.count() > 0 {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
@@ -638,7 +636,7 @@ impl Node {
     }
 }
 
-/// Keeps the header that names the leader.
+/// Updates the response header that names the current leader, whenever this node's role changes.
 async fn follow_leader(cluster: Arc<ClusterHandle>, front: Arc<FrontState>, stop: CancellationToken) {
     let mut roles = cluster.roles();
     loop {
@@ -655,7 +653,7 @@ async fn follow_leader(cluster: Arc<ClusterHandle>, front: Arc<FrontState>, stop
     }
 }
 
-/// Health per service: the cluster's own service answers always, the others while the node serves.
+/// Updates gRPC health. Cluster and operations services are always up, the others only while the node serves.
 async fn report_health(
     cluster: Arc<ClusterHandle>,
     reporter: tonic_health::server::HealthReporter,
@@ -680,7 +678,7 @@ async fn report_health(
     }
 }
 
-/// Ends connections that did not go when they were asked to for their age.
+/// Forcibly closes connections that are still open [`AGE_GRACE`] after reaching their maximum age.
 async fn end_old_connections(sides: [(Arc<Side>, Duration); 2], stop: CancellationToken) {
     let mut look = tokio::time::interval(AGE_LOOK_EVERY);
     loop {

@@ -1,10 +1,11 @@
-//! The pages that this node serves (crate `okno-web`), and their way to the node's services.
+//! Runs the web pages (`okno-web`) inside the node, and connects them to the node's gRPC services.
 //!
-//! They are a client like any other, with the identity `web/<node>`, and everything they call passes the front. Only the
-//! connection is not TLS over TCP but lies in this process's memory, so that no key for it lies on a disk. The bounds for
-//! connections of clients do not apply to it: hundreds of pages share it, and it ends with the node.
+//! The pages are an ordinary client with the identity `web/<node>`, and all their calls pass through the
+//! middleware. Their connection is an in-memory pipe instead of TLS over TCP, so no key for it is stored on
+//! disk. The limits on client connections do not apply to it, because hundreds of pages share it and it lasts
+//! as long as the node.
 //!
-//! Pages have threads of their own. Those of the network carry raft's traffic as well.
+//! Pages are rendered on their own threads, because the network threads also carry Raft traffic.
 
 use crate::settings::Settings;
 use anyhow::{Context as _, Result};
@@ -38,28 +39,28 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Endpoint, Server, server::Connected};
 
-/// Bytes that either side may be ahead.
+/// The buffer size of the in-memory connection, in each direction.
 const BUFFER_BYTES: usize = 256 * 1024;
 const WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 const CERTIFICATE_LOOK_EVERY: Duration = Duration::from_secs(60);
-/// Threads that render.
+/// The number of threads that render pages.
 const THREADS: usize = 2;
-/// A page rather says that the cluster does not answer than let somebody wait longer.
+/// The deadline of a page's gRPC call. After it, the page reports that the cluster is not responding.
 const CALL_WITHIN: Duration = Duration::from_secs(12);
 
-/// When what ends.
+/// The tokens that stop the web server and the gRPC server behind it.
 pub struct Stops {
-    /// No new pages; requests under way end.
+    /// Stops accepting HTTP requests. Those in progress finish.
     pub pages: CancellationToken,
-    /// The services behind them.
+    /// Stops the in-process gRPC server that the pages call.
     pub services: CancellationToken,
 }
 
-/// The thread of the pages, as long as it runs.
+/// A handle for waiting until the web server's thread has finished.
 pub struct Pages(oneshot::Receiver<()>);
 
 impl Pages {
-    /// Returns when the last request has ended, or after this time.
+    /// Waits until the last HTTP request has finished, but no longer than `within`.
     pub async fn drained(self, within: Duration) {
         if tokio::time::timeout(within, self.0).await.is_err() {
             tracing::warn!("pages did not end in time");
@@ -67,7 +68,7 @@ impl Pages {
     }
 }
 
-/// Keeps the alarm about the certificate that browsers see.
+/// Periodically checks the certificate that browsers see, and raises or clears its alarm.
 pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: CancellationToken) {
     if web.listen.is_none() {
         return;
@@ -80,13 +81,13 @@ pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: Cance
         }
         let web = web.clone();
         let found = tokio::task::spawn_blocking(move || check_files(&web)).await;
-        // Reading files does not panic; if it did, the log has it.
+        // The check is not expected to panic. If it does, the panic hook has logged it.
         let first = found.unwrap_or_default().into_iter().next();
         alarms.set(kinds::TLS_PAGES_CERTIFICATE, first.map(|finding| finding.text));
     }
 }
 
-/// Begins to serve pages.
+/// Starts the web server on its own threads.
 pub fn start(
     settings: &Settings,
     socket: TcpListener,
@@ -120,7 +121,7 @@ pub fn start(
     Ok(Pages(ends))
 }
 
-/// A client whose connections end at the node's own services.
+/// Starts an in-process gRPC server for `services`, and returns a client that connects to it in memory.
 fn client(
     settings: &Settings,
     services: Router,
@@ -158,7 +159,7 @@ fn client(
     okno_client::Client::over(channel, client)
 }
 
-/// The server's end of such a connection.
+/// The server's end of an in-memory gRPC connection.
 struct Inside {
     stream: DuplexStream,
     info: Arc<ConnectionInfo>,

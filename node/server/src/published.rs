@@ -1,8 +1,9 @@
-//! For tests: lists that the program makes and a page under `docs/` carries between two marks.
+//! A test helper that keeps generated lists in the pages under `docs/` up to date.
 
 use std::path::Path;
 
-/// The page has exactly `list` between its marks. `UPDATE_GOLDENFILES=1` writes it there.
+/// Asserts that `page` contains exactly `list` between the begin and end markers called `name`. With
+/// `UPDATE_GOLDENFILES=1`, writes the list there instead.
 pub fn check(page: &str, name: &str, list: &str) {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(page);
     let text = std::fs::read_to_string(&page).expect("read");

@@ -1,12 +1,14 @@
-//! A node whose data are wrong (stop on wrong data): which errors at a start count as that, what is remembered, and
-//! what stands in for the data meanwhile.
+//! Quarantine of a node whose data failed a check (rule "stop on wrong data"). This module decides which
+//! startup errors cause a quarantine, persists it, and provides an empty store to run on instead of the data.
 //!
-//! A restart does not mend damaged data, and systemd should not try for ever. So the node starts closed, with health
-//! and administration open, and says why. `quarantine.json` beside `identity` keeps a node closed that was found wrong
-//! while it ran, because the next start may not see the same damage. Nothing removes the file: the way back is to
-//! remove the data directory and to add the node as a new member. Two causes are not remembered, because every start
-//! finds them again and a new node would not cure them: data of a newer program, and a database that is not there,
-//! perhaps because a file system is not mounted.
+//! A restart does not repair corrupt data, and systemd should not retry forever. The node therefore starts
+//! with only health and administration available, and reports the reason. `quarantine.json` in the data
+//! directory preserves the quarantine across restarts, because the next start may not detect the same
+//! corruption. Nothing removes that file. To recover, delete the data directory and add the node as a new
+//! member.
+//!
+//! Two causes are not persisted, because every start detects them again and a new node would not fix them:
+//! data written by a newer release, and a missing database, perhaps on an unmounted file system.
 
 use crate::{
     data::{self, DataError},
@@ -30,40 +32,42 @@ use std::{
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// Name of the file in the data directory.
+/// The name of the file in the data directory that records a quarantine.
 pub const FILE: &str = "quarantine.json";
-/// A longer file is not ours: reasons are a line or two.
+/// The maximum size of a valid quarantine file. A reason takes only a line or two.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
 const REMEDY_FIND_DATABASE: &str = "mount the file system that holds it; if it is lost, remove this node's data and add the node as a new member";
 
-/// What the file says.
+/// The contents of the quarantine file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remembered {
     pub reason: String,
     pub remedy: String,
-    /// RFC 3339.
+    /// The time at which the quarantine began, in RFC 3339 format.
     pub since: String,
 }
 
-/// Must a later start know of it? See the module.
+/// Returns true if the quarantine must survive a restart. It need not for data from a newer release or a
+/// missing database.
 fn lasts(why: &Quarantine) -> bool {
     ![REMEDY_NEWER_PROGRAM, REMEDY_FIND_DATABASE].contains(&why.remedy.as_str())
 }
 
-/// The quarantine that this error of the store leads to; `None`: the process ends instead.
+/// Returns the quarantine that a storage error causes, or `None` if the process must exit instead.
 fn of_store(error: &StorageError) -> Option<Quarantine> {
     let remedy = match error {
         StorageError::Corrupt { .. } | StorageError::LogLost { .. } => REMEDY_REBUILD,
         StorageError::Newer { .. } => REMEDY_NEWER_PROGRAM,
         StorageError::Directory { .. } => REMEDY_FIND_DATABASE,
-        // A disk that fails ends the process. A size beyond a bound is a fault of the program.
+        // A disk failure ends the process. An oversized value is a bug, not corruption.
         StorageError::Io { .. } | StorageError::Engine(_) | StorageError::TooLarge(_) => return None,
     };
     Some(Quarantine { reason: format!("the data cannot be used: {error}"), remedy: remedy.to_owned() })
 }
 
-/// Damage found while identity or database were opened. Everything else is told and ends the process: settings, a
-/// directory of another node or without a node, a lock, a disk that fails.
+/// Returns the quarantine for corruption found while opening the identity or the database. Returns `None` for
+/// errors that end the process: wrong settings, an uninitialised directory or another node's, a held lock, or
+/// a failing disk.
 pub fn of_data(error: &DataError) -> Option<Quarantine> {
     match error {
         DataError::Storage(error) => of_store(error),
@@ -71,7 +75,7 @@ pub fn of_data(error: &DataError) -> Option<Quarantine> {
     }
 }
 
-/// Damage found while log and state were read.
+/// Returns the quarantine for corruption found while reading the log and state, or `None` for other errors.
 pub fn of_cluster(error: &ClusterError) -> Option<Quarantine> {
     match error {
         ClusterError::Storage(error) => of_store(error),
@@ -79,8 +83,8 @@ pub fn of_cluster(error: &ClusterError) -> Option<Quarantine> {
     }
 }
 
-/// The quarantine that an earlier run left behind. A file that cannot be read as one counts too: this node was
-/// quarantined.
+/// Reads the quarantine that an earlier run recorded, if any. A malformed file also counts, because its
+/// existence shows that the node was quarantined.
 pub fn remembered(directory: &Path) -> io::Result<Option<Remembered>> {
     let path = directory.join(FILE);
     let length = match std::fs::metadata(&path) {
@@ -108,7 +112,8 @@ impl From<Remembered> for Quarantine {
     }
 }
 
-/// Writes the file, synced with its directory, unless there is one: the first reason stays.
+/// Durably records the quarantine if it must survive a restart. An existing file is not replaced, so the
+/// first reason is retained.
 pub fn remember(directory: &Path, why: &Quarantine) -> io::Result<()> {
     if !lasts(why) || directory.join(FILE).exists() {
         return Ok(());
@@ -118,8 +123,8 @@ pub fn remember(directory: &Path, why: &Quarantine) -> io::Result<()> {
     data::publish(directory, FILE, serde_json::to_vec_pretty(&remembered)?)
 }
 
-/// Remembers the quarantine this node enters while it runs. If it cannot be written, that is only logged: the node is
-/// closed all the same, and a disk that fails shows at the next start.
+/// The background task that records a quarantine that begins while the node runs. A write error is only
+/// logged: the node is quarantined regardless, and the next start detects a failing disk.
 pub async fn keep(cluster: Arc<ClusterHandle>, directory: PathBuf, stop: CancellationToken) {
     let mut phases = cluster.phases();
     loop {
@@ -129,7 +134,7 @@ pub async fn keep(cluster: Arc<ClusterHandle>, directory: PathBuf, stop: Cancell
             changed = phases.changed() => if changed.is_err() { break },
         }
     }
-    // The quarantine may have begun in the same moment as the stop.
+    // The quarantine may have begun at the same moment as the shutdown.
     keep_now(&phases.borrow(), &directory);
 }
 
@@ -141,8 +146,8 @@ fn keep_now(phase: &NodePhase, directory: &Path) {
     }
 }
 
-/// An empty store and an identity in memory: what a quarantined node runs on, so that nothing touches its data.
-/// `record` is what `identity` says, if it can be read; else the settings say who the node was to be.
+/// Creates an empty in-memory store and identity for a quarantined node, so that nothing touches its real
+/// data. `record` is the node's identity if it could be read. Otherwise one is derived from the settings.
 pub fn stand_in(
     record: Option<IdentityRecord>,
     settings: &Settings,

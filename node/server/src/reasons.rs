@@ -1,9 +1,10 @@
-//! Reason codes that arise in the node itself, and the kinds of notices: the published list is made from here.
+//! The reason codes that the node itself returns, and the kinds of notices. The published reference is
+//! generated from these tables.
 //!
-//! Those of the domain stand in `okno_domain::refusal`, those of the runtime in `okno_runtime::REASONS`. A code is
-//! part of the public interface: stable, and never given another meaning.
+//! The domain's codes are in `okno_domain::refusal`, and the runtime's in `okno_runtime::REASONS`. A code is
+//! part of the public interface, so it is stable and never changes its meaning.
 
-/// Code, gRPC code, meaning.
+/// The node's reason codes, each with its gRPC status code and its meaning.
 pub const REASONS: &[(&str, &str, &str)] = &[
     (
         "ACCOUNT_UNFINISHED",
@@ -221,7 +222,7 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("WORKSTATION_FOREIGN", "PERMISSION_DENIED", "the certificate belongs to another workstation"),
 ];
 
-/// Kinds of notices and what they tell.
+/// The kinds of notices sent to workstations, each with its meaning.
 pub const NOTICES: &[(&str, &str)] = &[
     ("ALARM_OVER", "a previously reported alarm has cleared"),
     ("LEADER_CHANGED", "another node became the leader"),
@@ -234,7 +235,7 @@ pub const NOTICES: &[(&str, &str)] = &[
     ("WORKSTATION_LOST", "a workstation's lease expired"),
 ];
 
-/// The lists as Markdown, for `docs/client-developer/reasons.md`.
+/// Renders the reasons, notices and alarms as Markdown tables for `docs/client-developer/reasons.md`.
 pub fn markdown() -> String {
     use okno_infra::alarms::KINDS;
     use std::fmt::Write;
@@ -270,7 +271,7 @@ mod tests {
     use super::*;
     use std::{collections::BTreeSet, path::Path};
 
-    /// Codes of the domain that reads use with the same meaning.
+    /// The domain's reason codes that read handlers also return, with the same meaning.
     const OF_THE_DOMAIN: &[&str] = &[
         "ACCESS_DENIED",
         "CALENDAR_YEAR_MISSING",
@@ -280,7 +281,7 @@ mod tests {
         "PERSON_UNKNOWN",
     ];
 
-    /// Everything in quotes that looks like a code, in the files where failures are made.
+    /// Collects the string literals that look like reason codes from the source files that create failures.
     fn codes_in_sources() -> BTreeSet<String> {
         let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let mut files = vec![node.join("infra/src/identity.rs")];

@@ -1,7 +1,8 @@
-//! What a node runs on: data directory, identity, database, and the cluster part above them.
+//! Opens a node's data directory, identity and database, and starts the Raft cluster component on them.
 //!
-//! With sound data the node starts as a member. With wrong data it starts closed, on an empty stand-in (see
-//! [`crate::quarantine`]): health and administration work as ever, and the data stay as they were found.
+//! If the data are valid, the node starts as a member. Otherwise it starts in quarantine on an empty
+//! in-memory store (see [`crate::quarantine`]). Health and administration then work as usual, and the data
+//! are left untouched.
 
 use crate::{
     data::{DataDirectory, DataError, Lock},
@@ -21,28 +22,29 @@ use okno_storage::{
 };
 use std::sync::Arc;
 
-/// The data directory, locked; opened far enough to know whose it is.
+/// The locked data directory, after its identity has been read but before the database is opened.
 pub enum Claim {
     Readable(Box<DataDirectory>),
-    /// `identity` is there and cannot be read.
+    /// The `identity` file exists but is unreadable, so the node must start in quarantine.
     Unreadable(Lock, Quarantine),
 }
 
-/// A running cluster part.
+/// The running cluster component and the storage that it uses.
 pub struct Started {
     pub cluster: Arc<ClusterHandle>,
     pub peer_service: PeerService,
-    /// Where the database lives; a copy from another member may take its place. `None`: the node is quarantined and runs
-    /// on a stand-in.
+    /// The location of the live database, which a snapshot from another member may replace. `None` if the
+    /// node is quarantined and runs on an empty store.
     pub home: Option<Arc<RocksHome>>,
-    /// What `identity` said at the start; `None` when quarantined.
+    /// The node's identity as read at startup, or `None` if the node is quarantined.
     pub record: Option<IdentityRecord>,
-    /// Held while the node runs.
+    /// The lock on the data directory, which must be held while the node runs.
     pub lock: Lock,
 }
 
 impl Claim {
-    /// Refuses a directory without an identity, one of another node, and one in use.
+    /// Locks the data directory and reads its identity. Fails if the directory has no identity, belongs to
+    /// another node, or is in use.
     pub fn take(settings: &Settings) -> Result<Self, DataError> {
         let path = &settings.node.data_dir;
         match DataDirectory::open(path) {
@@ -57,7 +59,8 @@ impl Claim {
         }
     }
 
-    /// Opens the database and starts the cluster part on it, or closed on a stand-in.
+    /// Opens the database and starts the cluster component on it. If the data are invalid or a quarantine is
+    /// on record, starts it in quarantine on an empty store.
     pub async fn start(self, settings: &Settings, connector: Arc<dyn PeerConnector>) -> Result<Started> {
         let path = &settings.node.data_dir;
         let (record, lock, why) = match self {
@@ -89,7 +92,8 @@ impl Claim {
     }
 }
 
-/// The inner error: the data are wrong. The outer one: the process ends.
+/// Starts the cluster component on the real database. The inner error means that the node must start in
+/// quarantine, and the outer one that the process must exit.
 async fn start_whole(
     data: DataDirectory,
     settings: &Settings,
