@@ -1,4 +1,4 @@
-//! `okno verify`: an offline look at a stopped node's data. Reads everything, changes nothing.
+//! `okno verify`: checks all the data of a stopped node without changing them.
 
 use crate::{
     data::{DataDirectory, DataError},
@@ -23,15 +23,16 @@ use okno_storage::{
 use serde::Serialize;
 use std::{path::Path, sync::Arc};
 
-/// Journal rows read at a time: bounds memory.
+/// The number of journal rows read at a time, which limits memory use.
 const JOURNAL_ROWS: usize = 1_000;
 
-/// Recovery ends at such a record and cannot tell a torn write from rot.
+/// The warning about a damaged record in the write-ahead log. Recovery stops at that record, and cannot
+/// distinguish a torn write from corruption.
 const TORN: &str = "the write-ahead log ends in a record that is incomplete or damaged, and nothing behind it is read: \
      after a power cut that is a write that was never acknowledged; otherwise it is rot, and up to 100 ms of \
      acknowledged writes may be missing here without any other trace";
 
-/// What was found.
+/// The result of `okno verify`, which is printed as JSON.
 #[derive(Debug, Serialize)]
 pub struct Report {
     pub cluster: uuid::Uuid,
@@ -41,32 +42,34 @@ pub struct Report {
     pub log_last: u64,
     pub applied: u64,
     pub journal_rows: u64,
-    /// Hash chain at `applied`, hexadecimal.
+    /// The head of the hash chain at index `applied`, in hexadecimal.
     pub chain: String,
-    /// Of all rows outside the log, hexadecimal; equal on members that have applied the same.
+    /// The digest of all rows outside the Raft log, in hexadecimal. It is equal on members that have applied
+    /// the same entries.
     pub digest: String,
-    /// Events in the security log.
+    /// The number of events in the security log.
     pub security_events: u64,
-    /// Absent while the data name none.
+    /// The result of checking the blob store. It is absent if the state refers to no files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub files: Option<FilesReport>,
-    /// What is wrong; empty when all is well.
+    /// The errors found. It is empty if the data are valid.
     pub faults: Vec<String>,
-    /// What may be wrong, or may be the trace of a power cut or of an archive.
+    /// Warnings: findings that may be errors, or may result from a power cut or from archiving.
     pub doubts: Vec<String>,
 }
 
-/// Of the files beside the log.
+/// The result of checking the files in the blob store that the state refers to.
 #[derive(Debug, Default, Serialize)]
 pub struct FilesReport {
     pub named: u64,
-    /// Not on this disk. No fault: a running node fetches them.
+    /// The number of files missing from this disk. This is not an error, because a running node fetches them.
     pub lacking: u64,
-    /// Read through and found to be what their names say; none without the key.
+    /// The number of files whose contents were read and match their ids. It is zero without the encryption
+    /// key.
     pub read: u64,
 }
 
-/// Damaged files that are named one by one.
+/// The maximum number of damaged files that the report lists individually.
 const FILES_TOLD_MAX: u64 = 20;
 
 fn files(
@@ -100,7 +103,8 @@ fn files(
     Ok((report.named > 0).then_some(report))
 }
 
-/// The database for looking at, and how its write-ahead log ends. One that was never opened is empty.
+/// Opens the database read-only, and checks the tail of its write-ahead log. Returns an empty engine if the
+/// database was never opened.
 fn open(data: &DataDirectory) -> Result<(Arc<dyn Engine>, LogTail), DataError> {
     let (path, made) = data.database()?;
     if !made {
@@ -111,7 +115,8 @@ fn open(data: &DataDirectory) -> Result<(Arc<dyn Engine>, LogTail), DataError> {
     Ok((Arc::new(engine), RocksEngine::log_tail(&path, &options)?))
 }
 
-/// Damage is a finding; any other error ends the check.
+/// Converts an error about invalid data into a message for the report. Any other error aborts the
+/// verification.
 fn fault(error: StorageError) -> Result<String, DataError> {
     match error {
         StorageError::Corrupt { .. } | StorageError::Newer { .. } | StorageError::LogLost { .. } => {
@@ -121,8 +126,9 @@ fn fault(error: StorageError) -> Result<String, DataError> {
     }
 }
 
-/// Checks identity, every entry of the log, the journal's hash chain and the security log's, and reads every row for the
-/// digest. Full files of the security log may also lie in `security_archive`. With `files_key`, the files beside the log are read too.
+/// Verifies the identity, every Raft log entry, and the hash chains of the journal and the security log, and
+/// computes the digest of all rows. Rotated security log files are also read from `security_archive`. If
+/// `files_key` is given, the contents of the blob store are verified too.
 pub fn verify(
     directory: &Path,
     security_archive: Option<&Path>,
@@ -138,7 +144,7 @@ pub fn verify(
     }
     let (engine, log_tail) = open(&data)?;
     let log = LogStore::open(engine.clone())?;
-    // Opening the log checked its tail only.
+    // Opening the log checked only its tail.
     if let Err(error) = log.verify() {
         faults.push(fault(error)?);
     }
@@ -153,7 +159,7 @@ pub fn verify(
         };
         faults.push(lost.to_string());
     }
-    // The configuration is used only by a store that has never applied anything.
+    // The Raft configuration can be empty, because only a store that has applied nothing uses it.
     let genesis = Genesis { chain: record.genesis_chain(), conf_state: bytes::Bytes::new() };
     let state = StateStore::open(engine, genesis)?;
     let mark = state.mark().clone();
@@ -161,7 +167,7 @@ pub fn verify(
         faults.push(format!("applied index {} is beyond the log's end {last}", mark.index));
     }
     let view = state.reader().view();
-    // A member that joined a restored or recovered cluster does not know the h₀ that its chain began with.
+    // A member that joined a restored or recovered cluster does not know the initial hash (h₀) of its chain.
     let later = &record.later;
     let elsewhere = later.joined && later.generation > FIRST_GENERATION && later.genesis.is_none();
     let genesis = (!elsewhere).then(|| record.genesis_chain());
@@ -232,8 +238,8 @@ pub fn verify(
     })
 }
 
-/// Follows the hash chain to the applied mark; returns how far it goes. The first fault explains all behind it. Without
-/// `genesis` the first row's own hash is taken as it stands.
+/// Verifies the journal's hash chain up to the applied index, and returns the last valid index. Stops at the
+/// first error, which explains all later ones. Without `genesis`, the first row's hash is trusted.
 fn journal(
     view: &StateView,
     genesis: Option<[u8; 32]>,

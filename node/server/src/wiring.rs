@@ -1,4 +1,5 @@
-//! Small adapters between the parts, because none of them knows another.
+//! Small adapters that connect the cluster, the runtime, TLS and the API, so that these need not know each
+//! other's implementations.
 
 use crate::settings::Settings;
 use bytes::Bytes;
@@ -18,7 +19,7 @@ use okno_runtime::{
 };
 use std::{sync::Arc, time::Instant};
 
-/// Outbound connections of the transport.
+/// Opens the cluster transport's outbound connections over mutual TLS.
 pub struct Connector(pub PeerDialer);
 
 impl PeerConnector for Connector {
@@ -34,7 +35,7 @@ impl PeerConnector for Connector {
     }
 }
 
-/// Calls that belong to the leader, on the streams between peers.
+/// Forwards the runtime's calls to the leader over the cluster's peer streams.
 pub struct Forwarding(pub Arc<ClusterHandle>);
 
 impl Forwarder for Forwarding {
@@ -49,8 +50,8 @@ impl Forwarder for Forwarding {
     }
 }
 
-/// What other nodes forward to this one: calls, each with a span under its caller's trace; news of workstations and offices;
-/// changes of members.
+/// Dispatches the messages that other nodes forward to this one: workstation and office server reports,
+/// membership changes, and calls. A call gets a span in its caller's trace.
 pub struct Forwarded {
     pub cluster: Arc<ClusterHandle>,
     pub handler: Arc<dyn ForwardHandler>,
@@ -87,7 +88,7 @@ impl ForwardHandler for Forwarded {
 }
 
 pub fn cluster_settings(settings: &Settings) -> ClusterSettings {
-    // Clusters on the same machines should not have the same election timeouts.
+    // Seed from the cluster id, so that clusters on the same hosts have different election timeouts.
     let seed = settings.cluster.id.map_or(0, |id| id.as_u64_pair().1);
     ClusterSettings {
         raft: settings.raft.clone(),
@@ -118,7 +119,7 @@ pub fn runtime_settings(
     runtime
 }
 
-/// The runtime's figures as metrics.
+/// Flattens the runtime's counters into metric names and values, summed over all shards.
 pub fn runtime_figures(figures: &RuntimeFigures) -> Vec<(&'static str, f64)> {
     let mut found = vec![
         ("calls_local_total", figures.gateway.local as f64),

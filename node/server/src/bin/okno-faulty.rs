@@ -1,9 +1,10 @@
-//! `okno` with faults built in, for tests of whole clusters and drills; never part of a package.
+//! A build of `okno` with fault injection, for cluster tests and drills. It is never packaged.
 //!
-//! Documents with certain notes make their case panic (feature `test-faults`); the environment variable `OKNO_MUTANT`
-//! names one planted fault (`okno_storage::planted`), and a name that is none ends the process as wrong usage.
-//! With `OKNO_NEXT_RELEASE` set it acts as the release after this one: it knows one feature level more, and from that
-//! level on writes what this release cannot read (`okno_storage::level`).
+//! - Documents with certain notes make their case panic (feature `test-faults`).
+//! - The environment variable `OKNO_MUTANT` enables one mutant, which is an injected bug
+//!   (`okno_storage::planted`). An unknown name is a usage error.
+//! - `OKNO_NEXT_RELEASE` makes the process act as the next release. It supports one more feature level, and
+//!   at that level writes data that this release cannot read (`okno_storage::level`).
 
 use okno_storage::planted::{self, Mutant};
 use std::process::ExitCode;
@@ -11,11 +12,11 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Names the planted fault of this process.
+/// The environment variable that names the mutant (injected bug) to enable.
 const MUTANT: &str = "OKNO_MUTANT";
-/// Set: the process acts as the next release.
+/// The environment variable that, if not empty, makes the process act as the next release.
 const NEXT_RELEASE: &str = "OKNO_NEXT_RELEASE";
-/// Exit code of wrong usage.
+/// The exit code for a usage error.
 const USAGE: u8 = 2;
 
 fn main() -> ExitCode {
@@ -27,7 +28,7 @@ fn main() -> ExitCode {
     if std::env::var_os(NEXT_RELEASE).is_some_and(|value| !value.is_empty()) {
         planted::be_next_release();
     }
-    // First of all: everything that speaks TLS takes the process's provider.
+    // Install the crypto provider first, because all TLS code uses the process-wide default.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         eprintln!("okno-faulty: another cryptography provider is installed");
         return ExitCode::FAILURE;

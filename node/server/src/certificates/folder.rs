@@ -1,15 +1,16 @@
-//! The folder of a region's own authorities: their keys, what they issued, and to whom.
+//! The directory of a region's own certificate authorities, with their keys and a record of every issued
+//! certificate.
 //!
 //! ```text
-//! authorities/   keys and certificates of both authorities: never leaves this folder
-//! issued.json    every certificate that was issued, so that it can be revoked
-//! lists/         the revocation lists
-//! nodes/<id>/    what lies in /etc/okno/tls of that node
-//! callers/<kind>-<id>/   what that caller gets
+//! authorities/          keys and certificates of both authorities; never distributed
+//! issued.json           every issued certificate, so that it can be revoked
+//! lists/                the revocation lists
+//! nodes/<id>/           the files to install in /etc/okno/tls on that node
+//! callers/<kind>-<id>/  the files to give to that caller
 //! ```
 //!
-//! Invariants: a certificate stands in `issued.json` before its file is written; a file is written over only by a renewal; one
-//! process at a time works in the folder.
+//! Invariants: a certificate is recorded in `issued.json` before its file is written, only a renewal
+//! overwrites a certificate, and only one process uses the directory at a time.
 
 use anyhow::{Context, Result, anyhow, bail};
 use okno_infra::identity::{Caller, Kind, check_cluster_name};
@@ -23,13 +24,14 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// Long enough that a region seldom needs new ones, which is work at every device.
+/// The lifetime of an authority, ten years. It is long because replacing an authority takes work on every
+/// device.
 pub const AUTHORITY_VALID: Duration = Duration::from_secs(3_653 * 24 * 3_600);
-/// Of the lists that a new folder begins with.
+/// The validity period of the revocation lists that a new directory starts with.
 const FIRST_LISTS: Duration = Duration::from_secs(60 * 24 * 3_600);
 const INDEX: &str = "issued.json";
 
-/// Which of the two authorities.
+/// One of the two authorities: for clients or for peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Side {
@@ -55,16 +57,16 @@ struct Index {
     certificates: Vec<Entry>,
 }
 
-/// A certificate that was issued. Moments are seconds since the Unix epoch.
+/// The record of an issued certificate. Times are in seconds since the Unix epoch.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
     pub authority: Side,
-    /// `<kind>/<id>`.
+    /// The holder's identity, as `<kind>/<id>`.
     pub holder: String,
     #[serde(with = "hex")]
     pub serial: Vec<u8>,
-    /// Names and addresses it is dialled by.
+    /// The host names and addresses that the certificate is valid for. Only a node has any.
     pub hosts: Vec<String>,
     pub ends: i64,
     pub revoked: Option<i64>,
@@ -73,12 +75,12 @@ pub struct Entry {
 pub struct Folder {
     root: PathBuf,
     index: Index,
-    /// Of the folder itself; holds it for this process.
+    /// An exclusive lock on the directory, released on drop.
     _lock: File,
 }
 
 impl Folder {
-    /// Makes the folder with its authorities. It must be empty or absent.
+    /// Creates the directory with both authorities. It must be empty or not exist.
     pub fn create(root: &Path, cluster: &str) -> Result<()> {
         check_cluster_name(cluster).map_err(|detail| anyhow!("--cluster: {detail}"))?;
         if fs::read_dir(root).is_ok_and(|mut entries| entries.next().is_some()) {
@@ -98,7 +100,7 @@ impl Folder {
             write(&key, &authority.key(), true)?;
         }
         folder.write_lists(FIRST_LISTS)?;
-        // Last: a folder with it is whole.
+        // Write the index last, because it marks the directory as complete.
         folder.save()
     }
 
@@ -109,17 +111,17 @@ impl Folder {
         };
         read()?;
         let lock = lock(root)?;
-        // Read again, now that nobody else changes it.
+        // Read the index again under the lock, because another process may have changed it.
         let index = serde_json::from_slice(&read()?).with_context(|| path.display().to_string())?;
         Ok(Self { root: root.to_owned(), index, _lock: lock })
     }
 
-    /// Everything that was issued, in its order.
+    /// Returns all issued certificates, oldest first.
     pub fn issued(&self) -> &[Entry] {
         &self.index.certificates
     }
 
-    /// Issues both certificates of a new node; returns its folder.
+    /// Issues both certificates of a new node, and returns the directory with its files.
     pub fn node(&mut self, id: u64, hosts: &[String], valid: Duration) -> Result<PathBuf> {
         for host in hosts {
             let good = ServerName::try_from(host.as_str()).is_ok() && host.is_ascii();
@@ -132,7 +134,7 @@ impl Folder {
         self.issue(&holder, hosts, valid)
     }
 
-    /// Issues a new caller's certificate; returns its folder.
+    /// Issues the certificate of a new caller, and returns the directory with its files.
     pub fn caller(&mut self, caller: &str, valid: Duration) -> Result<PathBuf> {
         let holder = self.holder(caller)?;
         if holder.kind == Kind::Peer {
@@ -142,7 +144,8 @@ impl Folder {
         self.issue(&holder, &[], valid)
     }
 
-    /// Issues new certificates in place of somebody's last ones; returns the folder.
+    /// Replaces a holder's certificates with new ones for the same hosts, and returns the directory with its
+    /// files.
     pub fn renew(&mut self, holder: &str, valid: Duration) -> Result<PathBuf> {
         let holder = self.holder(holder)?;
         let hosts = match self.last(&holder.principal) {
@@ -152,7 +155,8 @@ impl Folder {
         self.issue(&holder, &hosts, valid)
     }
 
-    /// Whose latest certificate ends within this time; those that were revoked are not renewed by the way.
+    /// Returns the holders whose latest certificate expires `within` this time. Those whose latest
+    /// certificate is revoked are omitted, so that a bulk renewal does not restore their access.
     pub fn ending(&self, within: Duration) -> Vec<String> {
         let until = okno_pki::now().saturating_add_unsigned(within.as_secs());
         let last = |one: &&Entry| self.last(&one.holder).is_some_and(|last| last.serial == one.serial);
@@ -160,8 +164,8 @@ impl Folder {
         issued.filter(|one| one.ends < until && one.revoked.is_none()).map(|one| one.holder.clone()).collect()
     }
 
-    /// Notes that somebody's certificates are revoked, or the one with this serial number; returns how many. The lists have to
-    /// be written after it.
+    /// Marks all of a holder's certificates as revoked, or only the one with `serial`, and returns their
+    /// number. Call [`Self::write_lists`] afterwards.
     pub fn revoke(&mut self, holder: &str, serial: Option<&str>) -> Result<usize> {
         let holder = self.holder(holder)?;
         let now = okno_pki::now();
@@ -181,7 +185,8 @@ impl Folder {
         Ok(count)
     }
 
-    /// Writes both revocation lists, current for this time, beside the nodes' certificates too; returns the files.
+    /// Writes both revocation lists, valid for `current`, to `lists/` and to each node's directory. Returns
+    /// their paths in `lists/`.
     pub fn write_lists(&self, current: Duration) -> Result<Vec<PathBuf>> {
         let lists = self.root.join("lists");
         make_folder(&lists)?;
@@ -217,7 +222,7 @@ impl Folder {
         self.issued().iter().rev().find(|one| one.holder == holder)
     }
 
-    /// Where a holder's files lie.
+    /// Returns the directory for a holder's files.
     fn place(&self, holder: &Caller) -> PathBuf {
         match holder.node_id() {
             Some(id) => self.root.join("nodes").join(id.to_string()),
@@ -312,7 +317,7 @@ fn lock(root: &Path) -> Result<File> {
     Ok(folder)
 }
 
-/// Keys lie in all of them: for their owner only.
+/// Creates a directory that only its owner can access, because it may hold private keys.
 fn make_folder(path: &Path) -> Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path).with_context(|| path.display().to_string())
 }

@@ -1,4 +1,5 @@
-//! Both sides of a node as its settings name them, and what can be said of their files before anybody connects.
+//! Loads the TLS certificates of a node's client and peer listeners, and checks their files before anyone
+//! connects.
 
 use crate::settings::Settings;
 use okno_infra::{
@@ -9,14 +10,15 @@ use okno_infra::{
 use okno_pki::Remark;
 use std::{net::IpAddr, sync::Arc};
 
-/// Both sides' certificates.
+/// The TLS state of the client listener and of the peer listener.
 pub struct Sides {
     pub clients: Arc<Side>,
     pub peers: Arc<Side>,
 }
 
 impl Sides {
-    /// The error names the setting and the file; what is no reason not to start is logged.
+    /// Loads the certificates of both listeners. An error names the setting and the file. Problems that do
+    /// not prevent startup are logged.
     pub fn load(settings: &Settings, alarms: &Arc<Alarms>) -> Result<Self, TlsError> {
         let [clients, peers] =
             sections(settings).map(|(name, section)| side(settings, name, section, alarms));
@@ -32,7 +34,7 @@ impl Sides {
     }
 }
 
-/// Everything that is wrong with the files of both sides, or soon will be.
+/// Returns all current and upcoming problems with the certificate files of both listeners.
 pub fn check(settings: &Settings) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut authorities = Vec::new();
@@ -65,8 +67,8 @@ fn side(
     alarms: &Arc<Alarms>,
 ) -> Result<Arc<Side>, TlsError> {
     let side = Side::load(name, &settings.cluster.name, section.clone(), alarms.clone())?;
-    // Members and clients know the node by these certificates. Without this check a wrong one would only show as refused
-    // handshakes on their side.
+    // Members and clients identify the node by these certificates. Without this check, a wrong one would show
+    // up only as failed handshakes on their side.
     let (cluster, node) = (side.cluster.clone(), settings.node.id);
     side.require_own(Box::new(move |material| Caller::check_own(material.leaf(), &cluster, node)))?;
     Ok(side)
@@ -96,7 +98,7 @@ fn findings(settings: &Settings, side: &Side) -> Vec<Finding> {
     found
 }
 
-/// Where clients are told to dial this node, with the settings that say so.
+/// Returns the addresses advertised to clients for this node, each paired with the setting that defines it.
 fn told_addresses(settings: &Settings) -> Vec<(String, String)> {
     let id = settings.node.id.to_string();
     let listed = settings.cluster.client_addresses.get(&id).cloned();
@@ -105,7 +107,8 @@ fn told_addresses(settings: &Settings) -> Vec<(String, String)> {
     told
 }
 
-/// To listen at all addresses is not to be dialled at one.
+/// Returns the host part of `host:port`. Returns `None` for a wildcard address such as `0.0.0.0`, which
+/// clients cannot dial.
 fn host_of(address: &str) -> Option<String> {
     let host = address.rsplit_once(':')?.0.trim_matches(['[', ']']);
     let everywhere = host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified());

@@ -1,5 +1,5 @@
-//! `okno certificates`: authorities for a region that has none, and what they issue. No node is asked and none need run;
-//! `docs/operator/certificates.md` is the manual.
+//! `okno certificates`: certificate authorities for a region that has none. The commands work on local files
+//! and need no running node. The manual is `docs/operator/certificates.md`.
 
 pub mod listeners;
 
@@ -16,7 +16,7 @@ const TAKE_THEM: &str = "take them to the nodes: they count on each node that ha
 
 #[derive(Debug, Args)]
 pub struct CertificatesArgs {
-    /// Folder that keeps the authorities' keys and everything that was issued
+    /// Directory that stores the authorities' keys and all issued certificates
     #[arg(long, global = true, value_name = "DIR", default_value = "okno-certificates")]
     dir: PathBuf,
     #[command(subcommand)]
@@ -25,24 +25,24 @@ pub struct CertificatesArgs {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Make the folder with two authorities, one for clients and one for nodes
+    /// Create the directory with two authorities, one for clients and one for nodes
     Init {
         /// The cluster's name, as `cluster.name` in the settings
         #[arg(long, value_name = "NAME")]
         cluster: String,
     },
-    /// Issue a node's certificates, for clients and for the other nodes
+    /// Issue a node's two certificates, one for its clients and one for the other nodes
     Node {
         /// The node's id
         #[arg(value_parser = clap::value_parser!(u64).range(1..))]
         id: u64,
-        /// Names and addresses by which clients dial it
+        /// Host names and addresses that clients use to reach the node
         #[arg(required = true, value_name = "HOST")]
         hosts: Vec<String>,
         #[command(flatten)]
         valid: Valid,
     },
-    /// Issue certificates to callers
+    /// Issue client certificates to people, devices or programs
     Caller {
         /// Kind and id, e.g. kiosk/k1 or operator/lipova
         #[arg(required = true, value_name = "KIND/ID")]
@@ -50,49 +50,49 @@ enum Command {
         #[command(flatten)]
         valid: Valid,
     },
-    /// Issue new certificates, with new keys, to those who have one; the old ones count until they end
+    /// Issue new certificates and keys to existing holders; the old certificates stay valid until they expire
     Renew {
-        /// Kind and id; of a node peer/1
+        /// Kind and id, e.g. kiosk/k1, or peer/1 for a node
         #[arg(required_unless_present = "ending", value_name = "KIND/ID")]
         holders: Vec<String>,
-        /// Everybody whose latest certificate ends within this time, e.g. 30d
+        /// Renew every holder whose latest certificate expires within this time, e.g. 30d
         #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
         ending: Option<Duration>,
         #[command(flatten)]
         valid: Valid,
     },
-    /// Revoke all certificates of somebody, and write new revocation lists
+    /// Revoke all certificates of a holder, and write new revocation lists
     Revoke {
-        /// Kind and id; of a node peer/1
+        /// Kind and id, e.g. kiosk/k1, or peer/1 for a node
         #[arg(required = true, value_name = "KIND/ID")]
         holders: Vec<String>,
-        /// Only the one with this serial number, as `okno certificates list` shows it
+        /// Revoke only the certificate with this serial number, as shown by `okno certificates list`
         #[arg(long, value_name = "HEX")]
         serial: Option<String>,
         #[command(flatten)]
         current: Current,
     },
-    /// Write new revocation lists; do it long before the last ones end
+    /// Write new revocation lists; do this well before the current ones expire
     Lists(Current),
-    /// Show what was issued
+    /// List all issued certificates
     List,
 }
 
 #[derive(Debug, Clone, Copy, Args)]
 struct Valid {
-    /// How long they are valid
+    /// Validity period of the new certificates
     #[arg(long, value_name = "TIME", default_value = "365d", value_parser = lasting)]
     valid: Duration,
 }
 
 #[derive(Debug, Clone, Copy, Args)]
 struct Current {
-    /// How long the lists are current: once they are over, nodes let nobody in
+    /// Validity period of the revocation lists; once they expire, nodes refuse all new connections
     #[arg(long, value_name = "TIME", default_value = "60d", value_parser = lasting)]
     current: Duration,
 }
 
-/// Between an hour and as long as an authority lasts.
+/// Parses a validity period, which must be between one hour and the lifetime of an authority.
 fn lasting(text: &str) -> Result<Duration, String> {
     let time = humantime::parse_duration(text).map_err(|error| error.to_string())?;
     let bounds = Duration::from_secs(3_600)..=folder::AUTHORITY_VALID;

@@ -1,5 +1,6 @@
-//! Figures of channels: counted now and then from their roots, with the rest of the population, and of this node's own part
-//! in their traffic. The label `channel` is a code of the settings' files, of which a region has dozens.
+//! Metrics of integration channels. Cluster-wide values are read periodically from each channel's root state,
+//! and local values describe this node's share of the traffic. The `channel` label is the channel's
+//! configured code; a region has dozens of them.
 
 use okno_domain::channel::Breaker;
 use okno_infra::metrics::Sample;
@@ -10,7 +11,7 @@ use okno_runtime::{
 use okno_storage::error::StorageError;
 use std::collections::BTreeMap;
 
-/// Channels shown; far more than a region has.
+/// The maximum number of channels exported, far more than a region has.
 const CHANNELS_MAX: usize = 500;
 
 pub fn look(query: &Query) -> Result<Vec<Sample>, StorageError> {
@@ -62,7 +63,8 @@ fn of_channel(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
     ] {
         samples.push(Sample::labelled(name, label.clone(), value));
     }
-    // Each reason has another cause: the connection to the connector, its work, or the connector itself.
+    // Each reason points to a different cause: the connection to the connector, its work, or the connector
+    // itself.
     let lapses = root.account.lapses;
     for (reason, count) in [("unheard", lapses.unheard), ("overdue", lapses.overdue), ("gone", lapses.gone)] {
         let labels = format!("{label},reason=\"{reason}\"");
@@ -71,7 +73,8 @@ fn of_channel(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
     samples
 }
 
-/// Figures of this node: streams it serves, and deliveries whose lease it keeps.
+/// Returns this node's channel metrics: the connector streams that it serves and the delivery leases that it
+/// tracks.
 pub fn own(attached: &BTreeMap<String, usize>, leases: &[KeeperFigures]) -> Vec<Sample> {
     let streams = attached.iter().map(|(channel, count)| {
         Sample::labelled("okno_channel_streams", format!("channel=\"{channel}\""), *count as f64)

@@ -1,5 +1,5 @@
-//! What only the rows can tell: visitors who wait, entities in quarantine, dead letters. Counted now and then in the
-//! background, so that a scrape costs nothing and many scrapes cost no more than one.
+//! Metrics that require reading stored rows: waiting visitors, quarantined entities and dead letters. A
+//! background task counts them periodically, so the cost does not depend on the number of scrapes.
 
 use okno_domain::queue::{DeskState, Share, TicketState};
 use okno_runtime::query::Query;
@@ -11,26 +11,30 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Pause between counts: two in the usual time between scrapes.
+/// The interval between counts, which is half of a typical scrape interval.
 const COUNT_EVERY: Duration = Duration::from_secs(15);
-/// Counting stops here: a larger number says nothing more.
+/// The limit at which counting quarantined entities or dead letters stops, because a larger number adds no
+/// information.
 const COUNTED_MAX: usize = 1_000;
-/// Time for one count. The queues of 2,000 offices take less; what is left waits for the next count.
+/// The time budget of one count, enough for the queues of 2,000 offices. Offices not reached in time are
+/// omitted from that count.
 const TIME_MAX: Duration = Duration::from_secs(2);
 
-/// The last count.
+/// The results of one count of the stored rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Population {
     pub quarantined: usize,
     pub dead_letters: usize,
-    /// Tickets of the last day of every office, by state.
+    /// The number of tickets in each state, summed over every office's latest day.
     pub tickets: Vec<(&'static str, u64)>,
     pub oldest_waiting_ms: u64,
-    /// Windows that were worked at on the last day of their office, by state.
+    /// The number of windows in each state, summed over every office's latest day. Closed windows are
+    /// excluded.
     pub windows: Vec<(&'static str, u64)>,
 }
 
-/// Counts with `look` until `stop`, into `found`; `what` is counted, for the log.
+/// Runs `look` every [`COUNT_EVERY`] until `stop` is cancelled, and stores its result in `found`. `what`
+/// names the count in the log.
 pub async fn count<T: Send + 'static>(
     query: Query,
     what: &'static str,
@@ -48,7 +52,8 @@ pub async fn count<T: Send + 'static>(
         let query = query.clone();
         match tokio::task::spawn_blocking(move || look(&query)).await {
             Ok(Ok(counted)) => *found.lock() = counted,
-            // Damage is only logged here. Whoever needs these rows finds it too, and closes the node.
+            // Corruption is only logged here. The code that needs these rows detects it too, and quarantines
+            // the node.
             Ok(Err(error)) => tracing::warn!(%error, what, "cannot be counted"),
             Err(_) => return,
         }
@@ -70,7 +75,7 @@ pub fn look(query: &Query) -> Result<Population, StorageError> {
             break;
         }
         let Some(read) = query.queue(&office.code, Share::Hall)? else { continue };
-        // A closed window does not count, whether its workstation is attached or not.
+        // A closed window is not counted, even if its workstation is attached.
         let worked = read
             .value
             .desks()

@@ -1,4 +1,4 @@
-//! Figures of the parts, as samples: what `/metrics` asks for at each scrape.
+//! Converts the state of the node's components into Prometheus samples at each scrape.
 
 use super::population::Population;
 use okno_cluster::{ClusterHandle, NodePhase, api::Role};
@@ -7,10 +7,10 @@ use okno_runtime::timers::{LATE_MS, Lateness};
 use okno_storage::rocks::RocksEngine;
 use std::time::Instant;
 
-/// Phases a node can be in, by their names.
+/// The names of all node phases, which are the values of the `phase` label.
 const PHASES: [&str; 5] = ["starting", "pinning", "serving", "quarantined", "stopping"];
 
-/// The cluster as this node sees it.
+/// Returns samples of the cluster's status as this node sees it.
 pub fn cluster(cluster: &ClusterHandle) -> Vec<Sample> {
     let status = cluster.status();
     let own = status.node_id;
@@ -63,7 +63,7 @@ fn phase_name(phase: &NodePhase) -> &'static str {
     }
 }
 
-/// The database by family and level; the totals are a source of their own.
+/// Returns RocksDB samples per column family and level. A separate source exports the totals.
 pub fn storage(engine: &RocksEngine) -> Vec<Sample> {
     let mut out = vec![Sample::plain("okno_storage_rocksdb_wal_bytes", engine.wal_bytes() as f64)];
     for (family, what, value) in engine.family_figures() {
@@ -71,7 +71,7 @@ pub fn storage(engine: &RocksEngine) -> Vec<Sample> {
             "table_bytes" => "okno_storage_rocksdb_table_bytes",
             "live_bytes" => "okno_storage_rocksdb_live_bytes",
             "keys" => "okno_storage_rocksdb_keys",
-            // Only their sums are shown.
+            // The other values are exported only as totals.
             _ => continue,
         };
         out.push(Sample::labelled(name, format!("family=\"{family}\""), value as f64));
@@ -83,7 +83,7 @@ pub fn storage(engine: &RocksEngine) -> Vec<Sample> {
     out
 }
 
-/// How late timers fired, as a histogram.
+/// Returns the histogram of how late timers fired.
 pub fn lateness(late: &Lateness) -> Vec<Sample> {
     let mut out = Vec::new();
     let mut count = 0;
@@ -98,7 +98,7 @@ pub fn lateness(late: &Lateness) -> Vec<Sample> {
     out
 }
 
-/// The last count of the rows.
+/// Returns samples of the latest background count of stored rows.
 pub fn population(found: &Population) -> Vec<Sample> {
     let mut out = vec![
         Sample::plain("okno_entities_quarantined", found.quarantined as f64),
@@ -116,7 +116,7 @@ pub fn population(found: &Population) -> Vec<Sample> {
     out
 }
 
-/// The program and how long it runs.
+/// Returns samples of the program's version and uptime.
 pub fn program(started: Instant) -> Vec<Sample> {
     vec![
         Sample::labelled("okno_build_info", format!("version=\"{}\"", env!("CARGO_PKG_VERSION")), 1.0),

@@ -1,4 +1,4 @@
-//! What a node shows of itself: figures, and the checks behind `/livez` and `/readyz`.
+//! Sets up a node's metric sources and the health checks behind `/livez` and `/readyz`.
 
 use super::{
     APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, Home, Instant, ListenerFigures, Metrics, Mutex, Node,
@@ -13,7 +13,8 @@ use okno_domain::command::Class;
 use okno_infra::metrics::Sample;
 
 impl Node {
-    /// What is shown of this node.
+    /// Registers the metric sources, starts the background counts, and builds the state that the operations
+    /// endpoints report.
     pub(super) fn ops(
         &self,
         mut metrics: Metrics,

@@ -1,11 +1,12 @@
-//! What a node is told: a TOML file, environment variables and flags.
+//! A node's settings, from a TOML file, environment variables and flags.
 //!
-//! Precedence: flag > environment > file > default. Unknown keys are refused everywhere, and every error names
-//! where it stands (file and line, variable or flag), the key and what was expected there. A setting never holds
-//! a secret: keys are named by path.
+//! Flags override environment variables, which override the file, which overrides the defaults. Unknown keys
+//! are rejected in every source. Each error names the source (file and line, variable or flag), the key and
+//! the expected value. A setting never holds a secret, only the path to one.
 //!
-//! Each part of the program declares its own section, with defaults, bounds and meanings (`okno_settings::section`). Here
-//! they are put together, with those of the process and its listeners. `docs/operator/settings.md` is made from them.
+//! Each component declares its own section, with defaults, bounds and descriptions
+//! (`okno_settings::section`). This module combines them with the sections for the process and its listeners.
+//! `docs/operator/settings.md` is generated from them.
 
 #[cfg(test)]
 mod page;
@@ -39,11 +40,11 @@ use okno_settings::{ByteSize, Wrong, at_least, between, section};
 use okno_storage::rocks::StorageSection;
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, time::Duration};
 
-/// Where settings stand on an installed machine.
+/// The default path of the settings file on an installed host.
 pub const SETTINGS_PATH: &str = "/etc/okno/okno.toml";
 
 section! {
-    /// All settings of a node, by the sections of the file.
+    /// All settings of a node, grouped by the sections of the file.
     pub struct Settings {
         cluster: ClusterSection = ClusterSection::default();
         node: NodeSection = NodeSection::default();
@@ -65,8 +66,9 @@ section! {
         backup: BackupSection = BackupSection::default();
         power: PowerSection = PowerSection::default();
         channels: ChannelsSection = ChannelsSection::default();
-        /// Connectors that this node starts with itself, starts again when they end, and ends with itself; 64 at most. Each
-        /// is a table `[connectors.<name>]`; the name has 1 to 64 of a-z, 0-9, '.', '-', '_'.
+        /// Connector processes that this node supervises, at most 64. They start and stop with the node, and
+        /// are restarted when they exit. Each is a table `[connectors.<name>]`, whose name has 1 to 64
+        /// characters from a-z, 0-9, '.', '-' and '_'.
         connectors: BTreeMap<String, ConnectorSection> = BTreeMap::new();
     }
     check = named_connectors;
@@ -77,14 +79,15 @@ fn named_connectors(settings: &Settings) -> Result<(), Wrong> {
 }
 
 section! {
-    /// Which cluster this node belongs to.
+    /// The cluster that this node belongs to.
     pub struct ClusterSection {
-        /// Required. The name in certificates: `okno://<name>/<kind>/<id>`. It outlives a restore, which gives the cluster a
-        /// new id, so that the certificates of a region need not be issued again.
+        /// Required. The cluster's name in certificates: `okno://<name>/<kind>/<id>`. A restore gives the
+        /// cluster a new id but retains its name, so the region's certificates need not be reissued.
         name: String = String::new();
-        /// Required. The cluster id given to `okno init`; the data directory must carry the same.
+        /// Required. The cluster id that was given to `okno init`. It must match the data directory.
         id: Option<uuid::Uuid> = None;
-        /// Node id → host:port clients reach that node at, for lists of members. Nodes left out are told by id only.
+        /// The host:port at which clients reach each node, by node id, as reported in member lists. Nodes
+        /// without an entry are listed by id only.
         client_addresses: BTreeMap<String, String> = BTreeMap::new();
     }
     check = one_cluster;
@@ -103,15 +106,16 @@ fn one_cluster(cluster: &ClusterSection) -> Result<(), Wrong> {
 }
 
 section! {
-    /// This node.
+    /// This node's identity, data directory and process options.
     pub struct NodeSection {
-        /// Required. This node's id, from 1; it dies with its data directory.
+        /// Required. This node's id, 1 or greater. It is tied to the data directory and cannot be reused if
+        /// that is lost.
         id: u64 = 0;
-        /// Where its data lie.
+        /// The directory that stores this node's data.
         data_dir: PathBuf = PathBuf::from("/var/lib/okno");
-        /// Threads that serve the network. Raft, apply and the shards have threads of their own.
+        /// The number of network threads. Raft, apply and the shards have their own threads.
         worker_threads: usize = 2, between(1, 64);
-        /// How long SIGTERM waits for calls in flight after leadership was handed over.
+        /// How long a shutdown (SIGTERM) waits for calls in flight after leadership has been transferred.
         drain_timeout: Duration = Duration::from_secs(5);
     }
     check = some_node;
@@ -125,28 +129,30 @@ fn some_node(node: &NodeSection) -> Result<(), Wrong> {
 }
 
 section! {
-    /// The listener for the other nodes.
+    /// The listener for connections from other nodes.
     pub struct PeersSection {
-        /// Where it listens.
+        /// The address on which this node listens for other nodes.
         listen: SocketAddr = SocketAddr::from(([0, 0, 0, 0], 7401));
         tls: TlsSection = TlsSection::default();
-        /// A handshake that takes longer is cut off.
+        /// The time after which an unfinished TLS handshake is aborted.
         handshake_timeout: Duration = Duration::from_secs(5);
-        /// As for clients; a node's streams are opened again at once.
+        /// The age at which a peer connection is closed, as with `clients.connection_age_max`. The other node
+        /// reconnects immediately.
         connection_age_max: Duration = Duration::from_secs(24 * 3_600);
     }
 }
 
 section! {
-    /// Metrics and health.
+    /// The HTTP endpoints for metrics and health checks.
     pub struct OpsSection {
-        /// Where they are served: plain HTTP without personal data, loopback unless told otherwise.
+        /// The address of the metrics and health endpoints. They use plain HTTP and expose no personal data.
+        /// The default accepts only local connections.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 7402));
     }
 }
 
 impl Settings {
-    /// Address clients are told to reach this node at.
+    /// Returns the address advertised to clients: `clients.advertise`, or `clients.listen` if that is empty.
     pub fn clients_advertised(&self) -> String {
         if self.clients.advertise.is_empty() {
             self.clients.listen.to_string()
@@ -155,13 +161,13 @@ impl Settings {
         }
     }
 
-    /// The effective settings as a file that would give them.
+    /// Serializes the effective settings as a TOML settings file.
     pub fn to_toml(&self) -> String {
         toml::to_string_pretty(self).expect("settings are tables of plain values, which TOML can hold")
     }
 }
 
-/// Loads the file at `path` (if any) under `overrides`, which are given in ascending precedence.
+/// Loads the file at `path` (if any) and applies `overrides`, which are given in ascending precedence.
 pub fn load(path: Option<&Path>, overrides: &[Override]) -> Result<Settings, SettingsError> {
     load_as(path, overrides)
 }

@@ -1,4 +1,5 @@
-//! `okno.v1.BackupService`: backups taken and listed through a running node (R-R6).
+//! The handlers of `okno.v1.BackupService`, which create and list backups and restore files through a running
+//! node (R-R6).
 
 pub mod restored_files;
 
@@ -22,11 +23,11 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-/// Reports of progress that wait for the caller. A slow caller misses some.
+/// The maximum number of progress updates queued for the caller. A slow caller misses some.
 const QUEUE_MAX: usize = 16;
-/// What is said of a backup in which the last scrub found damaged files.
+/// The problem reported for a backup in which the last scrub found damaged files.
 const DAMAGED: &str = "DAMAGED: files do not match their SHA-256; the next backup writes what it shares anew";
-/// Shortest pause between two reports of progress.
+/// The minimum interval between two progress updates of the same phase.
 const TELL_EVERY: Duration = Duration::from_millis(250);
 
 fn message(manifest: &Manifest, state: State) -> v1::Backup {
@@ -68,7 +69,7 @@ fn failure(error: &BackupError) -> Failure {
     }
 }
 
-/// Passes progress on, not more often than [`TELL_EVERY`].
+/// Streams a backup's progress to the caller, at most once per [`TELL_EVERY`] within a phase.
 struct Telling {
     served_by: u64,
     down: mpsc::Sender<Result<v1::CreateBackupResponse, Status>>,
@@ -85,7 +86,7 @@ impl Watch for Telling {
         let progress = v1::BackupProgress { phase: phase.name().to_owned(), done, total };
         let response =
             v1::CreateBackupResponse { served_by: self.served_by, update: Some(Update::Progress(progress)) };
-        // The queue is full or the caller is gone. The next report says the same and more.
+        // Sending fails if the queue is full or the caller is gone. The next update supersedes this one.
         let _ = self.down.try_send(Ok(response));
     }
 }
@@ -110,8 +111,8 @@ async fn create_backup(
     let telling = Telling { served_by: backend.node_id, down: down.clone(), told: Mutex::default() };
     let language = context.language;
     let served_by = backend.node_id;
-    // A thread of its own, because the work blocks, has the lowest priority at disk and processor, and outlives
-    // the call.
+    // The backup gets its own thread, because it blocks, runs at the lowest disk and CPU priority, and may
+    // outlive the call.
     let thread = std::thread::Builder::new().name("backup-call".into()).spawn(move || {
         okno_ops::backup::pace::be_humble();
         let last = match keeper.create(&telling) {
@@ -121,7 +122,7 @@ async fn create_backup(
             }
             Err(error) => Err(failure(&error).status(language)),
         };
-        // The caller may have gone.
+        // The caller may have disconnected.
         let _ = down.blocking_send(last);
     });
     match thread {
@@ -147,7 +148,7 @@ async fn return_file(
     piece: v1::ReturnFileRequest,
 ) -> Result<v1::ReturnFileResponse, Failure> {
     if piece.offset == 0 {
-        // A node that lags would take the file for one that nothing names.
+        // Catch up first, because a lagging node would treat the file as unreferenced.
         backend.read_point(&context, None).await?;
     }
     backend.files.room(true)?;

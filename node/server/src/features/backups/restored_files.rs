@@ -1,6 +1,8 @@
-//! Files that come back from a backup while the node serves: which it lacks, and taking them in (`oknoctl restore-files`).
+//! Restores files from a backup to a running node (`oknoctl restore-files`). The node lists the files that it
+//! lacks, and receives them in chunks.
 //!
-//! Invariant: only what the state names is kept, and only if the bytes are those of its id. So no commit is needed.
+//! Invariant: a file is stored only if the state refers to it and its contents hash to its id. A restore
+//! therefore needs no commit.
 
 use okno_api::{failure::Failure, features::files::store::Shelf};
 use okno_domain::{file::FileId, rows::Table};
@@ -17,14 +19,14 @@ use std::{collections::BTreeSet, time::Duration};
 
 const _: () = assert!(named::TABLE == Table::FileNamed.number(), "backups read the domain's table");
 
-/// Files that one call looks at.
+/// The maximum number of files that one `ListMissingFiles` call examines.
 const LOOKED_AT_MAX: usize = 4_096;
-/// Pieces that are written at a time.
+/// The maximum number of chunks that are written concurrently.
 const AT_ONCE_MAX: usize = 16;
-/// What a request needs beside its bytes.
+/// The space reserved in a request for the fields other than the chunk's data.
 const AROUND_BYTES: u64 = 1_024;
 
-/// All calls block.
+/// Lists missing files and receives their contents from a backup. Its methods block on disk I/O.
 pub struct Returns {
     piece_bytes_max: u64,
     under_way: Mutex<BTreeSet<Id>>,
@@ -72,7 +74,7 @@ impl Returns {
         })
     }
 
-    /// Takes one piece; returns whether nothing more is wanted of this file.
+    /// Stores one chunk. Returns true if the file is now complete or is not needed.
     pub fn take(
         &self,
         shelf: &Shelf,
@@ -80,7 +82,7 @@ impl Returns {
         piece: &v1::ReturnFileRequest,
     ) -> Result<bool, Failure> {
         let (store, id) = (shelf.store()?, id("id", &piece.id)?);
-        // Its seven days may have ended since it was listed.
+        // The file may have outlived its seven-day retention period since it was listed.
         if (store.has(&id) && !shelf.is_damaged(&id)) || !named::is(view, &id).map_err(unreadable)? {
             return Ok(true);
         }
@@ -104,7 +106,7 @@ impl Returns {
             store.forget_partial(&name).map_err(unwritten)?;
         }
         let mut partial = store.partial(&name).map_err(unwritten)?;
-        // A piece that comes again is known.
+        // Skip the bytes that were already received, so that a repeated chunk is harmless.
         let Some(known) = partial.size().checked_sub(piece.offset) else {
             return Err(Failure::field(
                 "offset",

@@ -1,7 +1,7 @@
-//! `/metrics`, `/livez` and `/readyz` on a port of their own, plain HTTP: figures and the state of named checks.
+//! The plain HTTP endpoints `/metrics`, `/livez` and `/readyz`, served on their own port.
 //!
-//! Live: the process does its work; if not, systemd should start it again. Ready: clients may be sent here. With
-//! `?verbose` every check is listed with its reason.
+//! Live means that the process is making progress; if it is not, systemd should restart it. Ready means that
+//! clients may be sent to this node. With `?verbose`, the response lists every check and its result.
 
 use axum::{
     Router,
@@ -18,10 +18,10 @@ use okno_infra::{
 };
 use std::{fmt::Write, sync::Arc, time::Instant};
 
-/// Whether something holds, or why not.
+/// A health check. It returns the reason if it fails.
 pub type Check = Box<dyn Fn() -> Result<(), String> + Send + Sync>;
 
-/// Named checks, in order.
+/// An ordered list of named health checks.
 #[derive(Default)]
 pub struct Checks(Vec<(&'static str, Check)>);
 
@@ -30,7 +30,7 @@ impl Checks {
         self.0.push((name, check));
     }
 
-    /// Names and results.
+    /// Runs all checks and returns their names and results.
     pub fn run(&self) -> Vec<(&'static str, Result<(), String>)> {
         self.0.iter().map(|(name, check)| (*name, check())).collect()
     }
@@ -40,7 +40,7 @@ impl Checks {
     }
 }
 
-/// What the port shows, and the service of the same purpose.
+/// The node state that the HTTP endpoints and `OperationsService` report.
 pub struct Ops {
     pub node_id: u64,
     pub started: Instant,
@@ -49,18 +49,18 @@ pub struct Ops {
     pub ready: Checks,
     pub alarms: Arc<Alarms>,
     pub logs: Arc<Logs>,
-    /// Whose certificates were seen.
+    /// The certificates that clients have presented to this node.
     pub callers: Arc<Callers>,
-    /// The effective settings, as a file.
+    /// The effective settings, as TOML.
     pub settings: String,
 }
 
 impl Ops {
-    /// The page of figures.
+    /// Renders all metrics, including alarms, in the Prometheus text format.
     pub fn page(&self) -> String {
         let mut text = self.metrics.render();
         let standing = self.alarms.list();
-        // Every kind, so that an alert sees the end of an alarm as well; kinds that are made up are not labels.
+        // Export every known kind, so that alert rules also see an alarm end. Unknown kinds are not exported.
         text.push_str(
             "# HELP okno_alarm 1 while an alarm of this kind is active on this node\n# TYPE okno_alarm gauge\n",
         );
@@ -82,7 +82,7 @@ pub fn router(ops: Arc<Ops>) -> Router {
 }
 
 async fn metrics(State(ops): State<Arc<Ops>>) -> Response {
-    // Asks the database and walks a directory: not on a network thread.
+    // Rendering queries the database and walks a directory, so it must not run on a network thread.
     match tokio::task::spawn_blocking(move || ops.page()).await {
         Ok(text) => ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response(),
         Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
@@ -97,7 +97,8 @@ async fn ready(State(ops): State<Arc<Ops>>, RawQuery(query): RawQuery) -> Respon
     report(&ops.ready, &ops.alarms, query.as_deref())
 }
 
-/// `ok`, or the checks that fail; with `verbose` all of them, and standing alarms.
+/// Responds with 200 and `ok`, or with 503 and the failed checks. With `verbose` in the query, lists all
+/// checks and the active alarms.
 fn report(checks: &Checks, alarms: &Alarms, query: Option<&str>) -> Response {
     let verbose = query
         .is_some_and(|query| query.split('&').any(|item| item == "verbose" || item.starts_with("verbose=")));

@@ -1,5 +1,5 @@
-//! `okno.v1.OperationsService`: how a node is doing (R-O1). It works without a leader, and while the node is
-//! quarantined.
+//! The handlers of `okno.v1.OperationsService`, which report a node's health, alarms, metrics and logs
+//! (R-O1). They work without a leader and in quarantine.
 
 pub mod http;
 pub mod support;
@@ -23,13 +23,14 @@ use std::{
 };
 use tonic::{Request, Response, Status};
 
-/// Bytes of one piece of a part: well below a message's bound.
+/// The size of one chunk of a support bundle's part, well below the message size limit.
 const PIECE_BYTES: usize = 256 * 1024;
-/// A member that was not heard for this long counts as unheard: its alarms are unknown. Gossip comes with every
+/// The time without gossip after which a member's alarms count as unknown. Gossip arrives with every
 /// heartbeat.
 const HEARD_MS_MAX: u64 = 10_000;
 
-/// The alarms of all members that were heard, and who was not.
+/// Builds a response with the known alarms of all members, and the ids of the members not heard from
+/// recently.
 fn alarms_response(own: u64, members: &[u64], heard: &[MemberAlarms]) -> v1::ListAlarmsResponse {
     let mut response = v1::ListAlarmsResponse { served_by: own, ..v1::ListAlarmsResponse::default() };
     for member in heard {
@@ -80,7 +81,7 @@ fn certificate(met: &Met) -> v1::CallerCertificate {
     }
 }
 
-/// A part in pieces; an empty part is one empty piece.
+/// Splits one part of a support bundle into chunks. An empty part yields one empty chunk.
 fn pieces(part: &'static str, data: Vec<u8>) -> Vec<v1::GetSupportDataResponse> {
     if data.is_empty() {
         return vec![v1::GetSupportDataResponse { part: part.to_owned(), data: bytes::Bytes::new() }];
@@ -208,7 +209,7 @@ async fn get_support_data(
     Ok(Box::pin(stream::iter(all)))
 }
 
-/// Gathering panicked; the log says why.
+/// Returns the failure for a panic while collecting data. The log has the panic's message.
 fn failed() -> Failure {
     Failure::Internal { detail: "gathering failed".into() }
 }

@@ -1,19 +1,22 @@
-//! What a node gives to engineers who look for a fault: everything about the node, nothing about people.
+//! The support bundle: diagnostic data about a node, without any personal data.
 //!
-//! What keeps personal data out: the parts are built from figures, names and settings, and the log's lines, the only
-//! texts of varying origin, pass [`okno_ops::redact`]. Rows, journal, security log and database files are not read.
+//! The bundle's parts are built from metrics, names and settings. Log lines are the only free-form text, and
+//! they pass through [`okno_ops::redact`]. Rows, the journal, the security log and database files are not
+//! read.
 
 use super::http::Ops;
 use okno_ops::redact;
 use okno_storage::rocks::RocksEngine;
 use std::fmt::Write;
 
-/// Threads told of; a node has some fifty.
+/// The maximum number of threads listed. A node has about fifty.
 const THREADS_MAX: usize = 1_000;
-/// Values of settings with such names are replaced, though settings name files instead of holding secrets.
+/// Settings whose names end with one of these are redacted. This is a precaution, because settings name files
+/// and do not hold secrets.
 const SECRET_NAMES: [&str; 5] = ["password", "secret", "token", "passphrase", "private_key"];
 
-/// The parts by their file names. Reads files and the database: call it off the network threads.
+/// Collects the bundle's parts, each with its file name. It reads files and the database, so do not call it
+/// on a network thread.
 pub fn parts(ops: &Ops, engine: Option<&RocksEngine>) -> Vec<(&'static str, Vec<u8>)> {
     let log = redact::log_lines(ops.logs.ring.text().as_bytes());
     vec![
@@ -42,7 +45,7 @@ fn about(ops: &Ops) -> String {
     text
 }
 
-/// The effective settings, with everything replaced that is named like a secret.
+/// Returns the settings TOML with the values of secret-like keys redacted.
 fn settings(text: &str) -> String {
     match text.parse::<toml::Table>() {
         Ok(mut table) => {
@@ -55,7 +58,7 @@ fn settings(text: &str) -> String {
 
 fn hide(table: &mut toml::Table) {
     for (name, value) in table.iter_mut() {
-        // A path is no secret: `password_file` stays.
+        // Match only the suffix, so that a path such as `password_file` is not redacted.
         let secret = SECRET_NAMES.iter().any(|part| name.ends_with(part));
         match value {
             toml::Value::Table(inner) => hide(inner),
@@ -65,13 +68,13 @@ fn hide(table: &mut toml::Table) {
     }
 }
 
-/// Name, state and CPU ticks of every thread.
+/// Returns a table with the id, state, CPU ticks and name of every thread.
 fn threads() -> String {
     let mut text = String::from("id\tstate\tuser\tsystem\tname\n");
     let Ok(entries) = std::fs::read_dir("/proc/self/task") else { return text };
     for entry in entries.flatten().take(THREADS_MAX) {
         let stat = std::fs::read_to_string(entry.path().join("stat")).unwrap_or_default();
-        // The name stands in brackets and may hold anything; the fields follow the last one.
+        // The name is in parentheses and may contain any character, so the fields start after the last `)`.
         let Some((head, tail)) = stat.rsplit_once(") ") else { continue };
         let name = head.split_once(" (").map_or("", |(_, name)| name);
         let fields: Vec<&str> = tail.split(' ').collect();
