@@ -44,7 +44,7 @@ pub fn definition_from(register: v1::Register) -> Converted<Definition> {
         Ok(Column {
             code: column.code.trim().to_owned(),
             name: typed::line(&column.name),
-            // Whoever names no kind means the one that the source has.
+            // An unspecified kind defaults to the kind of the column's source.
             kind: if column.kind == 0 && source == Source::ResultDate { ValueKind::Date } else { kind },
             source,
             required: column.required,
@@ -65,7 +65,7 @@ pub fn definition_from(register: v1::Register) -> Converted<Definition> {
     })
 }
 
-/// `entries`: the last number that was given.
+/// Converts a register's definition. `entries` is the last entry number that was assigned.
 pub fn register(definition: &Definition, entries: u64) -> v1::Register {
     let column = |column: &Column| v1::RegisterColumn {
         code: column.code.clone(),
@@ -91,7 +91,7 @@ pub fn values<'a>(values: impl IntoIterator<Item = &'a Value>) -> BTreeMap<Strin
     values.into_iter().map(|value| (value.column.clone(), value.text.clone())).collect()
 }
 
-/// An entry as the public sees it, with these of its values.
+/// Converts an entry with only its public fields and the given values.
 pub fn public_entry<'a>(entry: &Entry, shown: impl IntoIterator<Item = &'a Value>) -> v1::RegisterEntry {
     let head = entry.head();
     v1::RegisterEntry {

@@ -1,4 +1,4 @@
-//! Reports and their facts on the wire.
+//! Converts reports and their facts to protobuf.
 
 use crate::wire::timestamp;
 use okno_proto::v1;
@@ -52,7 +52,7 @@ pub fn info(report: &Definition, sight: &Sight, english: bool) -> v1::ReportInfo
     }
 }
 
-/// Without its `meta`.
+/// Converts a computed report, leaving `meta` unset.
 pub fn report(question: &Question<'_>, table: &Table, words: Words<'_>) -> v1::GetReportResponse {
     let row = |row: &Row| {
         let keys = question.group.iter().zip(&row.keys);
@@ -81,7 +81,7 @@ pub fn report(question: &Question<'_>, table: &Table, words: Words<'_>) -> v1::G
     }
 }
 
-/// Without the number of its case.
+/// Converts a fact, leaving `case_number` unset.
 pub fn fact(fact: &Fact, value: Option<f64>, words: Words<'_>) -> v1::ReportFact {
     let key = |base, key: &str| Some(v1::ReportKey { key: key.to_owned(), label: words.name(base, key) });
     let authority = match fact.authority.as_str() {

@@ -1,7 +1,8 @@
-//! The node's figures (ADR 0018): a thread of low priority follows the journal and keeps its facts; readers take views of them, and
-//! compute on threads of their own, a few at a time.
+//! The node's report facts (ADR 0018). A low-priority thread follows the journal and stores the facts derived
+//! from it. Readers take views of the facts, and compute reports on their own threads, a few at a time.
 //!
-//! Nothing here is on the way of a commit: the thread is not told of any. It looks once a second, or when a reader waits for it.
+//! Nothing here is on the commit path: commits do not notify the thread. It polls once a second, and when a
+//! reader is waiting for it.
 
 use crate::failure::Failure;
 use okno_domain::entity::EntityRef;
@@ -27,32 +28,38 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Within the data directory.
+/// The name of the facts' directory, within the data directory.
 const FOLDER: &str = "figures";
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// What a crash makes the node count again.
+/// The interval between saves. After a crash, the node derives the facts since the last save again.
 const SAVE_EVERY: Duration = Duration::from_secs(60);
-/// Entries read at once: bounds memory, and how long a view of the database is held.
+/// The number of journal entries read at once. It bounds memory use, and how long a database snapshot is
+/// held.
 pub const ENTRIES: usize = 256;
-/// Entries between two writes of facts, while it catches up.
+/// The number of entries processed between two writes of facts while catching up.
 const ROUND_ENTRIES: usize = 16 * ENTRIES;
-/// After each read, so that a second's work is done in pieces that hold up no command; not while it is so many entries behind.
+/// The pause after each read, which splits the work into pieces that do not delay commands. It is skipped
+/// while the thread is at least `CATCHING_UP` entries behind.
 const REST: Duration = Duration::from_millis(2);
 const CATCHING_UP: u64 = 20_000;
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(10);
-/// After a power cut the store may be ahead of the database, which applies the rest in a moment.
+/// How long the fact store may be ahead of the database after startup. This happens after a power loss, until
+/// the database has reapplied its log.
 const AHEAD_FOR: Duration = Duration::from_secs(20);
-/// A reader waits so long for the store, and as long for its turn.
+/// The longest that a reader waits for the fact store to catch up, and again for a computation slot.
 const WAIT_MAX: Duration = Duration::from_secs(4);
 
 section! {
-    /// Figures for reports, which every node computes from its journal and keeps in `figures/` of its data directory.
+    /// Data for reports, which every node derives from its journal and stores in `figures/` in its data
+    /// directory.
     pub struct ReportsSection {
-        /// False: this node keeps none, answers no report and sends none by mail.
+        /// Whether this node stores report data. If false, it neither serves reports nor sends them by
+        /// e-mail.
         keep: bool = true;
-        /// Reports computed at a time, each on a thread of low priority.
+        /// The number of reports computed at once, each on a low-priority thread.
         at_once: usize = 2, between(1, 64);
-        /// Reports that wait for their turn; one more is told to come again.
+        /// The number of reports that may wait to be computed. Further requests are rejected and can be
+        /// retried.
         waiting_max: usize = 32, between(1, 1_000);
     }
 }
@@ -60,7 +67,7 @@ section! {
 pub struct Figures {
     folder: PathBuf,
     keep: bool,
-    /// `None`: there are none that can be trusted.
+    /// The latest view of the facts, or `None` while there are no trustworthy facts.
     views: watch::Sender<Option<View>>,
     thread: Mutex<Option<JoinHandle<()>>>,
     turns: Arc<Semaphore>,
@@ -90,7 +97,7 @@ impl Figures {
         }
     }
 
-    /// Waits until the thread has seen that the node stops, and has saved what it has.
+    /// Waits until the thread has noticed that the node is stopping, and has saved its facts.
     pub async fn ended(&self) {
         let Some(thread) = self.thread.lock().take() else { return };
         thread.thread().unpark();
@@ -99,7 +106,7 @@ impl Figures {
         }
     }
 
-    /// The facts of the journal up to this index at least.
+    /// Returns a view of the facts that covers the journal at least up to `index`.
     pub async fn view(&self, index: u64) -> Result<View, Failure> {
         let good = |view: &Option<View>| {
             view.as_ref().is_some_and(|view| view.index() >= index && !view.is_damaged())
@@ -107,7 +114,7 @@ impl Figures {
         let mut views = self.views.subscribe();
         if self.keep && !good(&views.borrow()) {
             self.thread.lock().iter().for_each(|thread| thread.thread().unpark());
-            // What it has by then is looked at below.
+            // A timeout is handled by the check below.
             let _ = timeout(WAIT_MAX, views.wait_for(good)).await;
         }
         let view = views.borrow().clone();
@@ -118,7 +125,7 @@ impl Figures {
         })
     }
 
-    /// Runs what reads facts or the journal, away from the threads that serve.
+    /// Runs work that reads facts or the journal on a low-priority thread, once a slot is free.
     pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
@@ -130,7 +137,8 @@ impl Figures {
             turn.ok().and_then(Result::ok).ok_or_else(busy)?
         };
         let (done, outcome) = oneshot::channel();
-        // A thread of its own, for a priority once lowered cannot be raised. It keeps its turn though the caller goes.
+        // Use a new thread, because a lowered priority cannot be raised again. The thread holds the slot even
+        // if the caller disconnects.
         let spawned = thread::Builder::new().name("report".into()).spawn(move || {
             priority::lower(0);
             let result = work();
@@ -157,7 +165,7 @@ impl Figures {
         }
     }
 
-    /// From what was last saved, until the node stops.
+    /// Derives facts from the journal, from the last saved position until the node stops.
     fn count(&self, journal: &StateReader, stop: &CancellationToken) -> Result<(), Error> {
         self.views.send_replace(None);
         let mut store = Store::open(&self.folder)?;
@@ -233,7 +241,7 @@ fn place_at(journal: &StateReader, index: u64) -> Result<Place, Error> {
     Ok(Place { index, chain: journal.view().chain_at(index).map_err(unreadable)?.unwrap_or_default() })
 }
 
-/// The journal at one moment. It pins resources: hold it briefly.
+/// A snapshot of the journal. It pins storage resources, so hold it only briefly.
 pub struct Journal(pub Snapshot);
 
 impl Journal {
@@ -241,7 +249,7 @@ impl Journal {
         Snapshot::of(reader.view()).map(Self).map_err(unreadable)
     }
 
-    /// The next [`ENTRIES`] behind `after`; returns how far that was.
+    /// Passes up to [`ENTRIES`] entries after index `after` to `each`. Returns the index that was reached.
     pub fn read(
         &self,
         after: u64,
@@ -262,7 +270,8 @@ impl Journal {
         Ok(read.through)
     }
 
-    /// An index up to which everything was written before a moment. Stamps of entries are in order to within seconds.
+    /// Finds by binary search an index up to which all entries were written before `at_ms`. Entry timestamps
+    /// are ordered to within seconds.
     pub fn before(&self, at_ms: i64) -> Result<u64, Error> {
         let (mut low, mut high) = (0, self.0.applied_index);
         while high - low > ENTRIES as u64 {
@@ -281,7 +290,7 @@ impl Past for Journal {
         loop {
             let page = self.0.history(entity, after, ENTRIES).map_err(unreadable)?;
             for old in page.iter().filter(|old| old.index < before) {
-                // The past gives no facts, so nothing in it is late.
+                // Replayed entries produce no facts, so their delay does not matter.
                 each(Entry {
                     index: old.index,
                     time_ms: old.time_ms,

@@ -1,4 +1,5 @@
-//! The calls that read the journal itself, a stretch at a time: checking the kept figures against it, and exporting it.
+//! Handlers that read the journal itself, one bounded range per call: checking the stored facts against it,
+//! and exporting it.
 
 use super::{facts::Journal, position, query};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
@@ -11,11 +12,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Of reading, in one call; well within a caller's deadline.
+/// The time that one call may spend reading. It is well within a caller's deadline.
 const STRETCH: Duration = Duration::from_secs(2);
-/// Facts that one check holds in memory.
+/// The number of facts in memory at which a check ends its page.
 const FACTS_MAX: usize = 100_000;
-/// Of one page of lines.
+/// The size in bytes at which a page of exported lines ends.
 const BYTES_MAX: usize = 1024 * 1024;
 
 pub async fn check(
@@ -32,7 +33,8 @@ pub async fn check(
     let (reader, end) = (backend.cluster.state(), view.index());
     let compared = backend.reports.run(move || {
         let journal = Journal::of(&reader)?;
-        // No fact is told before its day, and any may be told long after it: so from the period's beginning to the journal's end.
+        // A fact is never recorded before its day, but may be recorded long after it. So read from the
+        // period's start to the journal's end.
         let after = match checked {
             Some(checked) => checked,
             None => journal.before(local_hour_ms(period.from, 0, 0) - 2 * DAY_MS)?,

@@ -1,6 +1,5 @@
-//! `okno.v1.ReportService`.
-//!
-//! - `asked`: from what was typed to a question · `settings`: the region's files · `journal`: checking and exporting
+//! Handlers of `okno.v1.ReportService`. Reports are computed from facts, which each node derives from its own
+//! copy of the event journal.
 
 pub(crate) mod convert;
 pub mod facts;
@@ -41,7 +40,7 @@ fn words(language: Language, world: &World) -> Words<'_> {
     Words { english: language == Language::English, catalogue: &world.catalogue, directory: &world.directory }
 }
 
-/// A position of a page: one number.
+/// Decodes a page position that consists of a single number.
 fn position(after: Option<&[u8]>) -> Result<Option<u64>, Failure> {
     after
         .map(|bytes| bytes.try_into().map(u64::from_be_bytes).map_err(|_| Failure::page_token_stale()))
@@ -49,13 +48,14 @@ fn position(after: Option<&[u8]>) -> Result<Option<u64>, Failure> {
 }
 
 impl NodeBackend {
-    /// The region's files, as applied.
+    /// Returns the region's report settings (reports, plans, schedules and partners) as applied on this node.
     pub fn reporting(&self) -> Result<Arc<Reporting>, Failure> {
         let read = self.long_read(|| self.query.snapshot()?.entity::<Reporting>(ENTITY_ID))?;
         Ok(Arc::new(read.map(|read| read.value).unwrap_or_default()))
     }
 
-    /// Makes the read fresh enough, and tells what the caller sees.
+    /// Waits for the read point, and returns the facts' visibility for the caller together with the report
+    /// settings.
     async fn report_sight(
         &self,
         context: &CallContext,
@@ -67,7 +67,8 @@ impl NodeBackend {
         Ok((sight.inspect_err(|denied| self.record_denial(context, denied.reason()))?, reporting))
     }
 
-    /// Answers a question by `work`, away from the threads that serve. A period that is too long takes nobody's turn.
+    /// Resolves a report query and runs `work` on it, off the request threads. The period is validated first,
+    /// so an overlong one does not occupy a slot.
     async fn report<T: Send + 'static>(
         &self,
         context: &CallContext,
@@ -150,7 +151,8 @@ async fn list_report_facts(
     let v1::ListReportFactsRequest { query, column, keys, .. } = message;
     let (reader, caller) = (backend.query.clone(), context.caller().clone());
     let opened = backend.report(&context, read.as_ref(), query, move |asked, view, words| {
-        // A case's id gives the code on its receipt: it is for those who may read the case anyway.
+        // A receipt's code can be derived from the case id, so ids go only to callers who may read the case
+        // anyway.
         let with_ids = caller.kind != Kind::Partner;
         if with_ids {
             Scope::of(caller.kind, &caller.id, words.directory)?;

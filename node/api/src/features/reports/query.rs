@@ -1,4 +1,5 @@
-//! A question as it was typed becomes one that can be computed: whose facts the caller sees, which report, which keys are meant.
+//! Resolves a user's report query into one that can be computed: whose facts the caller may see, which report
+//! is meant, and which keys its filters name.
 
 use crate::{access::scope::Scope, failure::Failure};
 use okno_domain::{
@@ -31,13 +32,13 @@ pub fn now_ms() -> i64 {
         .map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(0))
 }
 
-/// A period as it was typed. Today is that of the office where it is latest.
+/// Parses a user-typed period. "Today" is the date in the office whose local time is furthest ahead.
 pub fn period(from: &str, to: &str, directory: &Directory) -> Result<Period, Failure> {
     let offset = directory.offices().map(|office| office.utc_offset_minutes).max().unwrap_or(0);
     Period::typed(from, to, local_date(now_ms(), offset)).map_err(Failure::Refused)
 }
 
-/// Whose facts a caller sees (R-S1, R-P2).
+/// Returns the offices and authorities whose facts a caller may see (R-S1, R-P2).
 pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting) -> Result<Sight, Failure> {
     match kind {
         Kind::Partner => {
@@ -48,7 +49,7 @@ pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting)
                 Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english)
             })
         }
-        // Whoever adds reports must see them. Cases stay closed to them.
+        // Administrators add reports, so they must see them. They still cannot read cases.
         Kind::Operator if directory.person(id).is_some_and(|person| person.role == Role::Administrator) => {
             Ok(Sight::All)
         }
@@ -59,8 +60,9 @@ pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting)
     }
 }
 
-/// The same report before and after a visitor's minute at the kiosk would tell that visitor's marks (R-I11). So officers see none, and
-/// partners, whose people may sit at the window, only days that are over everywhere.
+/// Checks that the caller may see a report that includes quality ratings. Comparing a report before and after
+/// a visitor uses the kiosk would reveal that visitor's rating (R-I11). Officers therefore see no ratings.
+/// Partners, whose staff may work at a window, see only days that have ended in every office.
 pub fn expect_marks_open(
     kind: Kind,
     id: &str,
@@ -109,7 +111,8 @@ pub struct Asked {
 }
 
 impl Asked {
-    /// `view` knows the offices and officers that are no more.
+    /// Resolves a query. With `view`, filters may also name offices and officers that no longer exist but
+    /// appear in the facts.
     pub fn new(
         query: v1::ReportQuery,
         period: Period,
@@ -173,7 +176,8 @@ impl Asked {
     }
 }
 
-/// A slip in a code would give a report of zeros, which looks like an answer.
+/// Resolves a filter's keys to known codes, and refuses unknown ones. A typo would otherwise produce a
+/// plausible report of zeros.
 fn put_right(filter: &mut Filter, world: &World, sight: &Sight, view: Option<&View>) -> Result<(), Refusal> {
     let (base, World { catalogue, directory, .. }) = (filter.dimension.plain(), world);
     let known: Vec<&str> = match base {

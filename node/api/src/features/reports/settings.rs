@@ -1,4 +1,5 @@
-//! The region's files about reports: each is read and checked here before the cluster keeps it.
+//! Handlers for the region's report settings: report definitions, plans, schedules and partners. Each file is
+//! parsed and validated here before the cluster stores it.
 
 use super::{Asked, now_ms};
 use crate::{
@@ -35,7 +36,7 @@ fn sort(kind: i32) -> Result<Sort, Failure> {
     }
 }
 
-/// Of the people of the directory, only those with one of these roles.
+/// Fails if the caller is an operator without one of these roles. Other kinds of callers pass.
 fn expect_role(backend: &Backend, context: &CallContext, roles: &[Role]) -> Result<(), Failure> {
     let (caller, world) = (context.caller(), backend.query.world());
     if caller.kind != Kind::Operator
@@ -48,7 +49,7 @@ fn expect_role(backend: &Backend, context: &CallContext, roles: &[Role]) -> Resu
     Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english))
 }
 
-/// The code of a text that is good.
+/// Validates a settings file and returns its code.
 fn checked(sort: Sort, text: &str, reporting: &Reporting, world: &Arc<World>) -> Result<String, Failure> {
     let refused = Failure::Refused;
     sort.expect_fits(text).map_err(refused)?;
@@ -92,7 +93,7 @@ pub async fn put(
 ) -> Result<v1::PutReportSettingResponse, Failure> {
     let meta = message.meta.take();
     let (request, sort) = (WriteRequest::of(&context, meta, &message)?, sort(message.kind)?);
-    // What refuses a file is read here, and this node may lag.
+    // Catch up first, because validation reads this node's state, which may lag.
     backend.read_point(&context, None).await?;
     expect_role(&backend, &context, &[Role::Administrator])?;
     let v1::PutReportSettingRequest { mut code, text, dry_run, .. } = message;

@@ -1,4 +1,4 @@
-//! How the requests of a case stand, and their answers as an officer reads them.
+//! Handlers that show an officer the status of a case's requests to authorities, and their answers.
 
 use super::{convert, english, unknown};
 use crate::{
@@ -16,8 +16,8 @@ use okno_proto::v1;
 use std::sync::Arc;
 
 impl Backend {
-    /// `None`: the body is gone, or is no answer in this form. Of one that is too large to be read here, what its body has;
-    /// its `whole` then stays set.
+    /// Reads an authority's answer. Returns `None` if the body is gone or is not a structured answer. If the
+    /// full answer is too large to read here, returns the abridged one from the body, with `whole` still set.
     pub(crate) async fn read_answer(
         self: &Arc<Self>,
         context: &CallContext,
@@ -61,11 +61,11 @@ impl Backend {
         Ok(told)
     }
 
-    /// A body as a file to be saved; none if it is gone.
+    /// Returns a message body as a downloadable file, or `None` if the body is gone.
     fn body_file(&self, role: &str, name: &str, body: &BodyRef) -> Result<Option<v1::AnswerFile>, Failure> {
         Ok(self.body_bytes(body)?.map(|content| {
             let role = role.to_owned();
-            // A message that is larger than a body lies in a file, which the body names.
+            // A message that exceeds the body size limit is stored in a file, which the body refers to.
             if let Some(raw) = serde_json::from_slice::<Raw>(&content).ok().filter(|raw| !raw.file.is_empty())
             {
                 let name = format!("{name}.xml");
@@ -143,7 +143,7 @@ pub(crate) async fn get(
     if let Some(body) = body {
         match backend.read_answer(&context, body).await? {
             Some(answer) => {
-                // Of a request that has left, the channel names first what left.
+                // If the request was sent, the channel lists the sent message first.
                 if let Some(left) = told.files.first_mut().filter(|_| !answer.message_id.is_empty()) {
                     (left.role, left.name) = ("sent".to_owned(), left.name.replace("message-1", "request"));
                 }

@@ -1,4 +1,4 @@
-//! Kinds of data, requests and answers on their way to the desk (`okno.v1.DeskService`).
+//! Converts kinds of data, requests to authorities and their answers to protobuf for `okno.v1.DeskService`.
 
 use crate::wire::{actor, timestamp};
 use okno_client::state::{self, Answer, Charge};
@@ -10,10 +10,10 @@ use okno_domain::{
 };
 use okno_proto::v1;
 
-/// Lines, charges and payments of an answer that are shown, of each.
+/// The maximum number of rows, of charges and of payments that are returned for one answer.
 const SHOWN_MAX: usize = 5_000;
 
-/// `documents`: the choices of a field that takes a document of the case.
+/// Converts a kind of data. `documents` are the choices for fields that take one of the case's documents.
 pub fn kind(
     module: &KindsModule,
     kind: &DataKind,
@@ -52,13 +52,13 @@ pub fn kind(
     }
 }
 
-/// The fields of a request in words.
+/// Returns a request's fields as labelled rows for display.
 pub fn told(kind: &DataKind, request: &Request, english: bool) -> Vec<v1::AnswerRow> {
     let told = kind.told(request, english);
     told.map(|(field, value)| v1::AnswerRow { label: field.label.of(english).to_owned(), value }).collect()
 }
 
-/// A module may have dropped the kind since.
+/// Returns a kind's title, or its code if its module no longer defines it.
 fn title(catalogue: &Catalogue, code: &str, english: bool) -> String {
     catalogue.data_kind(code).map_or(code, |(_, kind)| kind.title.of(english)).to_owned()
 }
@@ -68,18 +68,18 @@ pub fn exchange(case: &Case, exchange: &Exchange, catalogue: &Catalogue, english
     let ended_ms = request.and_then(|one| one.answered_ms);
     let (state, summary) = match &exchange.state {
         ExchangeState::Closed { outcome, .. } if outcome.is_answered() => {
-            // What came after the officer gave up has no line of its own.
+            // An answer that arrived after the officer gave up has no summary of its own.
             let said = request
                 .map(|one| one.answer.as_str())
                 .filter(|said| !matches!(*said, "answered" | "withdrawn"));
             (outcome.name(), said.unwrap_or_default())
         }
         ExchangeState::Closed { outcome, .. } => (outcome.name(), outcome.reason()),
-        // The channel has yet to say that it has heard.
+        // The request was withdrawn, but the channel has not confirmed that yet.
         _ if ended_ms.is_some() => ("withdrawn", ""),
         open => (open.name(), exchange.progress.as_str()),
     };
-    // Each request of a case has its step, in the order of their numbers.
+    // Each request of a case has one step, and the steps are in the order of the request numbers.
     let mut steps = case.steps().filter(|record| matches!(record.step, Step::RequestInteragency { .. }));
     let stamp = steps.nth((exchange.number as usize).saturating_sub(1)).map(|record| &record.stamp);
     v1::KindExchange {
@@ -154,7 +154,7 @@ fn payment(payment: state::Payment) -> v1::StatePayment {
     }
 }
 
-/// The envelopes and attachments that an answer has or names.
+/// Returns the envelopes and attachments that an answer contains or refers to.
 pub fn files(answer: &Answer) -> Vec<v1::AnswerFile> {
     let envelopes = [("sent", "response.xml", &answer.sent), ("received", "answer.xml", &answer.received)];
     let envelopes = envelopes.into_iter().filter(|(.., raw)| !raw.text.is_empty() || !raw.file.is_empty());

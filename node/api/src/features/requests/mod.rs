@@ -1,8 +1,8 @@
-//! `okno.v1.DeskService`: requests to authorities as an officer makes and reads them (R-C5, R-I3; `docs/administrator/requests.md`).
+//! Handlers of `okno.v1.DeskService`, with which an officer sends requests to authorities and reads their
+//! answers (R-C5, R-I3; `docs/administrator/requests.md`).
 //!
-//! The node fills in and checks the fields, from the case as it has read it; the case decides whether the kind may be asked.
-//!
-//! - here: proposing and sending · `answers`: how requests stand, and what came · `payment`: the payment document (R-I7)
+//! The node fills in and validates a request's fields from its own read of the case. The case then decides
+//! whether that kind of data may be requested.
 
 pub(crate) mod answers;
 pub(crate) mod convert;
@@ -51,7 +51,8 @@ pub(crate) fn filling<'a>(
     Filling { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory }
 }
 
-/// A request with only those attachments that its fields name. What an officer has signed goes with that one request and no other.
+/// Removes from a request body all attachments that its fields do not refer to. An officer's signed statement
+/// belongs to one request, and must not be sent with another.
 fn unsigned(body: &[u8]) -> Option<Vec<u8>> {
     let mut request: Map<String, Value> = serde_json::from_slice(body).ok()?;
     let extras = request.remove(kinds::EXTRAS).unwrap_or_default();
@@ -71,13 +72,15 @@ fn unsigned(body: &[u8]) -> Option<Vec<u8>> {
 }
 
 impl Backend {
-    /// The fields that a request of the case was sent with, without an officer's signature; `None`: they are kept no longer.
+    /// Returns the fields of a sent request, without an officer's signature. Returns `None` if the body is no
+    /// longer stored.
     fn sent_fields(&self, exchange: &Exchange) -> Result<Option<kinds::Request>, Failure> {
         Ok(self.body_bytes(&exchange.body)?.and_then(|body| kinds::Request::of(&unsigned(&body)?)))
     }
 
-    /// Refuses a request while the same is unanswered, with a signature or without. The case itself knows only the very same bytes;
-    /// those are left to it where `bytes` names them, so that a call that is repeated gets its first answer.
+    /// Refuses a request while an equivalent one, signed or not, is unanswered. The case itself detects only
+    /// byte-identical requests. Those that match `bytes` are left to it, so that a retried call gets its
+    /// original reply.
     pub(crate) fn expect_not_open(
         &self,
         case: &Case,
@@ -92,7 +95,7 @@ impl Backend {
                 Some(Some(sent)) if kind.asks_the_same(&sent, fields) => {
                     return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
                 }
-                // An office has only the bodies that it has made alone.
+                // An office server has only the bodies of requests that it made offline.
                 Some(None) if self.platform.office().is_some() => return Err(crate::platform::line_needed()),
                 _ => {}
             }
@@ -100,7 +103,8 @@ impl Backend {
         Ok(())
     }
 
-    /// The kind that is meant, and its checked fields.
+    /// Resolves the kind of data that a request names, and returns it with the validated fields or their
+    /// errors.
     pub(crate) fn kind_request<'a>(
         &self,
         filling: Filling<'a>,
@@ -175,7 +179,7 @@ async fn propose(
     let proposals = offers.iter().map(|offer| {
         let (kind, filling) = (offer.kind, Filling { applicant: offer.applicant, ..filling });
         let values = kind.filled(&filling);
-        // With several applicants, a request counts for the one whose details it has.
+        // With several applicants, a request belongs to the one whose details it contains.
         let theirs = |sent: &kinds::Request| {
             let sent = kind.written(sent);
             let mut own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));

@@ -1,4 +1,5 @@
-//! The payment document for a charge of GIS GMP (R-I7). Every value is the charge's own; nobody types any.
+//! Prints the payment document for a charge in GIS GMP, the state payments system (R-I7). All values come
+//! from the charge, and none is typed in.
 //!
 //! `okno_domain::case::charges` decides whether the charge is still due.
 
@@ -26,7 +27,7 @@ use okno_proto::v1;
 use okno_templates::{Form, data, payment};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Keys of the QR code for the attributes of a charge's `BudgetIndex`.
+/// Pairs of a QR code key and the attribute of a charge's `BudgetIndex` that supplies its value.
 const BUDGET: [(&str, &str); 5] = [
     ("DrawerStatus", "status"),
     ("PaytReason", "paytReason"),
@@ -35,7 +36,7 @@ const BUDGET: [(&str, &str); 5] = [
     ("DocDate", "taxDocDate"),
 ];
 
-/// A charge as GIS GMP told it at a moment.
+/// A charge as GIS GMP reported it at the time `at_ms`.
 struct Told {
     charge: Charge,
     at_ms: i64,
@@ -43,7 +44,8 @@ struct Told {
 }
 
 impl Backend {
-    /// The charge of an answer as the case knows it now, if it is still to be paid.
+    /// Returns a charge from an answer, updated with all the case's answers from the same module. Fails
+    /// unless it is still payable.
     async fn charge_due(
         self: &Arc<Self>,
         context: &CallContext,
@@ -79,7 +81,7 @@ impl Backend {
     }
 }
 
-/// What the QR code says.
+/// Returns the text that the QR code encodes.
 fn code(charge: &Charge) -> String {
     let payee = &charge.payee;
     let account = payment::Account {
@@ -155,7 +157,8 @@ pub(crate) async fn print(
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once: false };
     let (print, meta) = backend.print_command(&context, request, target, command).await?;
-    // An earlier attempt may have recorded a sheet of another minute: that one counts.
+    // An earlier attempt may have recorded a sheet with a different time. The recorded sheet takes
+    // precedence.
     let sheet = match print.sheet.file.id {
         recorded if recorded == id => printed.html,
         recorded => backend.sheet(&context, recorded).await?,

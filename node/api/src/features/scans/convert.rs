@@ -1,4 +1,4 @@
-//! Files and the scans of a case on the wire, and in a case's history.
+//! Converts files and a case's scans to and from protobuf, and describes scans for the case's history.
 
 use crate::{
     failure::{Failure, Language},
@@ -37,7 +37,7 @@ pub fn file_ref(file: &FileRef) -> v1::FileRef {
     }
 }
 
-/// Degrees clockwise as quarters of a turn.
+/// Converts a clockwise rotation from degrees to quarter turns.
 pub fn turn_from(path: &str, degrees: u32) -> Converted<u8> {
     if degrees.is_multiple_of(90) {
         Ok((degrees / 90 % 4) as u8)
@@ -79,7 +79,8 @@ pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
     }
 }
 
-/// With the digests by which an outsider can prove which bytes were meant.
+/// Describes a change of a scan for the case's history. The details include the file digests, so that a third
+/// party can verify which content was meant.
 pub(crate) fn tell(what: Done, scan: &Scan, language: Language) -> EventText {
     let (number, pages) = (scan.document, scan.pages.len());
     let signature = match what {

@@ -1,4 +1,5 @@
-//! `okno.v1.ScanService`: the files of a case's documents.
+//! Handlers of `okno.v1.ScanService`, which attaches files and signatures to a case's documents and arranges
+//! their pages.
 
 pub(crate) mod convert;
 pub mod pictures;
@@ -28,7 +29,7 @@ use okno_proto::v1::{self};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// The document that a call is about, and the revision that its caller saw.
+/// The document that a call changes, and the revision of its scan that the caller saw.
 struct Place {
     case: EntityRef,
     document: u32,
@@ -41,7 +42,7 @@ impl Place {
     }
 }
 
-/// Refuses a list before anything is looked up for it.
+/// Refuses an overlong list before any of its items is looked up.
 fn at_most(field: &str, count: usize, most: usize) -> Result<(), Failure> {
     if count > most {
         return Err(Failure::Refused(
@@ -74,7 +75,7 @@ impl Backend {
         self.file_named(context, &file.id, &file.name).await
     }
 
-    /// Answers with the revision after the act.
+    /// Applies a change to a scan, and returns the new revision.
     async fn change_scan(
         &self,
         context: &CallContext,
@@ -85,7 +86,8 @@ impl Backend {
         self.change_checked(context, request, place, act, Check::Unchecked).await
     }
 
-    /// Checks a signature and puts it beside its file; one that `certifies` must be the caller's own.
+    /// Verifies a signature and attaches it to the file that it signs. If `certifies` is set, the signature
+    /// must be the caller's own.
     async fn bring_signature(
         self: &Arc<Self>,
         context: &CallContext,
@@ -98,7 +100,7 @@ impl Backend {
         let officer = certifies.then_some(request.principal.id.as_str());
         let against = Against { content: Checked::File(signs), officer, at_ms: None };
         let check = match self.check_brought(context, &signature, against).await {
-            // Whether it is a file of this document, the case says.
+            // The case decides whether the file belongs to this document.
             Err(failure) if failure.reason() == "FILE_UNKNOWN" => Check::Unchecked,
             other => other?,
         };
@@ -124,7 +126,7 @@ impl Backend {
         }
     }
 
-    /// The scan as it is now, and the office of its case.
+    /// Returns a document's current scan and the office of its case.
     async fn scan_now(&self, context: &CallContext, place: &Place) -> Result<(Scan, String), Failure> {
         self.read_point(context, None).await?;
         let scope = self.scope(context)?;
@@ -214,7 +216,8 @@ async fn compose_scan(
     let act = Act::Composed(backend.compose(&context, &scan, &office).await?);
     let seen = Place { case: place.case.clone(), revision: Some(scan.revision), ..place };
     let (revision, meta) = backend.change_scan(&context, request, seen, act).await?;
-    // Somebody else's may have come first, and the answer may be a remembered one.
+    // Read the result back, because another caller's composition may have won, and the reply may be a cached
+    // one.
     let (scan, _) = backend.scan_now(&context, &place).await?;
     let whole = scan.whole().filter(|_| scan.revision == revision);
     let changed = || Failure::Refused(refuse(SCAN_CHANGED).with("revision", scan.revision.to_string()));

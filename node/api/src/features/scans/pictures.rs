@@ -1,6 +1,8 @@
-//! `okno.v1.PictureService`, and pages put together into one PDF. The work is `okno_scans`'s, in a process of its own.
+//! Renders pages as images (`okno.v1.PictureService`) and composes pages into one PDF. `okno_scans` does the
+//! work in a separate process.
 //!
-//! A job may take longer than a client waits for one attempt. So it runs apart from its call, and the next attempt joins it.
+//! A job may take longer than a client waits for one attempt. It therefore runs independently of its call,
+//! and a retry joins the running job.
 
 use crate::{
     backend::Backend, failure::Failure, features::files::store::scan_failure, middleware::CallContext,
@@ -23,25 +25,29 @@ use std::{
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::{Request, Response, Status};
 
-/// Jobs that run at a time; the worker's other places are for uploads.
+/// The maximum number of jobs running at once. The scan worker's other slots are for uploads.
 const RUNNING_MAX: usize = 2;
-/// Jobs of one kind that run or wait: a browser asks for six pictures at a time.
+/// The maximum number of running or waiting jobs of one kind. A browser requests six images at a time.
 const OPEN_MAX: usize = 64;
-/// Results that are remembered, and their bytes: browsers may keep no picture, and ask again after every turn of a page.
+/// The maximum number and total size of cached results. Browsers may not cache the images, and request them
+/// again after every page rotation.
 const KEPT_MAX: usize = 512;
 const KEPT_BYTES_MAX: usize = 3 << 20;
-/// Also how long a document waits for the caller who records it, well within the days that its file lives.
+/// How long a result is cached. A composed document waits this long for the caller to record it, which is
+/// well within its file's retention period.
 const KEPT_FOR: Duration = Duration::from_secs(900);
-/// A place, the process's own time, and the way to a quorum.
+/// The deadline of a job. It covers the wait for a slot, the worker's time limit, and replication to a
+/// quorum.
 const JOB_WITHIN: Duration = Duration::from_secs(300);
 
 type Job<T> = Shared<BoxFuture<'static, Result<T, Failure>>>;
 
-/// Jobs by what they were asked, the oldest first.
+/// Running jobs and cached results by key, oldest first.
 struct Jobs<K, T>(Mutex<VecDeque<(K, Job<T>, Instant)>>);
 
 impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
-    /// The job for `key`, begun now if there is none. `weight` is the bytes of a result. Failures are not remembered.
+    /// Returns the job for `key`, starting `work` if there is none. `weight` gives a result's size in bytes.
+    /// Failures are not cached.
     fn join(
         &self,
         key: K,
@@ -79,10 +85,10 @@ impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
     }
 }
 
-/// Office, name, and the pages with their turns.
+/// The key of a composition job: the office, the file name, and the pages with their rotations.
 type Composition = (String, String, Vec<(FileId, u32, u8)>);
 
-/// What this node draws and composes.
+/// Runs and caches this node's page rendering and PDF composition jobs.
 pub struct Easel {
     running: Arc<Semaphore>,
     pictures: Jobs<(FileId, u32, u8, Size), Bytes>,
@@ -100,7 +106,8 @@ impl Default for Easel {
 }
 
 impl Easel {
-    /// Waits without a thread. Whoever has waited this long is waited for no more.
+    /// Waits for a job slot without occupying a thread. Gives up after a minute, when no caller is waiting
+    /// any more.
     async fn place(&self) -> Result<OwnedSemaphorePermit, Failure> {
         let place = tokio::time::timeout(Duration::from_secs(60), self.running.clone().acquire_owned()).await;
         place.ok().and_then(Result::ok).ok_or_else(|| scan_failure(okno_scans::Error::Busy))
@@ -108,7 +115,8 @@ impl Easel {
 }
 
 impl Backend {
-    /// Makes one PDF of these pages (file, its page from 1, quarter turns clockwise) and keeps it. The caller must be able to read each file.
+    /// Composes pages into one PDF and stores it. Each page is a file, a page number from 1, and clockwise
+    /// quarter turns. Fails unless the caller may read every file.
     pub async fn compose_pages(
         self: &Arc<Self>,
         context: &CallContext,
@@ -148,7 +156,7 @@ impl Backend {
     }
 }
 
-/// The caller's context for a job, which outlives the call.
+/// Returns the caller's context with a later deadline, for a job that outlives the call.
 fn patient(context: &CallContext) -> CallContext {
     let mut context = context.clone();
     context.deadline = Instant::now() + JOB_WITHIN;
@@ -172,7 +180,7 @@ async fn get_picture(
         return Err(Failure::field("turn", "ожидается 0, 90, 180 или 270", "expected 0, 90, 180 or 270"));
     }
     backend.read_point(&context, message.read.as_ref()).await?;
-    // Also for a picture that is remembered: this is the check of who may see it.
+    // This is the access check, so it is needed for cached images too.
     let file = backend.file_readable(&context, id).await?.file;
     if !(1..=file.pages).contains(&message.page) {
         let refusal = okno_scans::Refusal::NoSuchPage { pages: file.pages };
