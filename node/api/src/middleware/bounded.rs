@@ -1,4 +1,4 @@
-//! The answer of a stream that lasts as long as something else, such as the session it was opened with.
+//! A streaming response body that is cut off when something else ends, such as the session that opened it.
 
 use futures::future::BoxFuture;
 use http::HeaderMap;
@@ -9,7 +9,8 @@ use std::{
 };
 use tonic::body::Body;
 
-/// Gives what `inner` gives until `over` is; then the trailers that say why.
+/// Yields the frames of `inner` until `over` resolves, and then ends with the trailers from `over`, which
+/// give the reason.
 pub struct Bounded {
     pub inner: Body,
     pub over: BoxFuture<'static, HeaderMap>,

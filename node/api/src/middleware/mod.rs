@@ -1,9 +1,14 @@
-//! What every call passes before a service sees it: identity, access, phase, deadline, panics, figures.
+//! The middleware that every call passes before it reaches a handler. It covers identity, access, the node's
+//! phase, deadlines, panics and metrics.
 //!
-//! One layer with one future per call instead of a stack of them, because it stands on the hot path. Order: who
-//! calls (the connection's certificate) → may this kind call this method → does the node serve now → the call
-//! itself under its deadline, with panics caught. Denials go to the security log. A web server's call with a session counts as
-//! that person's or device's from the first step on.
+//! It is a single layer with one future per call, not a stack of layers, because it is on the hot path. The
+//! steps are:
+//!
+//! - Identify the caller by the connection's certificate. A web server's call with a session counts as a call
+//!   of that person or device.
+//! - Check that this kind of caller may call the method. Denials go to the security log.
+//! - Check that the node is currently serving.
+//! - Run the handler under its deadline, and catch panics.
 
 pub(crate) mod bounded;
 pub mod office_proxy;
@@ -37,34 +42,36 @@ use std::{
 use tonic::body::Body;
 use tower::Service;
 
-/// A deadline further away is cut to this: it also bounds what waits in memory for it.
+/// Longer deadlines are capped at this value, which also bounds how long a call holds memory.
 const DEADLINE_MAX: Duration = Duration::from_secs(600);
-/// What an answer has for its way back, of the time that the caller gives: a tenth, within these bounds.
-/// Callers' own timers fire at the end of that time, and who hears nothing by then takes the node for lost
-/// and never learns the reason.
+/// The bounds of the time reserved for the response to reach the caller, which is normally a tenth of the
+/// caller's timeout. A caller whose timer fires first considers the node lost, and never learns the reason.
 const WAY_BACK_MIN: Duration = Duration::from_millis(3);
 const WAY_BACK_MAX: Duration = Duration::from_millis(500);
-/// Within this a stream is opened or refused: our client waits 3 s for that, connecting included.
+/// The time within which a stream is opened or refused. Okno's client waits 3 s for this, including
+/// connecting.
 const STREAM_OPENS_WITHIN: Duration = Duration::from_secs(2);
 
-/// What a service knows about a call besides its message; in the request's extensions.
+/// The information about a call that a handler gets besides the message. It is passed in the request's
+/// extensions.
 #[derive(Debug, Clone)]
 pub struct CallContext {
     pub connection: Arc<ConnectionInfo>,
     pub rule: &'static Rule,
-    /// By then the service answers, with what it knows.
+    /// The time by which the handler must respond, even if the outcome is still unknown.
     pub deadline: Instant,
     pub language: Language,
-    /// W3C trace context that what follows belongs to: the span's of this call, or what the caller sent.
+    /// The W3C trace context for further work: that of this call's span, or else the one that the caller
+    /// sent.
     pub traceparent: Option<HeaderValue>,
-    /// The session that a web server calls with.
+    /// The session on whose behalf a web server calls, if any.
     pub session: Option<OpenSession>,
     /// The audit steps that the call has completed.
     pub audit: Audit,
 }
 
 impl CallContext {
-    /// The identity; present, because calls without one do not get here.
+    /// Returns the caller's identity. It is always present, because the middleware rejects calls without one.
     pub fn caller(&self) -> &Caller {
         self.connection.caller.as_ref().expect("the front refuses calls without an identity")
     }
@@ -74,7 +81,7 @@ impl CallContext {
     }
 }
 
-/// What all calls of a listener share.
+/// The middleware state that all calls of a listener share.
 pub struct FrontState {
     pub listener: Listener,
     pub deadline_default: Duration,
@@ -83,12 +90,12 @@ pub struct FrontState {
     pub security: SecurityLog,
     pub figures: MethodFigures,
     pub served_by: HeaderValue,
-    /// Id of the leader, if one is known.
+    /// The leader's id, if it is known.
     pub leader: ArcSwap<Option<HeaderValue>>,
-    /// Which work is taken in at the moment.
+    /// Admission control, which decides which classes of work are currently accepted.
     pub intake: Arc<Intake>,
     pub traces: Arc<Traces>,
-    /// Where web servers are served; `None` at the peers' listener.
+    /// Resolves the sessions in web servers' calls. `None` on the peer listener.
     pub sessions: Option<Arc<Sessions>>,
 }
 
@@ -125,14 +132,14 @@ where
         if let Some(sessions) = &self.state.sessions
             && let Some(server) = server_of(&request)
         {
-            // The services behind are always ready, so their clone is, too.
+            // The inner services are always ready, so a clone is ready too.
             return self.clone().with_session(sessions.clone(), server, request).boxed();
         }
         self.pass(request)
     }
 }
 
-/// The connection of a web server, which may call for somebody.
+/// Returns the connection if the caller is a web server, which may call on behalf of a session.
 fn server_of(request: &Request<Body>) -> Option<Arc<ConnectionInfo>> {
     let connection = request.extensions().get::<Arc<ConnectionInfo>>()?;
     let from_web = connection.caller.as_ref().is_ok_and(|caller| caller.kind == Kind::Web);
@@ -144,7 +151,7 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S::Future: Send + 'static,
 {
-    /// A web server's call: it counts as its session's, and comes from the browser's address.
+    /// Handles a web server's call as a call of its session's holder, coming from the browser's address.
     async fn with_session(
         mut self,
         sessions: Arc<Sessions>,
@@ -224,32 +231,34 @@ where
     }
 }
 
-/// A stream that ends with the session it was opened with.
+/// Wraps a response stream so that it ends when the session that opened it ends.
 fn lasting(inner: Body, sessions: Arc<Sessions>, session: OpenSession, language: Language) -> Body {
     until(inner, async move { sessions.ended(&session).await }, language)
 }
 
-/// A stream that ends with the failure that `over` gives.
+/// Wraps a response stream so that it ends with the failure that `over` resolves to.
 pub fn until(inner: Body, over: impl Future<Output = Failure> + Send + 'static, language: Language) -> Body {
     let over = async move {
         let why = over.await;
         let mut trailers = HeaderMap::new();
-        // The texts are ours: they make valid headers.
+        // This cannot fail, because the node's own messages make valid headers.
         let _ = why.status(language).add_header(&mut trailers);
         trailers
     };
     Body::new(bounded::Bounded { inner, over: over.boxed(), ended: false })
 }
 
-/// gRPC code of a response; answers with a body tell theirs in trailers, after success here.
+/// Returns the gRPC status code in a response's headers. A response with a body has its status in the
+/// trailers, and counts as a success here.
 fn code_of(response: &Response<Body>) -> u8 {
     let header = response.headers().get("grpc-status").and_then(|value| value.to_str().ok());
     header.and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 impl FrontState {
-    /// Decides whether the call may go on; puts what services need into its extensions. Returns the rule's
-    /// place and the moment at which the call is answered in place of a service that says nothing.
+    /// Decides whether the call may proceed, and adds the [`CallContext`] to its extensions. Returns the
+    /// index of the access rule, the time at which the middleware responds if the handler has not, and the
+    /// trace span.
     fn admit(
         &self,
         request: &mut Request<Body>,
@@ -309,7 +318,7 @@ impl FrontState {
             request.extensions_mut().insert(identity);
         }
         let sent = request.headers().get("traceparent").filter(|value| value.len() <= TRACEPARENT_MAX);
-        // A stream's span would end with the stream, which may be days.
+        // Streams get no span, because it could stay open for days.
         let span = (!rule.stream).then(|| self.traces.call(rule.method, caller.kind.name(), sent)).flatten();
         let traceparent = match &span {
             Some(span) => HeaderValue::try_from(span.traceparent()).ok(),
@@ -351,15 +360,16 @@ impl FrontState {
             kind: EventKind::Denied,
             principal,
             remote: connection.remote.to_string(),
-            // The caller chose this text: it is cut.
+            // The caller controls this text, so truncate it.
             method: method.chars().take(128).collect(),
             subject: reason.to_owned(),
         };
-        // The denial stands even if it could not be recorded. Health shows a log that cannot be written.
+        // The call is denied even if the denial cannot be recorded. The health check reports an unwritable
+        // log.
         let _ = self.security.record(event);
     }
 
-    /// Gives tonic's own refusals (a message too large, or not to be decoded) our form.
+    /// Converts tonic's own errors (an oversized or undecodable message) to Okno's error format.
     fn translate(&self, response: Response<Body>, language: Language) -> Response<Body> {
         let headers = response.headers();
         if headers.get("grpc-status").is_none() || headers.contains_key("grpc-status-details-bin") {
@@ -384,7 +394,7 @@ impl FrontState {
         failure.status(language).into_http()
     }
 
-    /// Says in every response who answered and who leads.
+    /// Adds headers that identify the serving node and the leader to a response.
     fn finish(&self, mut response: Response<Body>) -> Response<Body> {
         let headers = response.headers_mut();
         headers.insert(okno_proto::metadata::SERVED_BY, self.served_by.clone());
@@ -395,7 +405,8 @@ impl FrontState {
     }
 }
 
-/// The caller's `grpc-timeout`, cut to ours; the default when there is none or it is malformed.
+/// Returns the caller's `grpc-timeout`, or `default` if it is absent or malformed, clamped to the supported
+/// range.
 pub fn deadline_of(headers: &HeaderMap, default: Duration) -> Duration {
     let parsed = headers.get("grpc-timeout").and_then(|value| value.to_str().ok()).and_then(|text| {
         let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
@@ -416,7 +427,7 @@ pub fn deadline_of(headers: &HeaderMap, default: Duration) -> Duration {
     parsed.unwrap_or(default).clamp(WAY_BACK_MIN * 2, DEADLINE_MAX)
 }
 
-/// The part of the caller's time that is left for the answer's way.
+/// Returns the part of the caller's timeout that is reserved for the response to reach the caller.
 fn way_back(given: Duration) -> Duration {
     (given / 10).clamp(WAY_BACK_MIN, WAY_BACK_MAX)
 }

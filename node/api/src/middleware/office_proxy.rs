@@ -1,8 +1,10 @@
-//! Calls that an office's machine passes through (ADR 0021). This layer stands before the front of the clients' listener.
+//! The layer for calls that an office server proxies to the cluster (ADR 0021). It runs before the middleware
+//! of the client listener.
 //!
-//! With the pass of the machine in charge, a call counts as one of the server of pages `web/office.<code>`, as it would in the
-//! office itself; so request ids meet. Only the office's own people and devices work that way. What a machine does in its own
-//! name (files, lines of its security log) stays a call of `office/<code>`, and is allowed to an admitted one, too.
+//! With the pass of the server in charge, a call counts as a call of the web server `web/office.<code>`. The
+//! office uses the same principal offline, so request ids match in both modes. Only the office's own people
+//! and devices may work this way. Calls that an office server makes in its own name (uploading files and
+//! security events) remain calls of `office/<code>`, and are also allowed for an admitted server.
 
 use super::{FrontState, bounded::Bounded};
 use crate::{
@@ -36,15 +38,16 @@ use std::{
 use tonic::body::Body;
 use tower::Service;
 
-/// The one method without the header: an ask holds the pass, and is answered whatever that is worth.
+/// The only method that needs no pass header. Its request contains the pass, and gets a response even if the
+/// pass is invalid.
 const EXCHANGE: &str = "/okno.v1.OfficeLineService/ExchangeWithOffice";
-/// How often the pass of an open stream is looked at.
+/// The interval between checks of an open stream's pass.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// The call that is being passed through.
+/// The task-local state of a proxied call.
 struct Passed {
     office: Arc<str>,
-    /// The highest index of the commands that it gave; 0: none.
+    /// The highest commit index of the call's commands, or 0 if it made none.
     applied: Cell<u64>,
 }
 
@@ -52,12 +55,14 @@ tokio::task_local! {
     static PASSED: Passed;
 }
 
-/// The answer of the running call rests on the commit at this index. Does nothing unless the call came through an office.
+/// Records that the current call's response depends on the commit at `index`. Does nothing unless an office
+/// server proxied the call.
 pub fn rests_on(index: u64) {
     let _not_passed = PASSED.try_with(|passed| passed.applied.set(passed.applied.get().max(index)));
 }
 
-/// Refuses a sign-in through an office that does not have the account: it could not go on alone with that session.
+/// Refuses a sign-in through an office that does not have the account, because the session could not continue
+/// offline.
 pub fn expect_own_account(directory: &Directory, account: &str) -> Result<(), Failure> {
     let is_own = PASSED.try_with(|passed| has_account(directory, &passed.office, account));
     if is_own.unwrap_or(true) { Ok(()) } else { Err(foreign()) }
@@ -72,7 +77,7 @@ fn foreign() -> Failure {
     )
 }
 
-/// Why a pass that is worth this does not do.
+/// Returns the failure for a pass that is not sufficient for the call.
 fn refusal(verdict: Verdict) -> Failure {
     match verdict {
         Verdict::Unattached => Failure::not_applied(
@@ -126,7 +131,7 @@ where
             Some((connection.clone(), caller.clone()))
         });
         match machine.filter(|_| request.uri().path() != EXCHANGE) {
-            // The services behind are always ready, so their clone is, too.
+            // The inner services are always ready, so a clone is ready too.
             Some((connection, machine)) => {
                 self.gate.clone().pass(self.inner.clone(), connection, machine, request).map(Ok).boxed()
             }
@@ -187,7 +192,8 @@ impl PassingLayer {
         response
     }
 
-    /// The pass of a call that may go on. `own`: the machine calls in its own name.
+    /// Checks a call's pass and session, and returns the pass. `own` is true if the office server calls in
+    /// its own name.
     async fn admit(
         &self,
         headers: &HeaderMap,
@@ -202,14 +208,15 @@ impl PassingLayer {
             Verdict::Admitted if own => {}
             verdict => return Err(refusal(verdict)),
         }
-        // What is no token the front refuses.
+        // The middleware rejects malformed tokens.
         let token = headers.get(metadata::SESSION).and_then(|text| Token::parse(text.to_str().ok()?));
         let Some(account) = token.map(|token| account_id(token.holder, &token.id)) else { return Ok(pass) };
         let is_own = || has_account(&self.machines.query().world().directory, office, &account);
         if is_own() {
             return Ok(pass);
         }
-        // Who has no such session does not learn whose people are whose.
+        // Validate the session first, so that a caller without one cannot learn which office an account
+        // belongs to.
         if let Some(sessions) = &self.front.sessions {
             sessions.caller(headers, server, method).await?;
         }
@@ -218,14 +225,15 @@ impl PassingLayer {
     }
 }
 
-/// The trailers of a stream, when its machine is in charge no more or this node can no longer tell.
+/// Waits until a stream's office server is no longer in charge, or this node cannot confirm that it is.
+/// Returns the trailers that end the stream.
 async fn fenced(machines: Arc<Machines>, office: Arc<str>, pass: Pass, language: Language) -> HeaderMap {
     let why = loop {
         tokio::time::sleep(LOOK_EVERY).await;
         if let Err(failure) = machines.confirmed().await {
             break failure;
         }
-        // An open stream does not show that the line is up.
+        // An open stream does not prove that the link is up, so this check does not count as contact.
         match machines.verdict(&office, &pass).await {
             Ok(Verdict::InCharge) => {}
             Ok(verdict) => break refusal(verdict),
@@ -233,7 +241,7 @@ async fn fenced(machines: Arc<Machines>, office: Arc<str>, pass: Pass, language:
         }
     };
     let mut trailers = HeaderMap::new();
-    // The texts are ours: they make valid headers.
+    // This cannot fail, because the node's own messages make valid headers.
     let _ = why.status(language).add_header(&mut trailers);
     trailers
 }

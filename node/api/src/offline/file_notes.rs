@@ -1,7 +1,8 @@
-//! What an office notes of files: those that lie here and wait to be carried, and what is known of those that the cluster has.
+//! An office server's notes about files: which ones are stored locally and wait for upload, and the metadata
+//! of those that the cluster has.
 //!
-//! Invariant: a file is noted as waiting, on the disk, before anybody is told that it is kept; its bytes go only after the
-//! cluster has committed it.
+//! Invariant: a file is durably noted as waiting before any caller learns that it is stored, and its content
+//! is removed only after the cluster has committed it.
 
 use super::handle::sure;
 use okno_domain::{
@@ -15,19 +16,20 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tokio::time::Instant;
 
-/// Spaces of notes, both by a file's id.
+/// The two key spaces of notes. Both are keyed by file id.
 const WAITING: u8 = 1;
 const IN_CLUSTER: u8 = 2;
 const PAGE: usize = 512;
-/// Files that may wait: ten days of a large office. Each takes some 150 bytes of memory.
+/// The maximum number of files waiting for upload, which covers ten days of a large office. Each uses about
+/// 150 bytes of memory.
 pub const WAITING_MAX: usize = 50_000;
-/// How long a file of the cluster's may be named without asking: if nothing names it, it goes there after fourteen days,
-/// which leaves ten alone and two for telling.
+/// How long a file in the cluster may be referred to without checking with the cluster. The cluster removes
+/// an unreferenced file after fourteen days, which leaves ten days for offline work and two for syncing.
 const KNOWN_FOR_MS: i64 = 2 * DAY_MS;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Note {
-    /// Without a name.
+    /// The file's reference, with an empty name.
     file: FileRef,
     at_ms: i64,
 }
@@ -36,13 +38,14 @@ struct Note {
 struct Waiting {
     size: u64,
     at_ms: i64,
-    /// A command at the cluster waits for it.
+    /// True if a command to the cluster is waiting for this file.
     wanted: bool,
-    /// The cluster has refused it: the others go first.
+    /// The time before which the upload is not retried, after the cluster refused it. Other files go first.
     rests_until: Option<Instant>,
 }
 
-/// See the module. What writes or reads a note blocks.
+/// An office server's durable notes about files, with an in-memory upload queue. Methods that read or write a
+/// note block.
 pub struct Papers {
     notes: Notes,
     waiting: Mutex<BTreeMap<FileId, Waiting>>,
@@ -85,24 +88,26 @@ impl Papers {
         note
     }
 
-    /// The file lies here, and is to be carried.
+    /// Notes that a file is stored locally and must be uploaded.
     pub fn stored(&self, file: &FileRef, now_ms: i64) {
         self.remember(&self.write(WAITING, file, now_ms, Sync::Yes));
     }
 
-    /// The cluster has the file: a reception that began with the line up can name it alone.
+    /// Notes that the cluster has a file, so that a reception that began online can still refer to it
+    /// offline.
     pub fn in_cluster(&self, file: &FileRef, now_ms: i64) {
         self.write(IN_CLUSTER, file, now_ms, Sync::Yes);
     }
 
-    /// The same for one that waited. Synced: its bytes go next.
+    /// Notes that a waiting file has been uploaded. The write is synced to disk, because the local content is
+    /// removed next.
     pub fn carried(&self, file: &FileRef, now_ms: i64) {
         self.write(IN_CLUSTER, file, now_ms, Sync::No);
         sure(self.notes.put(WAITING, &file.id.0, None, Sync::Yes));
         self.waiting.lock().remove(&file.id);
     }
 
-    /// What a file of the cluster's is, if it went there through this office lately.
+    /// Returns the metadata of a file that was recently uploaded to the cluster through this office.
     pub fn known(&self, id: FileId, now_ms: i64) -> Option<FileRef> {
         let note = read(&sure(self.notes.get(IN_CLUSTER, &id.0))?);
         (now_ms - note.at_ms < KNOWN_FOR_MS).then_some(note.file)
@@ -116,7 +121,7 @@ impl Papers {
         });
     }
 
-    /// A file that waits.
+    /// Returns the metadata of a file that is waiting for upload.
     pub fn file(&self, id: FileId) -> Option<FileRef> {
         sure(self.notes.get(WAITING, &id.0)).map(|note| read(&note).file)
     }
@@ -129,7 +134,7 @@ impl Papers {
         self.waiting.lock().contains_key(&id)
     }
 
-    /// Lets a file go before the others; false: it does not wait.
+    /// Gives a file priority in the upload queue. Returns false if it is not waiting.
     pub fn want(&self, id: FileId) -> bool {
         self.waiting.lock().get_mut(&id).map(|waiting| waiting.wanted = true).is_some()
     }
@@ -140,7 +145,8 @@ impl Papers {
         }
     }
 
-    /// The file to carry now, and whether somebody waits for it: those first, then printed forms and other small ones, then the oldest.
+    /// Returns the next file to upload, and whether a command is waiting for it. Such files go first, then
+    /// small files such as printed forms, and otherwise the oldest.
     pub fn next(&self) -> Option<(FileId, bool)> {
         const SMALL: u64 = 64 * 1024;
         let (waiting, now) = (self.waiting.lock(), Instant::now());

@@ -1,4 +1,5 @@
-//! Signatures on the wire and in a case's history, and the texts that officers sign.
+//! Converts signatures to protobuf and to texts for a case's history, and generates the statements that
+//! officers sign.
 
 use crate::{
     failure::{Failure, Language},
@@ -63,7 +64,7 @@ pub fn check(check: &Check, language: Language) -> (v1::SignatureCheck, Option<v
     }
 }
 
-/// What is known of a signature, in Russian and English.
+/// Describes the result of a signature check, in Russian and English.
 pub(crate) fn check_words(check: &Check) -> (String, String) {
     match check {
         Check::Unchecked => ("подпись не проверена".to_owned(), "signature unchecked".to_owned()),
@@ -76,7 +77,8 @@ pub(crate) fn check_words(check: &Check) -> (String, String) {
     }
 }
 
-/// With the digests by which an outsider can prove which bytes were meant.
+/// Describes a signing or a repeated check for the case's history. The details include the file digests, so
+/// that a third party can verify which content was meant.
 pub(crate) fn tell(signed: &Signed, again: bool, language: Language) -> EventText {
     let Signing { subject, content, signature, check } = &signed.signing;
     let ((kind, number), (russian, english)) = (subject.parts(), check_words(check));
@@ -125,14 +127,15 @@ fn decided(step: &Step) -> (&'static str, &'static str) {
     }
 }
 
-/// A case with what gives names to its codes.
+/// A case with the catalogue and directory that resolve its codes to names.
 pub struct Named<'a> {
     pub case: &'a Case,
     pub catalogue: &'a Catalogue,
     pub directory: &'a Directory,
 }
 
-/// Lines of a label and a value. What people typed cannot begin a line of its own.
+/// A text of `label: value` lines. Line breaks and control characters are replaced, so that user input cannot
+/// forge a line.
 struct Text(String);
 
 impl Text {
@@ -201,8 +204,9 @@ impl Named<'_> {
         }
     }
 
-    /// The text that is signed for a decision or a request: it says all without the system, and nothing that the hour of asking
-    /// changes. `body` is what the request sent, if it is kept. `None`: the case has no such subject.
+    /// Returns the statement to sign for a decision or a request, or `None` if the case has no such subject.
+    /// The text is understandable without the system, and does not depend on when it is generated. `body` is
+    /// the request's body, if it is still stored.
     pub fn statement(&self, subject: Subject, body: Option<&[u8]>) -> Option<String> {
         let (case, office, mut text) = (self.case, &self.case.head().office, self.heading());
         match subject {
@@ -232,7 +236,8 @@ impl Named<'_> {
         Some(text.0)
     }
 
-    /// The same for a request that has not left yet: `rows` are its fields in words, `body` what the channel will get.
+    /// Returns the statement to sign for a request that has not been sent yet. `rows` are its fields for
+    /// display, and `body` is the message for the channel.
     pub fn unsent(&self, kind: &DataKind, rows: &[v1::AnswerRow], body: &[u8], officer: &str) -> String {
         let mut text = self.heading();
         text.line("Межведомственный запрос", &kind.title.ru);
@@ -268,7 +273,7 @@ impl Named<'_> {
         for document in self.case.documents().filter(|document| document.added_ms <= record.stamp.at_ms) {
             let name = sheets::document_name(self.catalogue, self.case, document);
             text.line(&format!("Документ № {}", document.number), &format!("{name} {}", document.reference));
-            // Files that were there before the step can change no more.
+            // Files that were attached before the step can no longer change.
             let scan = self.case.scan(document.number).filter(|scan| scan.after_step < record.number);
             scan.iter()
                 .flat_map(|scan| &scan.files)

@@ -1,6 +1,8 @@
-//! `okno.v1.SignatureService`.
+//! Handlers of `okno.v1.SignatureService`. An officer signs a statement, which is a text that describes a
+//! decision or a request to an authority.
 //!
-//! Order of signing: make the text anew, ask the signer, put the text on a quorum, record both files in the case.
+//! To accept a signature, the node regenerates the statement, has the signer verify the signature, stores the
+//! statement on a quorum, and records both files in the case.
 
 pub(crate) mod convert;
 pub mod signer;
@@ -55,7 +57,7 @@ fn file_name(subject: Subject) -> String {
     )
 }
 
-/// The name under which the statement of a request goes with it.
+/// The file name of the statement that is attached to a signed request.
 const UNSENT_NAME: &str = "запрос.txt";
 
 fn person_id(typed: &str) -> Result<String, Failure> {
@@ -75,7 +77,7 @@ impl Backend {
         self.named(case, |named| named.statement(subject, body.as_deref())).ok_or_else(|| unknown(subject))
     }
 
-    /// A request as it would be sent, and its statement.
+    /// Builds a request as it would be sent, and its statement.
     fn unsent(
         &self,
         context: &CallContext,
@@ -96,7 +98,8 @@ impl Backend {
         Ok((KindsAsk { kinds: vec![kind.code.clone()], bodies: vec![body], order: AskOrder::Parallel }, text))
     }
 
-    /// The caller's СНИЛС as an administrator has entered it; empty: none is, or the caller is no person.
+    /// Returns the caller's СНИЛС as entered by an administrator. It is empty if none was entered or the
+    /// caller is not a person.
     pub(crate) fn own_snils(&self, context: &CallContext) -> Result<String, Failure> {
         match self.role_of_caller(context) {
             Some(_) => self.signatory(&context.caller().id),
@@ -104,7 +107,7 @@ impl Backend {
         }
     }
 
-    /// The caller's role, if they are a person of the directory.
+    /// Returns the caller's role, if the caller is a person in the directory.
     fn role_of_caller(&self, context: &CallContext) -> Option<Role> {
         let caller = context.caller();
         self.query
@@ -187,7 +190,7 @@ async fn sign(
     let case = backend.readable_case(&context, &target.id)?.value;
     backend.expect_officer(&context, &case)?;
     let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
-    // An attempt that got through stands, whatever has changed since.
+    // If an earlier attempt succeeded, reuse its result, whatever has changed since.
     let earlier = case.signatures().into_iter().find(|(one, stamp)| {
         (one.subject, one.content.id, one.signature.id, &stamp.by)
             == (subject, signs, signature.id, &request.principal)
@@ -252,7 +255,7 @@ async fn statement(
     Ok(v1::GetStatementResponse { meta: backend.read_meta_at(read.applied_index), text, id, name, title })
 }
 
-/// A request's body with one more attachment.
+/// Returns a request body with one more attachment.
 fn enclosed(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<u8>> {
     let mut fields: serde_json::Map<_, _> = serde_json::from_slice(body)?;
     let mut extras: Extras =
@@ -274,7 +277,8 @@ async fn ask(
     let case = backend.readable_case(&context, &target.id)?.value;
     backend.expect_officer(&context, &case)?;
     let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
-    // One signature sends one request. An attempt that got through stands, even if the signer has gone since.
+    // One signature sends one request. If an earlier attempt succeeded, return its result, even if the signer
+    // is now unavailable.
     let sent = |case: &Case| {
         let mut all = case.signatures().into_iter();
         let found = all.find(|(one, _)| (one.content.id, one.signature.id) == (signs, signature.id));
@@ -339,15 +343,16 @@ async fn check(
         (one.subject, one.content.id, one.signature.id) == (subject, content, signature)
     };
     let mut answer = None;
-    // Two officers may have brought the same file; it is the own of one at most.
+    // Two officers may have submitted the same signature file, but it belongs to at most one of them.
     for (mut signing, stamp) in case.signatures().into_iter().filter(meant) {
-        // Whose it is was settled when it was first found good: the officer may have left since.
+        // Ownership was established when the signature was first found valid. The officer may have left
+        // since.
         let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_)))
             .then_some(stamp.by.id.as_str());
         let against = Against { content: Checked::File(content), officer, at_ms: Some(stamp.at_ms) };
         let check = backend.check_signature(&context, &signing.signature, against).await?;
         if check == Check::Invalid(Fault::NoSignatory) {
-            // That is no fault of the signature.
+            // A missing СНИЛС is not a fault of the signature, so fail the call without recording it.
             check.expect_not_bad().map_err(Failure::Refused)?;
         }
         if check != signing.check {
@@ -360,7 +365,7 @@ async fn check(
                 CallResult::NotApplied { reason, retry_after_ms } => {
                     return Err(not_applied(reason, retry_after_ms));
                 }
-                // Checking twice does no harm.
+                // Repeating the check is harmless, so report the call as safe to retry.
                 CallResult::Unknown { .. } => return Err(not_applied("NO_LEADER".to_owned(), 200)),
             }
         }

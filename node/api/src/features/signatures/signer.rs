@@ -1,4 +1,5 @@
-//! The node's way to its signer (docs/operator/signer.md): it asks whether a signature is good, and holds no key.
+//! The node's client of its signer (`docs/operator/signer.md`). The node only has signatures verified, and
+//! holds no signing key.
 
 use crate::{backend::Backend, failure::Failure, features::files::store::Content, middleware::CallContext};
 use okno_domain::{
@@ -17,29 +18,32 @@ use std::{
 };
 use tokio::io::AsyncWriteExt;
 
-/// Characters of a certificate's texts that a case keeps.
+/// The maximum number of characters of each certificate field that a case stores.
 const TEXT_MAX: usize = 200;
-/// What a check leaves of a call's time for the command, unless that is more than half.
+/// The part of a call's deadline that verification leaves for the command, capped at half of the remaining
+/// time.
 const FOR_THE_COMMAND: Duration = Duration::from_secs(2);
 
 section! {
-    /// The process that signs and checks signatures, on this node's machine (docs/operator/signer.md).
+    /// The signer, a process on this node's host that creates and verifies signatures
+    /// (docs/operator/signer.md).
     pub struct SignerSection {
-        /// Its socket; as packaged, `/run/okno-signer/signer.sock`. If not set, signatures are kept as unchecked.
+        /// The path of the signer's socket. The package uses `/run/okno-signer/signer.sock`. If not set,
+        /// signatures are stored as unchecked.
         socket: Option<PathBuf> = None;
     }
 }
 
-/// What a signature is held against.
+/// The content, signatory and time against which a signature is verified.
 pub struct Against<'a> {
     pub content: Checked,
-    /// The person whose own the certificate must be.
+    /// The person who must own the certificate, if any.
     pub officer: Option<&'a str>,
-    /// The moment for which it is judged; `None`: now.
+    /// The time at which the signature must be valid, or `None` for now.
     pub at_ms: Option<i64>,
 }
 
-/// The bytes that are said to be signed.
+/// The content that a signature claims to sign.
 pub enum Checked {
     File(FileId),
     Text(String),
@@ -82,12 +86,13 @@ fn holder(verified: &Verified) -> Holder {
 }
 
 impl Backend {
-    /// `None`: the settings name none.
+    /// Returns the signer's client, or `None` if no signer is configured.
     pub fn signer(&self) -> Option<&Signer> {
         self.signer.as_ref()
     }
 
-    /// The СНИЛС in a person's own certificates; empty: none is entered.
+    /// Returns the СНИЛС that a person's own certificates must contain, or an empty string if none was
+    /// entered.
     pub fn signatory(&self, person: &str) -> Result<String, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<Signatory>(person));
         Ok(found
@@ -96,14 +101,15 @@ impl Backend {
             .unwrap_or_default())
     }
 
-    /// For a signature that is being brought. Work at the desk does not stop for the signer: without its answer, it is unchecked.
+    /// Verifies a newly submitted signature. Work at the desk must not stop for the signer, so the result is
+    /// `Unchecked` if the signer is unavailable.
     pub async fn check_brought(
         self: &Arc<Self>,
         context: &CallContext,
         signature: &FileRef,
         against: Against<'_>,
     ) -> Result<Check, Failure> {
-        // What is no signature, the case refuses in better words.
+        // A file that is not a signature is left for the case to refuse with a clearer message.
         if self.signer.is_none()
             || signature.media != Media::Signature
             || !level::allows(self.platform.level(), level::STATE)
@@ -116,7 +122,8 @@ impl Backend {
         }
     }
 
-    /// Valid or invalid; refused as `SIGNER_AWAY` when nothing is known. The caller must be one who may read both files.
+    /// Verifies a signature as valid or invalid. Fails with `SIGNER_AWAY` if that cannot be determined. The
+    /// caller must be allowed to read both files.
     pub async fn check_signature(
         self: &Arc<Self>,
         context: &CallContext,
@@ -129,7 +136,7 @@ impl Backend {
                 "this node's settings name no signer",
             )
         })?;
-        // Base64 in lines is a third longer.
+        // Allow for Base64 encoding, which is about a third larger.
         if signature.size > 2 * MAX_SIGNATURE as u64 {
             return Ok(Check::Invalid(Fault::Malformed));
         }
@@ -161,7 +168,7 @@ impl Backend {
         })
     }
 
-    /// A file goes to the signer piece by piece.
+    /// Sends the signature and the content to the signer. A file is streamed in pieces.
     async fn verify(
         self: &Arc<Self>,
         context: &CallContext,

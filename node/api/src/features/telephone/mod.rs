@@ -1,7 +1,9 @@
-//! `okno.v1.TelephoneService`: what a call centre tells a caller who keys in the digits of a receipt (R-I13).
+//! Handlers of `okno.v1.TelephoneService`, which reports a case's status to a telephone caller who keys in
+//! the digits of a receipt (R-I13).
 //!
-//! All calls come from one exchange, so wrong tries count against whoever telephones, never against the certificate or its
-//! address; and apart from those of the applicant's page, which no caller can close.
+//! All calls arrive from one telephone exchange, so failed attempts count against the person calling, never
+//! against the certificate or its address. They are counted separately from attempts on the applicant's web
+//! page, so a telephone caller cannot lock that page.
 
 use crate::{
     attempts::Tries,
@@ -26,18 +28,19 @@ use okno_runtime::CaseFilter;
 use std::{cmp::Reverse, sync::Arc, time::Instant};
 use tonic::{Request, Response, Status};
 
-/// Wrong receipts of one caller in an hour and node.
+/// The maximum number of invalid receipts per caller, hour and node.
 const TRIES_OF_CALLER: u32 = 5;
-/// Wrong codes for one case in an hour and node, of all callers together: more than one of them has, so that nobody closes a
-/// case alone. The applicant's own telephone is never closed out by them.
+/// The maximum number of invalid codes per case, hour and node, from all callers together. It exceeds one
+/// caller's limit, so no single caller can lock a case. It does not apply to the applicant's own telephone.
 const TRIES_OF_NUMBER: u32 = TRIES_OF_CALLER + 1;
-/// Digits of a number with its area code; a shorter one is no proof of anything.
+/// The number of digits in a phone number with its area code. A shorter number does not identify a caller.
 const PHONE_DIGITS: usize = 10;
-/// Bytes of what an exchange says of a caller.
+/// The maximum size in bytes of the phone number and of the call id that an exchange reports.
 const CALLER_MAX: usize = 64;
-/// One for each key.
+/// The maximum number of cases listed, one for each key from 1 to 9.
 const LISTED_MAX: usize = 9;
-/// The newest cases of one telephone number that are looked at in one office, and in all: an agent may have thousands.
+/// The maximum number of a phone number's newest cases that are read, per office and in total. An agent may
+/// have thousands.
 const LOOKED_AT_MAX: (usize, usize) = (50, 200);
 
 struct Guard {
@@ -46,9 +49,9 @@ struct Guard {
 }
 
 struct Caller {
-    /// As cases are listed by it; `None`: hidden.
+    /// The phone number, normalized as in the index of cases. `None` if the number is hidden.
     phone: Option<String>,
-    /// What wrong tries count against.
+    /// The key under which failed attempts are counted.
     key: String,
 }
 
@@ -73,7 +76,8 @@ impl Caller {
 }
 
 impl Guard {
-    /// Before anything is read: who guesses costs the cluster nothing.
+    /// Fails if the caller has too many failed attempts. Call it before any read, so that guessing costs the
+    /// cluster nothing.
     fn admit(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Result<(), Failure> {
         self.callers.check(&caller.key, Instant::now()).map_err(|wait| exhausted(backend, context, wait))
     }
@@ -105,7 +109,7 @@ fn told(backend: &Backend, context: &CallContext, case: &Case) -> Result<v1::Tel
     })
 }
 
-/// The accepted cases whose applicants have this telephone, in all offices, the newest first.
+/// Returns the accepted cases in all offices whose applicants have this phone number, newest first.
 fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
     let world = backend.query.world();
     let mut cases = Vec::new();
@@ -145,7 +149,7 @@ async fn get_case_by_telephone(
         return Err(guard.missed(&backend, &context, &caller));
     };
     backend.read_point(&context, message.read.as_ref()).await?;
-    // Its other tries may have failed meanwhile.
+    // Check again, because the caller's concurrent attempts may have failed in the meantime.
     guard.admit(&backend, &context, &caller)?;
     let (meta, case) = (backend.read_meta(), backend.numbered_case(number)?);
     let (key, now) = (number.to_string(), Instant::now());
@@ -158,7 +162,8 @@ async fn get_case_by_telephone(
             Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(told(&backend, &context, &case)?) })
         }
         None => {
-            // Also where there is no such case: the refusal does not tell which numbers are given out.
+            // Count the failure even if there is no such case, so that the refusal does not reveal which
+            // numbers exist.
             guard.numbers.failed(&key, now);
             Err(guard.missed(&backend, &context, &caller))
         }

@@ -1,12 +1,14 @@
-//! Who attends the windows (R-R1): the leader listens to all nodes for the workstations attached to them, and tells an
-//! office's queue when one whose window works is lost, and when it is back.
+//! Tracks which windows are attended (R-R1). The leader collects the attached workstations of all nodes, and
+//! notifies an office's queue when the workstation of a working window is lost or returns.
 //!
-//! Every node keeps the leases of its own workstations ([`crate::services::workstations`]) and tells the leader of them,
-//! at once when one attaches and every [`TELL_EVERY`]. The leader's [`Ledger`] is in memory, on its monotonic clock. A new
-//! leader reads from the queues which windows had a workstation, and grants each a full lease; so does a leader that
-//! stood still itself. What follows is a command to the queue, with the node as its principal and the ledger's term. It is
-//! repeated until it is settled: giving it twice does no harm, and one of another term is refused. The ledger itself is
-//! pure ([`okno_runtime::attendance`]).
+//! Every node holds the leases of its own workstations ([`crate::features::workstations`]). It reports them
+//! to the leader when one attaches, and every [`TELL_EVERY`]. The leader's [`Ledger`] is in memory, uses its
+//! monotonic clock, and is pure ([`okno_runtime::attendance`]). A new leader reads from the queues which
+//! windows had a workstation, and grants each a full lease. A leader that was stalled also grants full
+//! leases.
+//!
+//! Each change becomes a command to the queue, with the node as its principal and the ledger's term. The
+//! command is retried until it is settled. It is idempotent, and the queue refuses one from another term.
 
 use crate::backend::Backend;
 use crate::platform::Platform;
@@ -33,31 +35,33 @@ use std::{
 };
 use tokio::{sync::Notify, time::Instant};
 
-/// How often a node tells the leader of its workstations, unless one attaches or detaches.
+/// The interval between a node's reports to the leader, unless a workstation attaches or detaches.
 const TELL_EVERY: Duration = Duration::from_secs(2);
-/// Shortest pause between two reports, so that a workstation that attaches in a loop does not cause more of them.
+/// The minimum pause between reports, so that a workstation that attaches in a loop cannot cause a flood of
+/// them.
 const TELL_PAUSE: Duration = Duration::from_millis(200);
-/// How often the leader looks for workstations that were not heard of.
+/// The interval between the leader's checks for workstations that are no longer reported.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Workstations in one report: some 64 KiB.
+/// The maximum number of workstations in one report, which is then about 64 KiB.
 const TOLD_AT_ONCE_MAX: usize = 1_000;
-/// Commands under way at a time. A node that is lost with all its workstations takes several rounds.
+/// The maximum number of commands in flight. Losing a node with all its workstations takes several rounds.
 const COMMANDS_MAX: usize = 64;
-/// Commands under way to one queue, so that one that does not answer leaves room for the others.
+/// The maximum number of commands in flight to one queue, so that an unresponsive queue leaves room for the
+/// others.
 const COMMANDS_OF_OFFICE_MAX: usize = 4;
-/// How long one command may take before it is repeated.
+/// The timeout of one command, after which it is retried.
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
-/// Pause before it is repeated.
+/// The pause before a command is retried.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// How long a report to the leader may take.
+/// The timeout of a report to the leader.
 const TELL_WITHIN: Duration = Duration::from_secs(2);
 
-/// The leader's ledger, and a signal when it has something to do.
+/// The leader's attendance ledger, and a signal that it has changes to send.
 #[derive(Debug)]
 pub struct Attendance {
     ledger: Mutex<Ledger>,
     news: Notify,
-    /// The ledger's time is counted from here.
+    /// The origin of the ledger's clock.
     began: Instant,
 }
 
@@ -68,7 +72,7 @@ impl Default for Attendance {
 }
 
 impl Attendance {
-    /// Takes in another node's report of its workstations.
+    /// Records another node's report of its workstations.
     pub fn hear(&self, from: u64, told: &[u8]) {
         match pb::Attendance::decode(told) {
             Ok(told) => {
@@ -82,7 +86,8 @@ impl Attendance {
         }
     }
 
-    /// Workstations the leader listens for, and news it has not passed on yet; 0 on other nodes.
+    /// Returns the metrics: the workstations that the leader tracks, and the changes it has not sent to
+    /// queues yet. Both are 0 on other nodes.
     pub fn figures(&self) -> Vec<(&'static str, f64)> {
         let ledger = self.ledger.lock();
         vec![("workstations", ledger.heard() as f64), ("untold", ledger.wanted().len() as f64)]
@@ -102,7 +107,7 @@ impl Attendance {
     }
 }
 
-/// Tells the leader of this node's workstations until the node stops.
+/// Reports this node's workstations to the leader until the node stops.
 pub async fn tell(backend: Arc<Backend>, attendance: Arc<Attendance>) {
     let mut roles = match &backend.platform {
         Platform::Node(member) => Some(member.cluster.roles()),
@@ -132,7 +137,7 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
     let cluster = match &backend.platform {
         Platform::Node(member) => &member.cluster,
         Platform::Office(office) => {
-            // While it is alone it is its own leader.
+            // An offline office server acts as its own leader.
             if office.is_alone() {
                 attendance.take(standing);
             }
@@ -150,7 +155,7 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
                 let mut payload = vec![WIRE_FORM_ATTENDANCE];
                 payload.extend(pb::Attendance { attached: attached.collect() }.encode_to_vec());
                 let deadline = std::time::Instant::now() + TELL_WITHIN;
-                // The next report follows soon, to whoever leads then.
+                // Do not retry, because the next report follows soon and goes to the current leader.
                 if let Err(error) = cluster.forward(leader, Bytes::from(payload), deadline).await {
                     tracing::debug!(leader, ?error, "the leader was not told of the workstations here");
                     return;
@@ -161,7 +166,8 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
     }
 }
 
-/// A command that is under way: one at a time for a workstation, so that its queue hears them in their order.
+/// An attendance change to send to a queue. A workstation has one in flight at a time, so that its queue
+/// receives them in order.
 #[derive(Debug, Clone)]
 struct Word {
     term: u64,
@@ -171,11 +177,12 @@ struct Word {
     there: bool,
 }
 
-/// Keeps the ledger while this node leads, and tells queues what follows from it, until the node stops.
+/// Maintains the ledger while this node is the leader, and sends its changes to the queues. Runs until the
+/// node stops.
 pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
     let mut under_way = FuturesUnordered::new();
     let mut telling: BTreeMap<String, Word> = BTreeMap::new();
-    // Workstations whose queue was not reached or refused, and until when they wait.
+    // The retry times of workstations whose queue was unreachable or refused the command.
     let mut waiting: BTreeMap<String, Instant> = BTreeMap::new();
     loop {
         match backend.platform.deciding_term() {
@@ -187,7 +194,7 @@ pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
                 let expected = tokio::task::block_in_place(|| expected(&backend));
                 let lease_ms = millis(backend.leases.lease());
                 attendance.ledger.lock().begin(term, expected, lease_ms, attendance.now_ms());
-                // Take in the workstations attached here at once.
+                // Record this node's own workstations immediately.
                 tell_once(&backend, &attendance).await;
             }
             Some(term) => {
@@ -219,7 +226,7 @@ pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
     }
 }
 
-/// The commands to give now: one at a time for a workstation, and a bounded number for one queue.
+/// Returns the updates to send now: at most one per workstation, and a bounded number per queue.
 fn next_words(
     backend: &Backend,
     attendance: &Attendance,
@@ -241,7 +248,7 @@ fn next_words(
             continue;
         }
         let Some(window) = world.directory.window_of(&workstation) else {
-            // The workstation no longer stands at a window, so nobody needs to know.
+            // The workstation is no longer assigned to a window, so there is no queue to notify.
             attendance.ledger.lock().settled(term, &workstation, there);
             continue;
         };
@@ -255,7 +262,7 @@ fn next_words(
     words
 }
 
-/// Takes in a queue's answer. The command is settled if the queue has carried it out, or has no such window.
+/// Handles a queue's reply. The update is settled if the queue applied it, or has no such window.
 fn hear_answer(
     attendance: &Attendance,
     word: &Word,
@@ -300,13 +307,14 @@ fn hear_answer(
     attendance.ledger.lock().settled(*term, workstation, *there);
 }
 
-/// Milliseconds of a span; every span here fits.
+/// Converts a duration to milliseconds. Every duration used here fits.
 fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The workstations whose windows say that they had a lease. A queue that cannot be read is passed over: its
-/// workstations are taken in when they are heard of, and the next client that reads the queue learns what is wrong.
+/// Returns the workstations whose windows are recorded as leased. An unreadable queue is skipped: its
+/// workstations are added when they are next reported, and the next client that reads the queue gets the
+/// error.
 fn expected(backend: &Backend) -> BTreeSet<String> {
     let world = backend.query.world();
     let mut expected = BTreeSet::new();
@@ -327,7 +335,7 @@ fn expected(backend: &Backend) -> BTreeSet<String> {
     expected
 }
 
-/// Tells a window's queue whether somebody attends it.
+/// Notifies a window's queue that the window is attended or unattended.
 async fn command(backend: &Backend, word: &Word) -> CallResult {
     let (window, term) = (word.window.clone(), word.term);
     let command =

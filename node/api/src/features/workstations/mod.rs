@@ -1,5 +1,6 @@
-//! `okno.v1.WorkstationService`: an attached workstation is a lease, kept up by heartbeats, and learns the
-//! cluster's notices (R-R1). Leases live in this node's memory on its monotonic clock.
+//! Handlers of `okno.v1.WorkstationService` (R-R1). An attached workstation holds a lease, which it renews
+//! with heartbeats, and receives the cluster's notices. Leases are in this node's memory and use its
+//! monotonic clock.
 
 pub mod attendance;
 
@@ -30,17 +31,20 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
-/// Responses that wait for one workstation. If it does not take them within a lease, it is lost anyway.
+/// The maximum number of responses buffered for one workstation. A workstation that reads none within a lease
+/// period is lost anyway.
 const QUEUE_MAX: usize = 64;
-/// How long hello may take.
+/// The timeout for a stream's first message, the hello.
 const HELLO_WITHIN: Duration = Duration::from_secs(5);
-/// How often expired leases are looked for.
+/// The interval between checks for expired leases.
 const SWEEP_EVERY: Duration = Duration::from_millis(500);
 
-/// The leases of this node.
+/// The workstation leases on this node.
 ///
-/// Invariants: a workstation has one lease; a lease outlives its stream until it runs out, and is the same again
-/// when the workstation is back in time; the newest stream of a workstation holds it.
+/// Invariants:
+///
+/// - A workstation has at most one lease, which its newest stream holds.
+/// - A lease outlives its stream until it expires. A workstation that reconnects in time gets the same lease.
 #[derive(Debug)]
 pub struct Leases {
     lease: Duration,
@@ -71,19 +75,20 @@ impl Leases {
         self.lease
     }
 
-    /// The workstations that hold a lease here, by name, and how long each lease still lasts.
+    /// Returns the remaining time of each unexpired lease, by workstation name.
     pub fn standing(&self, now: Instant) -> BTreeMap<String, Duration> {
         let held = self.held.lock();
         let standing = held.iter().filter(|(_, held)| held.expires > now);
         standing.map(|(name, held)| (name.clone(), held.expires - now)).collect()
     }
 
-    /// Until a workstation attaches or detaches.
+    /// Waits until a workstation attaches or detaches.
     pub async fn changed(&self) {
         self.changed.notified().await;
     }
 
-    /// Takes or takes over a workstation's lease; `None` when there are too many.
+    /// Acquires a workstation's lease, or takes it over from an older stream. Returns `None` if the node has
+    /// too many leases.
     fn take(&self, workstation: &str, now: Instant) -> Option<WindowLease> {
         let mut held = self.held.lock();
         let before = held.get(workstation).filter(|before| before.expires > now).cloned();
@@ -103,7 +108,7 @@ impl Leases {
         Some(lease)
     }
 
-    /// Renews the lease; false when it has run out.
+    /// Renews a lease. Returns false if it has expired or was replaced.
     fn renew(&self, workstation: &str, id: Uuid, now: Instant) -> bool {
         match self.held.lock().get_mut(workstation) {
             Some(held) if held.id == id && held.expires > now => {
@@ -122,7 +127,7 @@ impl Leases {
         }
     }
 
-    /// Removes what has run out, and names it.
+    /// Removes expired leases, and returns the names of their workstations.
     fn sweep(&self, now: Instant) -> Vec<String> {
         let mut held = self.held.lock();
         let mut lost: Vec<String> =
@@ -137,7 +142,7 @@ impl Leases {
     }
 }
 
-/// Looks for lost workstations until the node stops.
+/// Periodically expires leases and reports the lost workstations, until the node stops.
 pub async fn sweep(backend: Arc<Backend>) {
     let mut look = tokio::time::interval(SWEEP_EVERY);
     loop {
@@ -215,7 +220,8 @@ async fn check_hello(
         return foreign("Сертификат другого рабочего места", "the certificate is another workstation's");
     }
     if caller.kind == Kind::Operator {
-        // An officer may use workstations of the own offices only: taking over another's would end its stream.
+        // An officer may use only workstations of their own offices, because taking one over ends its current
+        // stream.
         let own = || {
             let world = backend.query.world();
             match (world.directory.window_of(name), world.directory.person(&caller.id)) {
@@ -237,7 +243,7 @@ async fn check_hello(
     Ok(())
 }
 
-/// One attached workstation.
+/// The stream of one attached workstation.
 struct Attached {
     backend: Arc<Backend>,
     language: Language,
@@ -254,7 +260,7 @@ impl Attached {
         }
         loop {
             tokio::select! {
-                // Checked first, so that a stream that was replaced changes nothing any more.
+                // Check cancellation first, so that a replaced stream can no longer change anything.
                 biased;
                 () = self.lease.stream.cancelled() => return self.end(&lost()).await,
                 () = self.backend.stop.cancelled() => return self.end(&stopping()).await,
@@ -275,7 +281,7 @@ impl Attached {
                         let again = Failure::field("hello", "только первым сообщением", "expected once, first");
                         return self.end(&again).await;
                     }
-                    // The stream broke: the lease runs out unless the workstation comes back in time.
+                    // The stream broke. The lease expires unless the workstation reconnects in time.
                     None => return,
                 },
                 notice = notices.recv() => {
@@ -317,7 +323,8 @@ impl Attached {
         true
     }
 
-    /// False: the workstation is gone, or took nothing for a whole lease.
+    /// Sends a message. Returns false if the workstation has disconnected, or has read nothing for a whole
+    /// lease period.
     async fn send(&self, message: Down) -> bool {
         let response = Ok(v1::AttachResponse { message: Some(message) });
         self.down.send_timeout(response, self.backend.leases.lease).await.is_ok()
@@ -325,7 +332,7 @@ impl Attached {
 
     async fn end(&self, failure: &Failure) {
         let status = Err(failure.status(self.language));
-        // It may be gone already.
+        // The workstation may have disconnected already.
         let _ = self.down.send_timeout(status, Duration::from_secs(1)).await;
     }
 }
@@ -349,7 +356,7 @@ mod tests {
         let start = Instant::now();
         let first = leases.take("w1", start).expect("room");
         assert!(leases.renew("w1", first.id, start + Duration::from_secs(9)));
-        // Back in time: the same lease, and the older stream is told.
+        // A timely reconnect gets the same lease, and cancels the older stream.
         let second = leases.take("w1", start + Duration::from_secs(18)).expect("room");
         assert_eq!(second.id, first.id);
         assert!(first.stream.is_cancelled() && !second.stream.is_cancelled());
@@ -357,7 +364,7 @@ mod tests {
         assert!(leases.take("w3", start).is_none(), "bounded");
         assert_eq!(leases.sweep(start + lease), ["w2"]);
         assert!(leases.sweep(start + lease).is_empty());
-        // Too late: another lease.
+        // A late reconnect gets a new lease.
         let late = start + Duration::from_secs(60);
         assert!(!leases.renew("w1", first.id, late));
         let third = leases.take("w1", late).expect("room");
