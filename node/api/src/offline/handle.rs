@@ -1,4 +1,5 @@
-//! The [`Office`] for everybody in the program: one thread works with it, in the order of asking, because it blocks on the disk.
+//! The shared handle of an office server's [`Office`]. The office blocks on disk I/O, so one thread owns it
+//! and runs submitted work in order.
 
 use okno_runtime::{
     call::{Call, CallResult, Cause},
@@ -16,25 +17,26 @@ use std::{
 };
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-/// Exit status after an error of the disk, as a node's.
+/// The exit status after a disk error, which is the same as a node's.
 const EXIT_IO: i32 = okno_cluster::shell::fatal::EXIT_IO;
-/// Work that waits for the thread; whoever brings more waits to bring it.
+/// The capacity of the thread's work queue. Senders wait while it is full.
 const WAITING_MAX: usize = 256;
-/// Commands among it. Fewer, so that the line's own work always finds room.
+/// The maximum number of commands in the work queue. It is below the capacity, so that the link's own work
+/// always finds room.
 const COMMANDS_MAX: usize = 128;
 
 type Work = Box<dyn FnOnce(&mut Office) + Send>;
 
-/// What is known without asking the thread, as of the last [`Shared::with`].
+/// The office's status as of the last [`Shared::with`], which can be read without waiting for the thread.
 struct Seen {
     route: watch::Sender<Route>,
-    /// What the office's time is ahead of the machine's clock, in milliseconds.
+    /// How far the office's time is ahead of the host's clock, in milliseconds.
     ahead_ms: AtomicI64,
-    /// The copy is whole.
+    /// True if the replica is complete.
     ready: AtomicBool,
-    /// Counts the times that the office ceased to be alone.
+    /// The number of offline periods that have ended.
     spells: AtomicU64,
-    /// The applied index when it went alone last: its own journal has all that came behind.
+    /// The applied index when the office last went offline. Its own journal has every later commit.
     alone_from: AtomicU64,
 }
 
@@ -56,7 +58,8 @@ impl Seen {
     }
 }
 
-/// See the module. The thread ends when the last of these is dropped.
+/// A handle that submits work to the thread that owns the [`Office`]. The thread ends when the handle is
+/// dropped.
 pub struct Shared {
     work: mpsc::Sender<Work>,
     commands: Semaphore,
@@ -68,13 +71,14 @@ pub struct Shared {
     notes: Notes,
 }
 
-/// Ends the program, because nobody knows what its store holds now. It is started again, and finds out.
+/// Exits the process, because the state of the store is unknown. After a restart, the program recovers from
+/// what is on disk.
 pub fn end(reason: &str) -> ! {
     tracing::error!(reason, "the office's store cannot be used: the program ends");
     std::process::exit(EXIT_IO)
 }
 
-/// The result of work on the store; an error ends the program.
+/// Unwraps the result of a store operation, and exits the process on an error.
 pub fn sure<T>(result: Result<T, StorageError>) -> T {
     result.unwrap_or_else(|error| end(&okno_infra::chain(&error)))
 }
@@ -113,15 +117,15 @@ impl Shared {
         Arc::new(shared)
     }
 
-    /// The machine's clocks.
+    /// Reads the host's wall clock and monotonic clock.
     pub fn now() -> Now {
         static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
         let steady_ms = u64::try_from(BEGAN.elapsed().as_millis()).unwrap_or(u64::MAX);
         Now { wall_ms: crate::sessions::now_ms(), steady_ms }
     }
 
-    /// Works with the office, and then tells [`Shared::changes`]. Work that was taken is done also when nobody waits any more.
-    /// An error ends the program with status 74.
+    /// Runs work on the office, and then notifies [`Shared::changes`]. Queued work runs even if the caller
+    /// stops waiting. An error exits the process with status 74.
     pub async fn with<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Office, Now) -> Result<T, StorageError> + Send + 'static,
@@ -135,7 +139,7 @@ impl Shared {
         .await
     }
 
-    /// The same for work that changes nothing: nobody is told.
+    /// Runs read-only work on the office, without notifying anyone. An error exits the process.
     pub async fn look<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Office, Now) -> Result<T, StorageError> + Send + 'static,
@@ -145,12 +149,12 @@ impl Shared {
 
     async fn run<T: Send + 'static>(&self, work: impl FnOnce(&mut Office) -> T + Send + 'static) -> T {
         let (done, result) = oneshot::channel();
-        // Without the thread the work is dropped, and so is the way of its result.
+        // If the thread has ended, the work and its result sender are dropped, which is detected below.
         let _ = self.work.send(Box::new(move |office| drop(done.send(work(office))))).await;
         result.await.unwrap_or_else(|_| end("its thread has ended"))
     }
 
-    /// Decides a command; unless the route is [`Route::Here`], nothing is applied.
+    /// Decides a command locally. Nothing is applied unless the route is [`Route::Here`].
     pub async fn call(&self, call: Call) -> CallResult {
         let not_now = |cause: Cause| CallResult::NotApplied {
             reason: cause.code().to_owned(),
@@ -160,32 +164,34 @@ impl Shared {
         self.with(move |office, now| office.call(call, now)).await
     }
 
-    /// Where calls go, as of the last [`Shared::with`].
+    /// Returns where calls are routed, as of the last [`Shared::with`].
     pub fn route(&self) -> Route {
         *self.seen.route.borrow()
     }
 
-    /// Fires after every [`Shared::with`]: the route or the copy may have changed.
+    /// Returns a receiver that is notified after every [`Shared::with`], when the route or the replica may
+    /// have changed.
     pub fn changes(&self) -> watch::Receiver<Route> {
         self.seen.route.subscribe()
     }
 
-    /// Spaces 1 to 4 are the services'.
+    /// Returns the office's note store. Key spaces 1 to 4 are reserved for the API's services.
     pub fn notes(&self) -> Notes {
         self.notes.clone()
     }
 
-    /// Code of the office.
+    /// Returns the office's code.
     pub fn code(&self) -> &str {
         &self.code
     }
 
-    /// The cluster's time as far as the machine can tell, milliseconds since the Unix epoch.
+    /// Returns the office server's estimate of the cluster's time, in milliseconds since the Unix epoch.
     pub fn time_ms(&self) -> i64 {
         crate::sessions::now_ms() + self.seen.ahead_ms.load(Ordering::Relaxed)
     }
 
-    /// It decides, or holds calls for a reunion that may fail.
+    /// Returns whether the office is offline: it decides commands itself, or holds calls during a
+    /// reconnection that may still fail.
     pub fn is_alone(&self) -> bool {
         is_alone(self.route())
     }
@@ -194,18 +200,18 @@ impl Shared {
         self.seen.ready.load(Ordering::Acquire)
     }
 
-    /// Another number for each time that the office is alone.
+    /// Returns a number that identifies the current or next offline period.
     pub fn spell(&self) -> u64 {
         self.seen.spells.load(Ordering::Acquire)
     }
 
-    /// Returns when that time is over.
+    /// Waits until the given offline period has ended.
     pub async fn spell_over(&self, spell: u64) {
-        // The sender is our own.
+        // This cannot fail, because `self` owns the sender.
         let _ = self.changes().wait_for(|_| self.spell() != spell).await;
     }
 
-    /// Whether the office's own journal has everything behind this index.
+    /// Returns whether the office's own journal has every commit after `index`.
     pub fn knows_since(&self, index: u64) -> bool {
         (self.seen.alone_from.load(Ordering::Acquire)..=self.reader.applied().0).contains(&index)
     }

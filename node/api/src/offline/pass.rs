@@ -1,21 +1,23 @@
-//! What an office's machine shows a node: its pass in the header of a call, and the code of its invitation.
+//! The credentials that an office server presents to a node: its pass, which is sent in a call's header, and
+//! its invitation code.
 
 use http::{HeaderMap, HeaderValue};
 use okno_domain::{exchange::sha256, outpost::Pass, typed};
 use okno_proto::metadata;
 
-/// Letters and digits that the code of an invitation has: at least a hundred bits if they are random.
+/// The allowed number of letters and digits in an invitation code. The minimum gives a hundred bits if they
+/// are random.
 pub const INVITATION_CHARACTERS: std::ops::RangeInclusive<usize> = 20..=200;
 
-/// The value of [`metadata::PASS`]. It is a secret: never log it. It is not marked as sensitive, so that HTTP/2 sends it once
-/// a connection.
+/// Encodes a pass as the value of [`metadata::PASS`]. The value is a secret and must never be logged. It is
+/// not marked as sensitive, so that HTTP/2 header compression sends it only once per connection.
 pub fn pass_header(pass: &Pass) -> HeaderValue {
     let text =
         format!("{}.{}.{}.{}", pass.generation, hex::encode(pass.machine), pass.starts, pass.start.simple());
     HeaderValue::try_from(text).expect("letters, digits and dots")
 }
 
-/// `None`: the call has no pass, or a malformed one.
+/// Parses the pass in a call's headers. Returns `None` if it is absent or malformed.
 pub fn pass_of(headers: &HeaderMap) -> Option<Pass> {
     let mut parts = headers.get(metadata::PASS)?.to_str().ok()?.split('.');
     let generation = parts.next()?.parse().ok()?;
@@ -25,16 +27,16 @@ pub fn pass_of(headers: &HeaderMap) -> Option<Pass> {
     parts.next().is_none().then_some(Pass { generation, machine, starts, start })
 }
 
-/// What the cluster knows of an invitation's code, however that was typed: in either case, with any separators, with Russian
-/// letters that look alike, with O for 0 and I or L for 1.
+/// Returns the digest of an invitation code, which is all that the cluster stores. It ignores case and
+/// separators, and treats Cyrillic look-alikes as Latin letters, O as 0, and I or L as 1.
 pub fn invitation(code: &str) -> [u8; 32] {
     sha256(invitation_letters(code).as_bytes())
 }
 
-/// The characters of a code that count.
+/// Normalizes an invitation code to its significant characters.
 pub fn invitation_letters(code: &str) -> String {
     let plain = |letter: char| match letter {
-        // The Russian one: the key has made it of the Latin one.
+        // This is the Cyrillic letter, because `place_key` has converted the Latin O to it.
         'О' => '0',
         'I' | 'L' => '1',
         letter => letter,

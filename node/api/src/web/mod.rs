@@ -6,7 +6,7 @@ use self::settings::WebSection;
 use okno_infra::tls::Finding;
 use okno_pki::{Role, now, remarks};
 
-/// What can be said of the files before the node starts.
+/// Checks the certificate files that the settings name, before the server starts.
 pub fn check_files(web: &WebSection) -> Vec<Finding> {
     let esia = crate::features::accounts::esia::protocol::certificates(&web.esia).err().map(Finding::fault);
     esia.into_iter().chain(check_certificate(web)).collect()
@@ -20,14 +20,14 @@ fn check_certificate(web: &WebSection) -> Vec<Finding> {
     };
     let remarks = |hosts: &[String]| remarks(&chain, Role::Server { hosts }, now());
     let found = remarks(&[]);
-    // The addresses are those of all nodes: the certificate has to be for one of them.
+    // `addresses` lists all nodes, so the certificate needs to match only one of them.
     let hosts: Vec<String> = web.hosts().map(str::to_owned).collect();
     let own = hosts.iter().any(|host| remarks(std::slice::from_ref(host)).len() == found.len());
     let found = if own { found } else { remarks(&hosts) };
     found.into_iter().map(|remark| Finding::of("web.certificate", &web.certificate, remark)).collect()
 }
 
-/// What a server of pages is told of the section.
+/// Converts the `[web]` section to the web server's settings.
 pub fn of_web(web: &WebSection) -> okno_web::Settings {
     let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
     okno_web::Settings {

@@ -1,4 +1,4 @@
-//! The section `[web]`: the pages that people at a centre work with.
+//! The `[web]` settings section, which configures the browser pages.
 
 use okno_domain::directory::Role;
 use okno_settings::{Wrong, between, section};
@@ -9,27 +9,31 @@ use std::{
 };
 
 section! {
-    /// Pages for browsers: officers, kiosks, boards, applicants. The node serves them itself.
+    /// The browser pages for officers, kiosks, boards and applicants. The node serves them itself.
     pub struct WebSection {
-        /// Where they are served, e.g. "0.0.0.0:8443". Empty: this node serves none.
+        /// The address on which pages are served, e.g. "0.0.0.0:8443". If empty, this node serves no pages.
         listen: Option<SocketAddr> = None;
-        /// The certificate that browsers see, with its chain, PEM; a change is taken over without a restart. Only on a loopback
-        /// address may pages be served without one.
+        /// The PEM file with the certificate that browsers see, and its chain. A changed file is reloaded
+        /// without a restart. The certificate is required unless pages are served on a loopback address.
         certificate: PathBuf = PathBuf::new();
-        /// Its key.
+        /// The file with the certificate's private key.
         key: PathBuf = PathBuf::new();
-        /// Addresses of the pages of all nodes as browsers reach them, e.g. "https://n1.okno.mfc.example": a page whose node dies goes
-        /// on at another one. Each node has a host name of its own under a common domain.
+        /// The URLs at which browsers reach the pages of all nodes, e.g. "https://n1.okno.mfc.example". If a
+        /// page's node fails, the page continues on another. Each node needs its own host name under a common
+        /// domain.
         addresses: Vec<String> = Vec::new();
-        /// The common domain, e.g. "okno.mfc.example": a sign-in counts at each of these addresses. Every host under it is sent the
-        /// sessions: use one that only the nodes have. Empty: at one host only.
+        /// The nodes' common domain, e.g. "okno.mfc.example", which makes a sign-in valid at all of
+        /// `addresses`. Browsers send the session to every host under this domain, so use one that only the
+        /// nodes have. If empty, a sign-in is valid at one host only.
         domain: String = String::new();
-        /// Addresses of trusted proxies, e.g. "10.0.0.5". Of a request from one, the last entry of `X-Forwarded-For` that is no such proxy
-        /// counts as the browser's address: for limits, tries and the security log. Anybody else's header is ignored.
+        /// The IP addresses of trusted proxies, e.g. "10.0.0.5". For a request from one of them, the
+        /// browser's address is the last entry of `X-Forwarded-For` that is not a trusted proxy. That address
+        /// is used for limits, failed attempts and the security log. The header is ignored in all other
+        /// requests.
         proxies: Vec<String> = Vec::new();
-        /// A person's session ends after this time without use, and with the day.
+        /// A person's session ends after it has been idle for this long, and always at the end of the day.
         session_idle: Duration = Duration::from_secs(3_600), between(Duration::from_secs(60), Duration::from_secs(86_400));
-        /// Roles that must sign in with a second factor: officer, head, administrator, auditor.
+        /// The roles that must sign in with a second factor: any of officer, head, administrator and auditor.
         second_factor: Vec<String> = vec!["administrator".to_owned()];
         esia: crate::features::accounts::esia::settings::EsiaSection = crate::features::accounts::esia::settings::EsiaSection::default();
     }
@@ -70,7 +74,7 @@ fn sound(web: &WebSection) -> Result<(), Wrong> {
 }
 
 impl WebSection {
-    /// The host of each address; empty if the address is none.
+    /// Returns the host of each address, or an empty string for an address that is not an HTTP or HTTPS URL.
     pub fn hosts(&self) -> impl Iterator<Item = &str> {
         self.addresses.iter().map(|address| {
             let rest = address.strip_prefix("https://").or_else(|| address.strip_prefix("http://"));
