@@ -2,7 +2,8 @@
 //! signed sheet.
 //!
 //! Printing reads the case, fills the form, stores the sheet on a quorum, and then records it in the case. A
-//! sheet that no case refers to is removed after seven days.
+//! sheet that no case refers to is removed after seven days, or fourteen from the feature level of office
+//! servers.
 
 use super::{
     convert::{self, form_from},
