@@ -15,9 +15,9 @@ use okno_e2e::{
 };
 use std::{pin::pin, time::Duration};
 
-/// How long a node is asked that has nobody to ask itself.
+/// Deadline of a call to a node that has no peers to forward it to.
 const ALONE: Duration = Duration::from_secs(3);
-/// From which on tickets have notes.
+/// The feature level that introduces ticket notes.
 const NOTES_LEVEL: u32 = 4;
 
 #[tokio::test]
@@ -88,7 +88,7 @@ async fn what_cannot_be_is_refused_and_says_why() {
         let arguments = [vec!["member"], arguments].concat();
         assert_eq!(oknoctl(&cluster, &arguments).await.refused(), reason, "{arguments:?}");
     }
-    // What nobody could dial is refused before anything happens: the id stays free.
+    // An invalid address is refused before anything changes, so the id stays free.
     for wrong in ["node9", "http://node9:7401", "node9:99999", "\u{43d}ode9:7401"] {
         let request = proto::AddMemberRequest { node_id: 9, address: wrong.into(), ..Default::default() };
         let refused = cluster.admin().call(request).await.expect_err(wrong);
@@ -105,21 +105,21 @@ async fn what_cannot_be_is_refused_and_says_why() {
         cluster.officer().call(proto::RemoveMemberRequest { node_id: 3, ..Default::default() }).await;
     assert_eq!(denied.expect_err("an officer may not").reason(), "METHOD_NOT_ALLOWED");
 
-    // A learner that is not there is not promoted, neither by itself nor when asked.
+    // An absent learner is not promoted, either automatically or on request.
     cluster.make_joiner(4);
     let four = address(&cluster, 4);
     oknoctl(&cluster, &["member", "add", "4", "--address", &four]).await.done();
     assert_eq!(voters(&cluster).await, [1, 2, 3]);
     let early = oknoctl(&cluster, &["member", "promote", "4"]).await.refused();
     assert!(["LEARNER_BEHIND", "FEATURE_LEVEL_UNSUPPORTED"].contains(&early.as_str()), "{early}");
-    // Taken out before it ever came: its id is used.
+    // A member removed before it ever joined still uses up its id.
     oknoctl(&cluster, &["member", "remove", "4"]).await.done();
     let used = oknoctl(&cluster, &["member", "add", "4", "--address", &four]).await.refused();
     assert_eq!(used, "MEMBER_ID_USED");
     cluster.start_node(4);
     farewell(&mut cluster, 4).await;
 
-    // With one voter down no other may go, for two of the two that stay would have to be up; the one that is down may.
+    // With one voter down, removing a live one would lose the quorum. The one that is down may be removed.
     let (leader, _) = cluster.wait_ready().await;
     let followers: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != leader).collect();
     let (down, up) = (followers[0], followers[1].to_string());
@@ -136,8 +136,8 @@ async fn what_cannot_be_is_refused_and_says_why() {
     assert_eq!((dry["before"]["able"].as_u64(), dry["after"]["able"].as_u64()), (Some(2), Some(2)), "{dry}");
     cluster.start_node(down);
 
-    // One change at a time: the first of two cannot be committed while both followers stand still. A leader that hears
-    // nobody steps down within a second; on a busy machine that may come first, and the scene is played again.
+    // Only one change may be in flight: the first cannot commit while both followers are paused. A leader
+    // without a quorum steps down within a second; on a busy machine that may happen first, so retry.
     let mut seen = Vec::new();
     for attempt in 0..10 {
         let (leader, _) = cluster.wait_ready().await;
@@ -187,7 +187,8 @@ async fn a_node_that_follows_has_its_leader_change_the_members() {
         let line = at(node, arguments);
         oknoctl(cluster, &line.split(' ').collect::<Vec<_>>()).await
     };
-    // Leadership may wander on a busy machine: until one that follows was asked and another has planned it.
+    // Leadership may move on a busy machine, so retry until a follower received the call and the leader
+    // served it.
     let (follower, dry) = eventually("the leader plans it for another", WITHIN, async || {
         let follower = cluster.follower().await;
         let dry = asked(&cluster, follower, &[&add[..], &["--dry-run"]].concat()).await.done();
@@ -206,7 +207,7 @@ async fn a_node_that_follows_has_its_leader_change_the_members() {
     assert_eq!(asked(&cluster, follower, &add).await.refused(), "MEMBER_ID_USED");
     cluster.retire(4);
 
-    // The leader itself goes when another node is asked for it: it hands over first.
+    // The leader can be removed through another node; it hands over leadership first.
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     asked(&cluster, follower, &["member", "remove", &leader.to_string()]).await.done();
     farewell(&mut cluster, leader).await;
@@ -232,7 +233,7 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     let entry = cluster.entry(lost).clone();
     let refused = cluster.init_joiner(&entry).expect_err("a founder does not join");
     assert!(refused.contains("is a founder"), "{refused}");
-    // Its old id, made anew as in the beginning: the others know another incarnation.
+    // If it is initialised again under its old id, the others see a different incarnation.
     let settings = entry.settings.to_str().expect("temporary folders have plain names");
     let made = okno(&["init", "--config", settings, "--members", cluster.founders()]);
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
@@ -259,7 +260,7 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     println!("replaced within {:?}", replaced.took);
     cluster.wait_voter(4, WITHIN).await;
     assert!(!voters(&cluster).await.contains(&lost));
-    // Asked again it says that it is so.
+    // Repeating the command reports that the change is already in force.
     let again = oknoctl(&cluster, &replace).await;
     assert_eq!(again.code, 0, "{again:?}");
     assert!(again.answers.iter().all(|answer| answer["already"] == true), "{again:?}");
@@ -308,7 +309,8 @@ async fn the_leaders_machine_is_replaced_under_load() {
     stop_and_verify(&mut cluster).await;
 }
 
-/// A removed node that was down when it was taken out is told at its return, also when it has applied nothing of it.
+/// A node that was down when it was removed learns of its removal on return, even if it never applied that
+/// entry.
 #[tokio::test]
 async fn who_was_away_while_taken_out_is_told_so() {
     let mut cluster = start(&Plan::of(3)).await;
@@ -339,7 +341,8 @@ async fn who_was_away_while_taken_out_is_told_so() {
     check(&mut cluster, load).await;
 }
 
-/// As above, for a node that was only paused: its connections stayed open, and its log never gets the removal.
+/// A node that was paused when it was removed learns of its removal, although its connections stayed open and
+/// its log never gets the entry.
 #[tokio::test]
 async fn who_stood_still_while_taken_out_is_told_so() {
     let mut cluster = start(&Plan::of(3)).await;
@@ -379,7 +382,7 @@ async fn who_has_not_heard_of_the_level_refuses_nothing_for_it() {
     at_level(&cluster, 1).await;
     let officer = cluster.desk_at(1, "operator", OFFICER);
     let ticket = officer.take_ticket(QUIET_OFFICE, SERVICE).await.expect("a ticket");
-    // Made to join and not added yet: it answers, and has nothing.
+    // A joiner that has not been added yet responds but has no data.
     cluster.make_joiner(2);
     cluster.start_node(2);
     let admin = cluster.desk_at(2, "admin", "dev");
@@ -398,7 +401,7 @@ async fn who_has_not_heard_of_the_level_refuses_nothing_for_it() {
     };
     let options = CallOptions { deadline: Some(ALONE), once: true, ..CallOptions::default() };
     let error = apart.client.call_with(note(), options).await.expect_err("it has nobody to ask");
-    // Whichever clock runs out first, the node's or the client's: the caller may try elsewhere.
+    // Whether the node or the client times out first, the caller may retry elsewhere.
     assert_ne!(error.class(), Class::Refused, "{error}");
 
     cluster.add_voter(2, WITHIN).await;

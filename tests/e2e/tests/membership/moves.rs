@@ -10,7 +10,7 @@ use okno_e2e::{
 };
 use std::net::{IpAddr, Ipv4Addr};
 
-/// From which on members can be moved.
+/// The feature level that allows members to change their addresses.
 const MOVES_LEVEL: u32 = 4;
 
 async fn start_three() -> Cluster {
@@ -23,7 +23,8 @@ async fn start_three() -> Cluster {
     cluster
 }
 
-/// A stopped node's machine comes into another network: the same port of another loopback address.
+/// Simulates moving a stopped node to another network by giving it another loopback address with the same
+/// port.
 fn relocate(cluster: &mut Cluster, node: u64) -> String {
     let entry = cluster.file.nodes.iter_mut().find(|entry| entry.id == node).expect("a node");
     let last = u8::try_from(node).expect("a small number");
@@ -33,7 +34,7 @@ fn relocate(cluster: &mut Cluster, node: u64) -> String {
     address
 }
 
-/// Every node has all members at these addresses, and a link to each.
+/// Waits until every node lists all members at their current addresses and is connected to each.
 async fn wait_at(cluster: &Cluster) {
     let wanted: Vec<(u64, String)> =
         cluster.file.nodes.iter().map(|entry| (entry.id, entry.peers.to_string())).collect();
@@ -88,7 +89,7 @@ async fn all_members_move_while_they_are_stopped() {
     let list: Vec<String> = ids.iter().map(|id| format!("{id}={}", relocate(&mut cluster, *id))).collect();
     let list = list.join(",");
     for node in &ids {
-        // Twice is as good as once.
+        // The command is idempotent.
         for _ in 0..2 {
             let told = okno(&["move", "--dir", &data(&cluster, *node), "--members", &list]);
             assert!(told.status.success(), "{told:?}");
@@ -98,7 +99,7 @@ async fn all_members_move_while_they_are_stopped() {
     cluster.wait_ready().await;
     wait_at(&cluster).await;
 
-    // Who joins is made with the list that the cluster began with. Nobody is at those addresses any more.
+    // A joiner is initialised with the founders' original addresses, which are no longer in use.
     cluster.make_joiner(4);
     cluster.start_node(4);
     cluster.add_voter(4, WITHIN).await;

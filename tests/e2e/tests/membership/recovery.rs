@@ -1,5 +1,5 @@
-//! One survivor: a new cluster from the only directory that is left, offline, confirmed, and grown again. The old cluster's
-//! members are nothing to it.
+//! Tests forced recovery: a new cluster is made offline from the only surviving data directory, after
+//! confirmation, and then grown again. It must reject the old cluster's members.
 
 use super::{WATCHED, WITHIN, WRITERS, check, short, start, stop_and_verify};
 use okno_client::v1 as proto;
@@ -30,7 +30,7 @@ fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
         .into_iter()
         .map(|entry| entry.expect("the test's own files"))
         .filter(|entry| entry.file_type().is_file())
-        // A lock is taken, and RocksDB says in files of its own that it was opened.
+        // Skip the lock files and RocksDB's own logs, which change whenever the database is opened.
         .filter(|entry| !["lock", "LOCK"].contains(&&*entry.file_name().to_string_lossy()))
         .filter(|entry| !entry.file_name().to_string_lossy().starts_with("LOG"))
         .map(|entry| (text(entry.path()), std::fs::read(entry.path()).expect("the test's own files")))
@@ -95,7 +95,7 @@ async fn one_survivor_becomes_a_cluster_and_grows_again_twice() {
     let survivor = cluster.follower().await;
     let others: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != survivor).collect();
     let ledger = load.finish().await;
-    // Everything acknowledged is on all of them: what is recovered can be told exactly.
+    // Every acknowledged write is on all nodes, so the recovered state is known exactly.
     ledger.assert_on(&cluster, &cluster.ids()).await;
     for node in &others {
         cluster.kill(*node);
@@ -138,7 +138,7 @@ async fn one_survivor_becomes_a_cluster_and_grows_again_twice() {
     cluster.retire(old_entry.id);
     cluster.assert_alike().await;
 
-    // Lost again but for one that joined: it is recovered as well.
+    // The cluster is lost again except for a node that joined later, which is recovered too.
     let load = Load::start(&cluster, WRITERS);
     load.progress(200).await;
     let second = load.finish().await;

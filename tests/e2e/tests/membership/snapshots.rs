@@ -1,4 +1,5 @@
-//! Copies of the database for who lacks what was cut: after a long absence, twice in a row, and interrupted at any moment.
+//! Tests snapshots for nodes that lag behind the compacted log: after a long absence, twice in a row, and
+//! interrupted at any point.
 
 use super::{WITHIN, WRITERS, check, short, start, stop_and_verify};
 use okno_e2e::{
@@ -12,15 +13,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Bytes a second of a copy that is to be met on its way: it is read through, summed and sent at this rate.
+/// A snapshot rate, in bytes per second, slow enough to interrupt a transfer. It limits reading, checksumming
+/// and sending.
 const SLOW: i64 = 2 << 20;
-/// Between two writes of one writer: a fast machine must not write more than can be sent at that rate.
+/// Pause between one writer's writes, so that a fast machine does not write faster than snapshots are sent.
 const REST: Duration = Duration::from_millis(20);
 const INSTALLED: &str = "okno_cluster_snapshots_installed_total";
-/// Starts that are cut short: one of each kind. Drills do it more often.
+/// Number of interrupted starts: one of each kind. The drills do more.
 const KILLS: u64 = 4;
 
-/// Works on until what `away` has is not enough to go on from.
+/// Keeps writing until the log is compacted past index `away_has`.
 async fn outrun(cluster: &Cluster, load: &Load, away_has: u64) {
     load.progress(150).await;
     cluster.wait_cut(away_has, WITHIN).await;
@@ -35,7 +37,7 @@ async fn who_was_away_is_sent_a_copy_twice_in_a_row() {
     let mut lived_in = BTreeSet::from([cluster.databases(away)]);
     for round in 1..=2 {
         cluster.kill(away);
-        // On its disk, not what it said a moment before.
+        // Read the last index from the node's disk, because an earlier status may be stale.
         let has = verified(&cluster, away);
         outrun(&cluster, &load, has).await;
         let began = Instant::now();
@@ -68,15 +70,16 @@ async fn who_was_away_is_sent_a_copy_twice_in_a_row() {
 /// Moments of a transfer at which its receiver is killed.
 #[derive(Debug, Clone, Copy)]
 enum Moment {
-    /// So long after its start.
+    /// The given time after the node starts.
     After(Duration),
-    /// Files come in.
+    /// While the snapshot's files are arriving.
     Incoming,
-    /// All of them are here; they are being opened, checked, named by `identity`, gone over to.
+    /// The given time after all files have arrived, while they are opened, verified, recorded in `identity`
+    /// and switched to.
     Whole(Duration),
 }
 
-/// Another time each time; what it was is printed with what came of it.
+/// Returns a random duration below the bound. The test prints it with the result.
 fn at_random(below_ms: u64) -> Duration {
     Duration::from_millis(uuid::Uuid::new_v4().as_u64_pair().0 % below_ms)
 }
@@ -93,7 +96,7 @@ async fn reach(cluster: &Cluster, node: u64, moment: Moment) {
             .await;
         }
         Moment::Whole(time) => {
-            // What an earlier kill left is gone once it answers.
+            // Once the node responds, it has cleaned up after the previous kill.
             eventually("it is up", WITHIN, async || cluster.shown(node, INSTALLED).await).await;
             eventually("all files are here", WITHIN, async || {
                 let (now, installed) = (cluster.databases(node), cluster.shown(node, INSTALLED).await);
@@ -135,7 +138,7 @@ async fn a_receiver_killed_at_any_moment_is_whole_and_comes_to_an_end() {
         cluster.start_node(node);
         reach(&cluster, node, moment).await;
         cluster.kill(node);
-        // The old database or the new one, but whole.
+        // The node has either the old database or the new one, intact.
         let last = verified(&cluster, node);
         println!("killed {moment:?}: it had {has}, has {last}; {:?}", names(&cluster.entry(node).data));
         if last == has {

@@ -1,4 +1,4 @@
-//! What lies on the machine's disk, and who opens it.
+//! Tests the encryption of the office server's disk and the ways to unlock it.
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -15,7 +15,7 @@ const TELEPHONE: &str = "9005550177";
 const SCAN: &[u8] = include_bytes!("../../samples/page.jpg");
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// What a reception leaves behind.
+/// The data that one reception stores: a case, a scan and a printed receipt.
 struct Papers {
     case: proto::Case,
     scan: String,
@@ -59,7 +59,8 @@ async fn assert_kept(officer: &Desk, papers: &Papers) {
     assert_eq!(officer.call(again).await.unwrap().sheet, papers.sheet);
 }
 
-/// Neither the data directory nor the log shows anything of the reception, or what opens the disk.
+/// Asserts that neither the data directory nor the log reveals any data of the reception or any unlock
+/// secret.
 fn assert_nothing_readable(machine: &Machine, papers: &Papers) {
     let words = [
         NAME,
@@ -73,7 +74,7 @@ fn assert_nothing_readable(machine: &Machine, papers: &Papers) {
         &machine.recovery,
         &machine.recovery.replace('-', ""),
     ];
-    // Pieces from all over the scan and the sheet. Those that are mostly one byte could be anything.
+    // Sample chunks of the scan and the receipt, skipping low-entropy ones that could match by chance.
     let varied = |piece: &&[u8]| piece.iter().collect::<BTreeSet<_>>().len() > 12;
     let pieces: BTreeSet<&[u8]> =
         [SCAN, papers.sheet.as_bytes()].iter().flat_map(|all| all.chunks_exact(32).filter(varied)).collect();
@@ -92,7 +93,7 @@ fn assert_nothing_readable(machine: &Machine, papers: &Papers) {
         for word in words {
             assert!(!text.contains(word), "{name} holds {word}");
         }
-        // Runs of zeros are room that was never written.
+        // Skip runs of zeros, which are space that was never written.
         let mut windows = bytes.windows(32).filter(|window| window[..4] != [0; 4]);
         assert!(!windows.any(|window| pieces.contains(window)), "{name} holds a piece of a paper");
     }
@@ -113,7 +114,7 @@ async fn a_switched_off_disk_shows_nothing_and_opens_by_its_recovery_code_or_by_
     machine.kill();
     assert_nothing_readable(&machine, &papers);
 
-    // The power is back, and the line is not.
+    // The power is back, but the link is still down.
     machine.run();
     machine.wait("locked").await;
     let last = if machine.recovery.ends_with('7') { '8' } else { '7' };
@@ -136,7 +137,7 @@ async fn a_switched_off_disk_shows_nothing_and_opens_by_its_recovery_code_or_by_
     machine.kill();
     assert_nothing_readable(&machine, &papers);
 
-    // With the line nobody needs the code.
+    // With the link up, the server unlocks without the recovery code.
     machine.line.mend();
     machine.run();
     machine.settled().await;
@@ -155,7 +156,7 @@ async fn after_ten_days_alone_it_drops_its_key_and_decides_nothing_until_the_lin
     time.forward(10 * DAY - DAY / 24);
     let last = office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 2).await.unwrap();
 
-    // The key is in the memory of the process alone, and goes with it.
+    // The key is only in the process's memory, so exiting discards it.
     time.forward(DAY / 12);
     assert_eq!(machine.ended(WITHIN).await.expect("it ends by itself").code(), Some(75));
     machine.run();
@@ -177,7 +178,7 @@ async fn after_ten_days_alone_it_drops_its_key_and_decides_nothing_until_the_lin
 fn the_packaged_settings_lack_only_their_certificates() {
     let settings = concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/packaging/office/office.toml");
     let (text, folder) = (std::fs::read_to_string(settings).unwrap(), tempfile::tempdir().unwrap());
-    // With the keys that it only suggests, too.
+    // Also test the file with its commented-out keys enabled.
     let all = text.replace("\n# ", "\n## ").replace("\n#", "\n");
     for text in [text, all] {
         let path = folder.path().join("office.toml");

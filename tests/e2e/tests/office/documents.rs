@@ -1,5 +1,5 @@
-//! An office that is alone: its scans and printed forms, what it says of things that it does not have, its boards and windows, and
-//! its security log.
+//! Tests an offline office: scans and printed forms, errors for data that it lacks, boards and windows, and
+//! the security log.
 
 use okno_client::{Board, BoardWatch, CallError, QueueWatch, v1 as proto};
 use okno_e2e::{
@@ -17,7 +17,7 @@ use proto::{
 use std::{fmt::Debug, io::Cursor, path::Path, time::Duration};
 use tokio_stream::wrappers::ReceiverStream;
 
-/// A picture of about so many bytes: noise cannot be packed.
+/// Returns a PNG of about this size, made of incompressible noise.
 fn scan(seed: u64, bytes: u32) -> Vec<u8> {
     let (mut state, mut png) = (seed, Cursor::new(Vec::new()));
     let noise = |_, _| {
@@ -53,7 +53,7 @@ async fn add_scan(desk: &Desk, case: &str, document: u32, file: &proto::FileRef)
     Ok(desk.call(proto::AddScanRequest { meta: None, case_id: case.into(), document, files }).await?.revision)
 }
 
-/// Whether any file below a folder holds these bytes.
+/// Returns true if any file below the folder contains these bytes.
 fn lies_in(folder: &Path, bytes: &[u8]) -> bool {
     std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).any(|path| {
         if path.is_dir() {
@@ -63,7 +63,7 @@ fn lies_in(folder: &Path, bytes: &[u8]) -> bool {
     })
 }
 
-/// Bytes of unfinished uploads at the only node, sealed.
+/// Returns the total size of the encrypted partial uploads on the only node.
 fn unfinished(cluster: &Cluster) -> u64 {
     let found = std::fs::read_dir(cluster.entry(1).data.join("blobs").join("partial"));
     found.into_iter().flatten().filter_map(|entry| Some(entry.ok()?.metadata().ok()?.len())).sum()
@@ -84,7 +84,7 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     let mut machine = Machine::start(&cluster, Setup::default()).await;
     let officer = machine.sign_in(&account).await.unwrap();
 
-    // With the line up: a receipt, and a scan that no case names yet.
+    // While online, print a receipt and upload a scan that no case refers to yet.
     let early = office::apply(&officer, OFFICE, 1).await.unwrap();
     let early_receipt = receipt(&officer, &early.case_id).await;
     let early_scan = officer.client.upload_file(OFFICE, "1.png", &scan(1, 4_000)).await.unwrap();
@@ -92,7 +92,8 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     machine.line.cut();
     machine.wait("alone").await;
 
-    // Their bytes are not here. The visitor gets the receipt all the same, and the reception goes on with the scan.
+    // The office does not have these files' bytes. The visitor still gets the receipt, and the scan can still
+    // be attached.
     let again = receipt(&officer, &early.case_id).await;
     assert_eq!(
         again.sheet, early_receipt.sheet,
@@ -122,14 +123,16 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     for bytes in [&large[1_000..1_032], &late_receipt.sheet.as_bytes()[..32], b"CaseService/GetCase"] {
         assert!(!lies_in(&machine.data, bytes));
     }
-    // For the security log. As at a node, the last fifth of a second before the loss of power may be missing in it.
+    // These calls produce security log entries. As on a node, the last 200 ms before a power loss may be
+    // missing.
     officer.case(&late.case_id).await.unwrap();
     let picture = proto::GetPictureRequest { file: large_scan.id.clone(), page: 1, ..Default::default() };
     assert!(officer.call(picture).await.unwrap().jpeg.starts_with(&[0xff, 0xd8]));
     let foreign = proto::GetDraftRequest { office: BUSY_OFFICE.into(), name: "1".into(), read: None };
     assert_eq!(reason(officer.call(foreign).await), "OFFICE_FOREIGN");
 
-    // The case is in the cluster long before its scan, and says so. The office still shows the scan.
+    // The case reaches the cluster long before its scan, which is reported as in transit. The office still
+    // serves the scan.
     machine.line.narrow(256, Duration::from_millis(20));
     machine.line.mend();
     machine.wait("linked").await;
@@ -142,13 +145,13 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     })
     .await;
     assert_eq!(officer.client.download_file(&large_scan.id).await.unwrap().1, large);
-    // A file that a command needs goes before the older one.
+    // A file that a command needs is uploaded before older ones.
     eventually("the third scan is added", WITHIN, async || {
         add_scan(&officer, &late.case_id, 3, &unnamed_scan).await
     })
     .await;
 
-    // The line breaks in the middle of the large one; what has crossed does not cross again.
+    // The link breaks in the middle of the large file; the upload resumes without resending data.
     eventually("half of the scan", WITHIN, async || {
         let bytes = unfinished(&cluster);
         (bytes > 300_000).then_some(()).ok_or(bytes)
@@ -189,7 +192,7 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     recorded(&cluster, &[&there, &who, "denied", "GetDraft", "OFFICE_FOREIGN"]).await;
 }
 
-/// Takes frames until the board shows exactly these numbers; returns whether one of them was a whole picture.
+/// Applies frames until the board shows exactly these tickets. Returns true if any frame was a full refresh.
 async fn shows(watch: &mut BoardWatch, board: &mut Board, tickets: &[&proto::Ticket]) -> bool {
     let mut anew = false;
     let frames = async {
@@ -289,12 +292,12 @@ async fn alone_nothing_is_said_not_to_exist_and_boards_and_tokens_cross_between_
     ];
     assert_eq!(refusals, ["LINE_NEEDED"; 9]);
 
-    // A password takes 19 MiB to check, so they take turns.
+    // Checking a password takes 19 MiB, so checks run one at a time.
     let before = machine.peak_memory();
     futures::future::try_join_all((0..6).map(|_| machine.sign_in(&account))).await.unwrap();
     assert!(machine.peak_memory() - before < 57 << 20, "{} bytes after {before}", machine.peak_memory());
 
-    // A workstation has its lease here, and the hall learns of it and of its going.
+    // The office server grants workstation leases, and the queue sees a workstation attach and leave.
     let (up, sent) = tokio::sync::mpsc::channel(2);
     let say = async |message| up.send(proto::AttachRequest { message: Some(message) }).await.unwrap();
     officer

@@ -1,5 +1,5 @@
-//! Which machine is an office's, as the cluster decides it: invitations, copies of a disk, a machine that is given up and one
-//! that is admitted again; what passes through a machine; and what operators and officers are told.
+//! Tests how the cluster decides which server is an office's: invitations, cloned disks, giving a server up
+//! and readmitting it. Also covers calls proxied through a server, and what operators and officers see.
 
 use okno_client::{CallError, OnBehalf, v1 as proto};
 use okno_e2e::{
@@ -15,7 +15,7 @@ use proto::{AccountKind, MachineStage, queue_service_client::QueueServiceClient}
 use std::{collections::BTreeSet, fmt::Debug, time::Duration};
 use tonic::transport::Channel;
 
-/// Longer than a lease and the leader's next look.
+/// Longer than a lease plus the leader's polling interval.
 const PAST_A_LEASE: Duration = Duration::from_secs(7);
 
 #[track_caller]
@@ -57,13 +57,13 @@ async fn is_recorded(cluster: &Cluster, text: &str) {
         .await;
 }
 
-/// The reason of an alarm, once it stands.
+/// Returns the reason of an alarm if it is active.
 async fn alarm(cluster: &Cluster, kind: &str) -> Result<String, ()> {
     let alarms = cluster.admin().call(proto::ListAlarmsRequest {}).await.unwrap().alarms;
     alarms.into_iter().find(|alarm| alarm.kind == kind).map(|alarm| alarm.reason).ok_or(())
 }
 
-/// What `oknoctl` prints for people.
+/// Runs `oknoctl` and returns its human-readable output.
 async fn table(cluster: &Cluster, arguments: &[&str]) -> String {
     let mut command = tokio::process::Command::from(bare(&sibling("oknoctl")));
     let output = command.arg("--config").arg(&cluster.file.context).args(arguments).output().await.unwrap();
@@ -71,7 +71,7 @@ async fn table(cluster: &Cluster, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Calls of a node as a machine passes them through, made by hand to see their headers.
+/// A raw client that calls a node as an office server's proxy does, so that tests can see the headers.
 struct ByHand {
     queues: QueueServiceClient<Channel>,
     pass: String,
@@ -79,7 +79,7 @@ struct ByHand {
 }
 
 impl ByHand {
-    /// With the pass that lies on a machine's disk now.
+    /// Creates a client with the pass that is currently on the server's disk.
     fn new(cluster: &Cluster, certificate: &Pair, machine: &Machine, session: &str) -> Self {
         let file: toml::Table =
             std::fs::read_to_string(machine.data.join("machine.toml")).unwrap().parse().unwrap();
@@ -98,7 +98,8 @@ impl ByHand {
         request
     }
 
-    /// The index in the answer and the one in its header, or the reason of a refusal.
+    /// Takes a ticket. Returns the applied index from the response and from its header, or the reason of a
+    /// refusal.
     async fn ticket(&self) -> Result<(u64, Option<String>), String> {
         let message = proto::TakeTicketRequest {
             meta: desk::meta(desk::request_id(), 1),
@@ -115,7 +116,7 @@ impl ByHand {
     }
 
     async fn is_refused(&self, expected: &str) {
-        // A node that has not heard the leader in time says only that.
+        // A node that has not heard from the leader in time reports only NO_LEADER, so retry.
         let refused =
             async || self.ticket().await.err().filter(|reason| reason != "NO_LEADER").ok_or("not refused");
         assert_eq!(eventually("a refusal", WITHIN, refused).await, expected);
@@ -133,7 +134,7 @@ fn why(status: &tonic::Status) -> String {
         .map_or_else(|| status.to_string(), |info| info.reason)
 }
 
-/// Accepts applications without the line, and leaves it cut.
+/// Cuts the link and accepts applications offline. The link stays cut.
 async fn accept_alone(machine: &mut Machine, officer: &office::Account, visitors: &[u32]) -> Vec<Receipt> {
     machine.line.cut();
     machine.wait("alone").await;
@@ -180,7 +181,7 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     };
     assert_eq!(reason(cluster.admin().call(short).await), "FIELD_INVALID");
 
-    // A follower's word keeps the lease.
+    // Contact with a follower is enough to renew the lease.
     let follower = cluster.follower().await;
     let place = cluster.ids().iter().position(|node| *node == follower).unwrap();
     first.set("cluster", "nodes", vec![first.line.nodes()[place].clone()]);
@@ -201,20 +202,21 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     })
     .await;
 
-    // With the pass, the office's own people work, and the answer says what the copy must have.
+    // With the pass, the office's own staff can work, and the response gives the index that the replica must
+    // reach.
     let own = ByHand::new(&cluster, &first.pair, &first, &officer.session);
     let (index, header) = eventually("a ticket through the pass", WITHIN, async || own.ticket().await).await;
     assert_eq!(header, Some(index.to_string()));
     ByHand::new(&cluster, &first.pair, &first, &stranger.session).is_refused("OFFICE_ACCOUNT_FOREIGN").await;
     eventually("a stranger is sent to the centre", WITHIN, async || {
         first.settled().await;
-        // Alone, it does not know the account at all.
+        // Offline, the server does not know this account at all.
         let refused = reason(first.sign_in(&stranger).await);
         (refused == "OFFICE_ACCOUNT_FOREIGN").then_some(()).ok_or(refused)
     })
     .await;
 
-    // A certificate alone is worth nothing, nor is the pass under another office's.
+    // A certificate without a pass is refused, and so is a pass with another office's certificate.
     ByHand::new(&cluster, &neighbour.pair, &first, &officer.session)
         .is_refused("OFFICE_MACHINE_FENCED")
         .await;
@@ -249,7 +251,7 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     assert_eq!(reason(first.sign_in(&officer).await), "OFFICE_MACHINE_FENCED");
     first.kill();
 
-    // An image from before the last telling would give sequences and numbers a second time.
+    // A disk image from before the last sync would reissue sequences and numbers.
     let mut image = copy.copy(&cluster).await;
     let receipts = accept_alone(&mut copy, &officer, &[1]).await;
     copy.line.mend();
@@ -272,7 +274,7 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     let mut old = Machine::start(&cluster, setup.clone()).await;
     let mut receipts = accept_alone(&mut old, &officer, &[1, 2]).await;
 
-    // The lease lapses: the hall is the machine's, and after some minutes operators hear of it.
+    // When the lease lapses, the office server owns the queue, and operators get an alarm after some minutes.
     let centre = cluster.officer();
     eventually("the office is alone", WITHIN, async || listed(&cluster).await.alone_since.ok_or(())).await;
     eventually("the hall is the machine's", WITHIN, async || {
@@ -293,7 +295,8 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     head.sign_in(&cluster.desk("web", "pages")).await.unwrap().call(give_up).await.unwrap();
     the_hall_is_the_clusters(&cluster).await;
 
-    // With a line again, it tells nothing and passes no call; restarted, it gets no key.
+    // With the link restored, the old server can neither sync nor proxy calls; after a restart it gets no
+    // key.
     let (told, secrets) =
         (listed(&cluster).await.machines[0].told, recorded(&cluster, "disk secret of generation 1"));
     old.line.mend();
@@ -315,7 +318,8 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
         assert_eq!(reason(centre.case(&receipt.case_id).await), "CASE_UNKNOWN");
     }
 
-    // It is found again, after its service has ended. Admitted, it tells its cases, once however often it starts.
+    // The server is found again after the service was withdrawn. Once readmitted, it syncs its cases exactly
+    // once, however often it restarts.
     let mut files = shipped_catalogue();
     let code = format!("code = \"{}\"\n", people::SERVICE);
     files
@@ -348,7 +352,7 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     let stages: Vec<_> = listed(&cluster).await.machines.iter().map(proto::OfficeMachine::stage).collect();
     assert_eq!(stages, [MachineStage::InCharge, MachineStage::Admitted]);
 
-    // Both sides of what was decided differently, for the office's own officers.
+    // The office's own officers see both sides of each conflict.
     let request = proto::ListOfficeTasksRequest { office: QUIET_OFFICE.into(), ..Default::default() };
     assert_eq!(
         reason(cluster.desk("operator", &people::writer(0)).call(request.clone()).await),
@@ -386,7 +390,7 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     eventually("no alarm", WITHIN, async || alarm(&cluster, "OFFICE_TASKS_WAIT").await.map_or(Ok(()), Err))
         .await;
 
-    // Nobody has to remember to shut the admitted one out again.
+    // The readmission expires by itself.
     time.forward(Duration::from_secs(5 * 24 * 3600));
     eventually("the admission ends", WITHIN, async || {
         let stages: Vec<_> =

@@ -1,5 +1,6 @@
-//! What can happen to an office's line, and to the cluster behind it, while visitors are received. Each test ends with the
-//! papers that visitors hold being compared with the cluster. As root, the machine is in a network namespace.
+//! Tests failures of an office's link, and of the cluster behind it, while visitors are received. Each test
+//! finally compares the visitors' receipts with the cluster. As root, the office server runs in a network
+//! namespace.
 
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_drills::load::visitors::{Ledger, Receptions};
@@ -13,7 +14,7 @@ use tokio::time::sleep;
 
 const OFFICE: &str = "lesnaya";
 const DAY: Duration = Duration::from_secs(24 * 3_600);
-/// Visitors at each of three windows: more than two tellings carry.
+/// Visitors at each of three windows: more than two sync requests can hold.
 const BACKLOG: usize = 20;
 
 async fn centre(cluster: &Cluster, time: Option<&Time>) -> (Machine, Hall, Vec<Window>) {
@@ -41,14 +42,16 @@ async fn a_line_that_falls_silent_and_then_flaps_costs_seconds_and_no_paper() {
     windows[0].officer.add(&case, "после обрыва").await.unwrap();
     let waited = broken.elapsed();
     eprintln!("from the silent line to the next accepted command: {waited:?}");
-    // `measure office` holds it to 3 s, on a machine that does nothing else. A wait for TCP or for pings would take longer than this.
+    // `measure office` checks the 3 s limit on an idle machine. Waiting for TCP or ping timeouts would exceed
+    // even this bound.
     assert!(waited < Duration::from_secs(6), "{waited:?}");
     machine.until("one thing to send", |status| status.state == "alone" && status.things == 1).await;
     let began = Instant::now();
     windows[0].officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
     ledger.keep(&office::receipt(&windows[0].officer, &case, began.elapsed()).await.unwrap());
 
-    // Two rounds of ten seconds; then breaks about as long as the office's patience, and returns too short for a reunion.
+    // Flap in two ten-second rounds, then with outages close to the office's timeout and uptimes too short to
+    // finish a sync.
     let mut receptions = Receptions::start(&ledger, windows, Duration::from_millis(200));
     let rounds = [(5_000, 5_000), (5_000, 5_000), (1_500, 1_900), (300, 2_200), (60, 500)];
     for (round, (up_ms, down_ms)) in rounds.into_iter().enumerate() {
@@ -118,7 +121,7 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     cluster.set("backup", "target", target.as_str());
     cluster.set("backup", "same_medium", true);
     cluster.set("backup", "rate", "0B");
-    // With the archive a restore would have all that was told.
+    // Disable the archive, with which a restore would include everything synced.
     cluster.set("backup", "archive", false);
     oknoctl(&cluster, &["backup", "init", "--target", &target]).await.done();
     cluster.start_all();
@@ -134,7 +137,8 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     eventually("a backup", WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
     ledger.receive_all(&windows, 3).await;
 
-    // A node answers again at its address, with old data, of a cluster that has no quorum. At first no other does.
+    // A restored node responds at its old address, with old data and a new cluster id but no quorum. At first
+    // no other node responds.
     restore(&mut cluster, &target, &[1]).await;
     eventually("the restored node", WITHIN, async || cluster.status(1).await).await;
     [2, 3].into_iter().for_each(|node| cluster.pause(node));
@@ -145,7 +149,7 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     machine.settled().await;
     ledger.assert_on(&cluster).await;
 
-    // What is given out now is on paper, and in no backup.
+    // Numbers issued now are on visitors' receipts but in no backup.
     let lost = office::apply_by_portal(&cluster, OFFICE, ledger.visitor()).await.unwrap();
     machine.line.cut();
     machine.wait("alone").await;
@@ -183,7 +187,7 @@ async fn after_nine_days_a_request_that_crossed_the_breaking_line_is_there_once_
     };
     let (added_to, accepted) = (open().await, open().await);
 
-    // The cluster does both, and its answers are lost; the office does them again.
+    // The cluster applies both commands but its responses are lost, so the office applies them again offline.
     machine.settled().await;
     machine.line.deafen();
     let (document, receipt) = tokio::join!(officer.add(&added_to, "через обрыв"), accept(&accepted));
@@ -206,7 +210,8 @@ async fn after_nine_days_a_request_that_crossed_the_breaking_line_is_there_once_
     let mut deadlines = BTreeSet::new();
     for _ in 0..3 {
         time.forward(3 * DAY);
-        // What the cluster counts on the same day, for an office in the same town.
+        // For comparison, get the deadline that the cluster computes on the same day for an office in the
+        // same town.
         let control = async || office::apply(&cluster.officer(), "tikhaya", ledger.visitor()).await.unwrap();
         let (before, windows) = (control().await, hall.windows(&machine.server()).await);
         let (receipt, after) = (ledger.receive(&windows[0]).await.unwrap(), control().await);

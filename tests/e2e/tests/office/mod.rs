@@ -1,4 +1,4 @@
-//! An office's machine beside three real nodes: with its line, without, and coming back.
+//! Tests an office server with three real nodes: online, offline and reconnecting.
 
 mod custody;
 mod documents;

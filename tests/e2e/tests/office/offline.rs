@@ -1,4 +1,4 @@
-//! A reception that the line's end does not end.
+//! Tests that a reception continues when the office's link breaks.
 
 use okno_client::{Class, v1 as proto};
 use okno_e2e::{
@@ -58,7 +58,7 @@ async fn is_offered(desk: &Desk) -> bool {
     desk.call(request).await.unwrap().service.unwrap().active
 }
 
-/// Sends the form of the locked machine's page; returns head and body of the answer.
+/// Submits a recovery code on the locked server's page and returns the raw HTTP response.
 async fn type_code(machine: &Machine, code: &str) -> String {
     let (mut stream, body) =
         (tokio::net::TcpStream::connect(machine.web).await.unwrap(), format!("code={code}"));
@@ -69,10 +69,10 @@ async fn type_code(machine: &Machine, code: &str) -> String {
     answer
 }
 
-/// What a visitor's papers and the law's deadlines rest on.
+/// Extracts the fields of a case that a visitor's receipt and the legal deadlines depend on.
 fn on_paper(case: &proto::Case) -> impl PartialEq + std::fmt::Debug {
     let mut case = case.clone();
-    // Both sides have done that one command, each at its own moment; the cluster's stands.
+    // Both sides applied this command, at different times; the cluster's time wins.
     for document in case.documents.iter_mut().filter(|document| document.reference == IN_DOUBT) {
         document.added_at = None;
     }
@@ -192,7 +192,7 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     assert_eq!(kept.len(), 2, "{kept:?}");
     assert!(bookings.iter().all(|own| kept.iter().any(|kept| kept.booking == own.booking)), "{kept:?}");
 
-    // A person is told of both conflicts; the session that began alone goes on.
+    // Both conflicts become tasks for staff, and the session that began offline stays valid.
     let tasks = eventually("tasks", WITHIN, async || {
         let request = proto::ListOfficeTasksRequest { office: OFFICE.into(), ..Default::default() };
         let tasks = head.call(request).await.map_err(|error| error.to_string())?.tasks;
@@ -208,7 +208,7 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     assert_eq!(found, expected, "{tasks:?}");
     assert!(tasks.iter().all(|task| !task.in_office.is_empty() && !task.in_cluster.is_empty()), "{tasks:?}");
 
-    // What the office answered alone, the cluster answers alike.
+    // Retries of commands made offline get the same responses from the cluster.
     machine.settled().await;
     let again = officer.call(accept).await.unwrap();
     assert_eq!((again.step_number, again.deadline), (accepted.step_number, accepted.deadline));
@@ -294,7 +294,7 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     })
     .await;
 
-    // A file goes up and comes down through a narrow line, and commands pass beside it.
+    // Upload and download a file over a slow link while commands run alongside.
     machine.line.narrow(256, Duration::from_millis(20));
     let bytes: Vec<u8> =
         (0..128 * 1024_u32).map(|place| place.wrapping_mul(2_654_435_761).to_be_bytes()[0]).collect();
@@ -315,7 +315,7 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     let spells = machine.log().matches("it works alone").count() - spells;
     println!("the slowest command beside a file: {slowest:?}; spells alone: {spells}");
 
-    // A power cut without the line: every address shows why, and comes back by itself.
+    // After a power cut while offline, every page explains that the server is locked and reloads itself.
     machine.line.cut();
     machine.kill();
     machine.run();

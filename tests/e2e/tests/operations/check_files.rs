@@ -21,7 +21,7 @@ impl Region {
         self.folder.path().join("ca").join(name)
     }
 
-    /// What the command prints, or why it did nothing.
+    /// Runs `okno certificates` and returns its output, or its error output on failure.
     fn certificates(&self, arguments: &[&str]) -> Result<String, String> {
         let folder = self.folder.path().join("ca");
         let dir = folder.to_str().expect("plain ASCII");
@@ -30,7 +30,7 @@ impl Region {
         if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
     }
 
-    /// The settings of node 1, each line of `more` behind the table it begins with.
+    /// Returns the settings of node 1, with `more` appended.
     fn settings(&self, more: &str) -> String {
         let node = self.path("nodes/1");
         let node = node.display();
@@ -148,11 +148,11 @@ fn each_fault_is_told_with_setting_file_and_remedy() {
             assert!(told.contains(&word), "{word}: {told}");
         }
     }
-    // Both sides are looked at, however bad the first one is.
+    // Both the client and the peer TLS files are checked, even if the first fail.
     let (_, told) = region.check(&good.replace("server.pem", "a.pem").replace("peer.pem", "b.pem"));
     assert!(told.contains("a.pem: cannot be read") && told.contains("b.pem: cannot be read"), "{told}");
 
-    // What does not keep anybody out is told, and no more.
+    // A problem that blocks nobody is only a warning.
     fs::set_permissions(node.join("server.key"), fs::Permissions::from_mode(0o644)).expect("changed");
     let (code, told) = region.check(&good);
     assert_eq!(code, Some(0));
@@ -168,7 +168,7 @@ fn settings_say_what_is_misspelt_and_take_defaults_for_the_rest() {
     assert!(told.contains("log.filter") && told.contains("neither a level"), "{told}");
 }
 
-/// The files that people make with other programs do as well.
+/// Files written by other programs are accepted too.
 #[test]
 fn files_with_other_ends_of_lines_and_in_der_are_read() {
     let region = Region::new();

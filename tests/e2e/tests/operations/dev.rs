@@ -1,4 +1,5 @@
-//! `okno dev --once` as a developer runs it: it tells the story, finds everything, and leaves nothing behind.
+//! Tests `okno dev` as a developer runs it: the demo completes, its checks pass and no process is left
+//! behind.
 
 use okno_e2e::cluster::{alone, bare, binary, okno};
 use std::process::Stdio;
@@ -76,7 +77,7 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
         serde_json::from_str::<serde_json::Value>(&text)
             .unwrap_or_else(|error| panic!("{arguments:?}: {error}: {text}"))
     };
-    // As an administrator and as an officer, with one file and nothing else said.
+    // One context file is enough to act as both administrator and officer.
     oknoctl(&["status"]);
     oknoctl(&["member", "list"]);
     oknoctl(&["catalogue", "show"]);
@@ -86,7 +87,7 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
     assert!(shown.to_string().contains("ARCHIVED"), "{shown}");
     oknoctl(&["queue", "ticket", "--office", "tikhaya", "--purpose", "apply"]);
     oknoctl(&["transfer-leader"]);
-    // The story's workstation left with the story, and its window is marked.
+    // The demo's workstation has exited, so its window is marked unattended.
     wait_for(Duration::from_secs(40), || {
         let listed = oknoctl(&["queue", "windows", "--office", "tikhaya"]);
         let windows = listed["desks"].as_array().expect("windows");
@@ -100,7 +101,7 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
         serde_json::from_slice(&std::fs::read(dir.join("dev.json")).unwrap()).unwrap();
     assert_eq!(file["pid"], serde_json::Value::Null);
 
-    // The same directory again: the nodes come back with what they had, and the story is told once more.
+    // Run again on the same directory: the nodes keep their data and the demo repeats.
     let output = okno(&["dev", "--once", "--dir", dir.to_str().unwrap()]);
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{out}\n{err}");
@@ -132,7 +133,7 @@ fn a_killed_dev_takes_its_nodes_with_it() {
     }
 }
 
-/// Is there a process of ours with this id? A zombie waits for its reaper and runs no more.
+/// Returns true if an Okno process with this id is running. A zombie does not count.
 fn runs(pid: u64) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     let state = stat.rsplit(") ").next().and_then(|rest| rest.chars().next());
