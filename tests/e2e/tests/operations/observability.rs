@@ -1,5 +1,5 @@
-//! Seeing a cluster as operators do: figures, health, alarms, what is logged, and a support bundle that tells nothing
-//! about people.
+//! Tests what operators see of a cluster: metrics, health, alarms, logs, and a support bundle that must
+//! contain no personal data.
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -15,7 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Who was not heard for 10 s counts as unheard.
+/// Time limit for a change to become visible. A node counts as down after 10 s of silence.
 const SEEN_WITHIN: Duration = Duration::from_secs(60);
 
 /// Runs `oknoctl` as the administrator of this cluster.
@@ -39,7 +39,7 @@ fn assert_done(output: &Output) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Somebody who exists nowhere, and can be looked for.
+/// Returns a fictitious applicant whose data is easy to search for.
 fn recognisable() -> proto::Applicant {
     let mut person = people::person(4_242);
     person.name = Some(proto::PersonName {
@@ -96,8 +96,8 @@ async fn a_node_shows_exactly_what_is_described() {
                 "{name}: {}",
                 family.help
             );
-            // Values of labels are words of the program or small numbers, and there are few of them. The largest family has 19
-            // samples for each method: those that the client lists, and streams.
+            // Label values must be fixed names or small numbers, and few. The largest family has 19 samples
+            // per method, counting both the client's unary methods and streams.
             let most = 25 * okno_client::PATHS.len();
             assert!(family.samples.len() <= most, "{name} has {} samples", family.samples.len());
             for (_, labels, _) in &family.samples {
@@ -110,7 +110,7 @@ async fn a_node_shows_exactly_what_is_described() {
         shown.extend(found.families.into_keys());
     }
     assert!(wrong.is_empty(), "docs/operator/metrics.md says otherwise of {wrong:#?}");
-    // What every node has, whatever it is configured for.
+    // Every node exports these families, whatever its settings.
     for area in
         ["okno_cluster_", "okno_runtime_", "okno_storage_rocksdb_", "okno_queue_", "okno_call", "process_"]
     {
@@ -218,7 +218,7 @@ async fn a_support_bundle_tells_nothing_about_people() {
     let officer = cluster.officer();
     let opened = officer.call(request()).await.expect("a case");
     officer.add(&opened.case_id, "45 00 123456").await.expect("a document");
-    // A refusal and a read show their arguments where they show any.
+    // A refusal and a read are the calls most likely to log their arguments.
     let mut wrong = request();
     if let Some(proto::applicant::Kind::Person(person)) = &mut wrong.applicants[0].kind {
         person.snils = "999-004-242 00".into();

@@ -1,5 +1,5 @@
-//! Spans of calls reach a collector, one trace over both nodes that had a hand in a call; a collector that hangs costs spans
-//! and nothing else.
+//! Tests that spans reach a collector, as one trace across both nodes that handled a call, and that a hanging
+//! collector loses only spans.
 
 use okno_e2e::{cluster::Cluster, eventually, http};
 use opentelemetry_proto::tonic::{
@@ -19,7 +19,7 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
 
 const SOON: Duration = Duration::from_secs(30);
-/// Far longer than a node gives a batch.
+/// How long the hanging collector stalls; far longer than a node's export timeout.
 const PATIENCE_OF_NOBODY: Duration = Duration::from_secs(600);
 
 /// A span as the collector got it.
@@ -33,7 +33,7 @@ struct Seen {
     attributes: BTreeMap<String, String>,
 }
 
-/// A collector that keeps what it gets, or takes it and never answers.
+/// A fake collector that stores the spans it receives and, if `hangs` is set, never responds.
 #[derive(Clone, Default)]
 struct Collector {
     seen: Arc<Mutex<Vec<Seen>>>,
@@ -76,7 +76,7 @@ impl TraceService for Collector {
     }
 }
 
-/// Serves on loopback as long as the test lasts; its address.
+/// Serves a collector on loopback until the test ends and returns its address.
 async fn serve(collector: Collector) -> String {
     let socket = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
     let address = format!("http://{}", socket.local_addr().expect("bound"));

@@ -1,6 +1,8 @@
-//! What every release wrote opens whole, answers as it answered then, and is worked on with (`tests/e2e/data/released/`).
+//! Tests that the data of every recorded release opens intact, gives the same responses and supports further
+//! work (`tests/e2e/data/released/`).
 //!
-//! The data are opened at the moment at which they were left, in the middle of a working day, and once more weeks later.
+//! The data is opened at the time when it was recorded, in the middle of a working day, and again weeks
+//! later.
 
 use flate2::read::GzDecoder;
 use okno_client::v1 as proto;
@@ -27,9 +29,9 @@ const WITHIN: Duration = Duration::from_secs(300);
 const SOON: Duration = Duration::from_secs(30);
 /// The feature level of 636c2b4.
 const RELEASED_LEVEL: u32 = 3;
-/// Seconds for which the answer to a change is kept.
+/// How long the reply to a mutating call is remembered, in seconds.
 const REMEMBERED_S: u64 = 7 * 24 * 3_600;
-/// Differences that are told of one release.
+/// Maximum number of differences reported for one release.
 const TOLD_MAX: usize = 20;
 
 #[tokio::test]
@@ -57,7 +59,8 @@ async fn what_636c2b4_wrote_is_whole_and_worked_on_with() {
     weeks_later(&mut cluster).await;
 }
 
-/// A cluster whose founders stopped within its first second stayed below the release's level. It is raised before it takes work.
+/// A cluster that was stopped within its first second stayed below its release's feature level. The level is
+/// raised before it takes work.
 #[tokio::test]
 async fn what_636c2b4_left_in_its_first_second_is_raised_and_worked_on_with() {
     let release = Release::open("636c2b4-young");
@@ -72,7 +75,7 @@ async fn what_636c2b4_left_in_its_first_second_is_raised_and_worked_on_with() {
     release.assert_answers(&cluster, "636c2b4").await;
     let officer = cluster.officer();
     let ticket = officer.take_ticket(OFFICE, people::SERVICE).await.expect("a ticket");
-    // The release's level brought this command.
+    // This command needs the release's feature level.
     assert_eq!(call_number(&officer, &ticket, "1").await.number, ticket.number);
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
@@ -95,8 +98,8 @@ impl Release {
         Self { record, answers, folder }
     }
 
-    /// Whether this process lives at the moment at which the release was left. If not, the test of this name was run by one that
-    /// does, and has passed.
+    /// Returns true if this process's clock is set to the recording's time. Otherwise it reruns the current
+    /// test in such a process, asserts that it passed and returns false.
     async fn at_its_time(&self) -> bool {
         if released::has_own_clock() {
             return true;
@@ -110,7 +113,8 @@ impl Release {
         false
     }
 
-    /// A cluster of one on a copy of the data, which today's program finds as the release did.
+    /// Prepares a one-node cluster on a copy of the data, and checks that today's `okno verify` reports what
+    /// the release's did.
     fn unpacked(&self) -> Cluster {
         let cluster = Cluster::prepare_as(&Plan::of(1));
         let data = &cluster.entry(1).data;
@@ -125,7 +129,7 @@ impl Release {
         cluster
     }
 
-    /// Changes are remembered for a week; who asks again after it is refused.
+    /// Returns true if a recorded mutation is over a week old, so that its replay is refused.
     fn has_forgotten(&self, question: &Question) -> bool {
         let id = question.request["meta"]["request_id"].as_str();
         let made = id.and_then(|id| id.parse::<uuid::Uuid>().ok()?.get_timestamp());
@@ -134,7 +138,8 @@ impl Release {
         })
     }
 
-    /// Asks everything again. Changes are asked again under the request id they were made with, and change nothing.
+    /// Replays all recorded calls and compares the responses. Mutations use their original request ids, so
+    /// they change nothing.
     async fn assert_answers(&self, cluster: &Cluster, contracts: &str) {
         let callers = Callers::new(cluster, released::contracts(contracts));
         let mut differences = Vec::new();
@@ -248,7 +253,8 @@ async fn the_queue_goes_on(cluster: &Cluster) {
     assert!(bookings.contains(&booked.expect("a booking")));
 }
 
-/// The connector goes on with the message it was handed by the release, then with those that waited.
+/// Checks that a connector can finish the delivery that the release dispatched, and then the waiting
+/// messages.
 async fn the_channel_goes_on(cluster: &Cluster, answers: &[Answered]) {
     let (admin, officer) = (cluster.admin(), cluster.officer());
     let before = channel::figures(&admin).await.expect("figures");
@@ -291,7 +297,7 @@ async fn the_channel_goes_on(cluster: &Cluster, answers: &[Answered]) {
     assert_eq!(&officer.call(body).await.expect("a body").body[..], b"answer");
 }
 
-/// Nothing can be kept yet, and the visitor gets a receipt all the same.
+/// Checks that a receipt prints although the feature level is too low to store it.
 async fn a_receipt_prints_before_the_level_is_raised(cluster: &Cluster) {
     let officer = cluster.officer();
     let case_id = channel::accepted_case(&officer, 77).await.expect("accepted");
@@ -304,7 +310,7 @@ async fn a_receipt_prints_before_the_level_is_raised(cluster: &Cluster) {
     assert!(officer.call(ticket).await.expect("a ticket").sheet.contains("Н007"));
 }
 
-/// They were opened before there were numbers. Once the level is raised, each gets its own.
+/// Checks that cases opened before case numbers existed get one when the feature level is raised.
 async fn older_cases_get_numbers(cluster: &Cluster) {
     cluster.admin().call(proto::RaiseLevelRequest::default()).await.expect("the only member knows the level");
     let officer = cluster.officer();
@@ -326,7 +332,7 @@ async fn older_cases_get_numbers(cluster: &Cluster) {
     .await;
 }
 
-/// The day that was left in its middle ends by itself, and another begins.
+/// Checks that, weeks later, the interrupted day ends by itself and a new one begins.
 async fn weeks_later(cluster: &mut Cluster) {
     released::set_clock("2027-01-20T04:00:00Z".parse().expect("a moment"));
     cluster.start_all();

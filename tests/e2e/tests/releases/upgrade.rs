@@ -1,8 +1,9 @@
-//! Rolling upgrade and downgrade under load, with two programs of which only the newer one reads what it writes once the
-//! feature level is raised: clients notice nothing, and the older program then refuses and says why.
+//! Tests rolling upgrade and downgrade under load; clients must notice nothing. Once the feature level is
+//! raised, only the newer program can read the data, and the older one refuses to serve and reports why.
 //!
-//! The newer program is `okno-faulty`, told to act as the release after this one (`OKNO_NEXT_RELEASE`). The older one is this
-//! release, or the program that `OKNO_BIN` names: so an upgrade from any earlier release can be tried.
+//! The newer program is `okno-faulty`, acting as the next release (`OKNO_NEXT_RELEASE`). The older one is
+//! this release, or the program that `OKNO_BIN` names, so that an upgrade from any earlier release can be
+//! tested.
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -27,8 +28,8 @@ fn put(cluster: &mut Cluster, node: u64, program: &Path, next: bool) {
     cluster.start_node(node);
 }
 
-/// Every node gets the program, one after the other; returns the longest pause between two acknowledged writes. While each
-/// is away a file comes.
+/// Restarts each node in turn with `program`, uploading a file while it is down. Returns the longest pause
+/// between acknowledged writes.
 async fn roll(
     cluster: &mut Cluster,
     load: &Load,
@@ -50,7 +51,7 @@ async fn roll(
     longest
 }
 
-/// What each member is known to understand, once all have said it.
+/// Waits until every member has reported its supported feature level, and returns the levels.
 async fn known(cluster: &Cluster) -> Vec<u32> {
     eventually("every member has said what it understands", PATIENCE, async || {
         let status = cluster.status(1).await.map_err(|error| error.to_string())?;
@@ -82,7 +83,7 @@ async fn a_newer_program_comes_goes_back_and_stays() {
     .await;
     let refused = admin.once(raise(level + 1, false)).await;
     let refused = match refused {
-        // Whoever was asked may not lead; the client finds the leader.
+        // The called node may not be the leader; with retries, the client finds it.
         Err(error) if error.reason() == "NOT_LEADER" => admin.call(raise(level + 1, false)).await,
         other => other,
     };
@@ -112,7 +113,8 @@ async fn a_newer_program_comes_goes_back_and_stays() {
         .await;
     }
 
-    // What is written now, the directory above all, the older program cannot read: it closes itself, says what is needed, and remembers nothing.
+    // The older program cannot read what is written now, notably the directory. It closes itself and names
+    // the level needed, but does not persist the quarantine.
     okno_e2e::queue::settle(&cluster, |_| {}).await;
     let node = cluster.follower().await;
     cluster.terminate(node).await;

@@ -1,5 +1,5 @@
-//! Reports from one source (R-P1 to R-P3, R-P5, R-S1): against a script, the queue's statistics and the journal; through failures; for
-//! whom; in files and by mail.
+//! Tests reports (R-P1 to R-P3, R-P5, R-S1): their agreement with an independent script, the queue's
+//! statistics and the journal; behaviour under failures; access control; and export to files and e-mail.
 
 mod day;
 
@@ -20,7 +20,7 @@ use std::{collections::BTreeMap, fs, path::Path, process::Command, time::Duratio
 
 const SOON: Duration = Duration::from_secs(90);
 
-/// A month back, and tomorrow: the test may run over midnight.
+/// Builds a query from 30 days ago to tomorrow, because the test may run past midnight.
 fn query(report: &str, group: &str) -> proto::ReportQuery {
     let group = group.split_whitespace().map(str::to_owned).collect();
     proto::ReportQuery { report: report.into(), from: day(-30), to: day(1), group, filters: Vec::new() }
@@ -36,7 +36,7 @@ async fn ask(desk: &Desk, query: proto::ReportQuery) -> Result<proto::GetReportR
     answer.map_err(|error| error.problem().reason.clone())
 }
 
-/// Keys of the row, joined by `|` (the total has `total`) → column → value.
+/// A report's values by row and column code. A row is named by its keys joined with `|`, or `total`.
 type Cells = BTreeMap<String, BTreeMap<String, Option<f64>>>;
 
 async fn cells(desk: &Desk, query: proto::ReportQuery) -> Cells {
@@ -56,7 +56,8 @@ fn python(arguments: &[&str]) -> Vec<u8> {
     output.stdout
 }
 
-/// Every figure of every shipped report, in several groupings, is what the script makes of the exported journal.
+/// Asserts that every measure of every shipped report, in several groupings, equals what a script computes
+/// from the exported journal.
 async fn assert_as_the_script_counts(cluster: &Cluster) {
     let exported = oknoctl(cluster, &["report", "export"]).await;
     assert_eq!(exported.code, 0, "{}", exported.error);
@@ -138,7 +139,7 @@ async fn assert_as_the_queue_counts(desk: &Desk) {
     }
 }
 
-/// The saved state of a node that has counted its journal, and found no fact in it.
+/// Returns the saved report state of another cluster, whose journal has no facts.
 async fn figures_of_another_cluster() -> Vec<u8> {
     let mut other = Cluster::start(1).await;
     cells(&other.admin(), query("cases", "")).await;
@@ -156,7 +157,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     let mut cluster = Cluster::start(3).await;
     queue::levelled(&cluster).await;
     tokio::join!(day::cases(&cluster, 0), day::hall(&cluster));
-    // One node has saved its figures, the leader has not.
+    // The follower has saved its report state; the leader has not.
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     assert_eq!(
         cells(&cluster.desk_at(follower, "admin", "dev"), query("cases", "")).await["total"]["accepted"],
@@ -189,7 +190,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     assert!(!cluster.log(follower).contains("counting anew"), "it went on from what it had saved");
     assert_as_the_queue_counts(&officer).await;
 
-    // What is told later changes its own day, and says so.
+    // A late entry counts for its own day and is flagged as a correction.
     let complaints = ask(&admin, query("complaints", "day")).await.unwrap();
     assert_eq!(
         complaints.corrections.iter().map(|one| (&one.day, one.facts)).collect::<Vec<_>>(),
@@ -197,7 +198,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     );
     assert_eq!((&complaints.rows[0].keys[0].key, complaints.rows[0].corrections), (&before, 1));
 
-    // A figure opens down to its cases, page by page.
+    // A measure drills down to its cases, page by page.
     let open = |query, column: &str, key: &str| proto::ListReportFactsRequest {
         query: Some(query),
         column: column.into(),
@@ -223,7 +224,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
         assert_eq!((case.state(), &case.number), (proto::CaseState::Issued, &fact.case_number));
     }
 
-    // Marks count, and do not open.
+    // Ratings are counted but cannot be drilled into.
     admin.call(receipts::mark_rules()).await.unwrap();
     for (mark, fact) in (3..=5).zip(&first.facts) {
         let request = receipts::mark(&officer.case(&fact.case_id).await.unwrap(), [mark; 5], "");
@@ -239,7 +240,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     );
     assert_as_the_script_counts(&cluster).await;
 
-    // Every node agrees with its journal. One whose file is damaged says so, and mends itself.
+    // Every node agrees with its journal. A node with a damaged file reports it and repairs itself.
     let good = verify(&cluster).await;
     assert_eq!((good.code, good.answers.len()), (0, 3), "{good:?}");
     assert!(
@@ -260,7 +261,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     assert_eq!(cells(&cluster.desk_at(follower, "admin", "dev"), query("cases", "office")).await, cases);
     verify(&cluster).await.done();
 
-    // The figures of another cluster's journal are not believed.
+    // Report state from another cluster's journal is discarded.
     assert!(cluster.terminate(follower).await.success());
     fs::remove_dir_all(cluster.entry(follower).data.join("figures")).unwrap();
     fs::create_dir(cluster.entry(follower).data.join("figures")).unwrap();
@@ -284,7 +285,7 @@ fn partner(cluster: &Cluster, id: &str) -> Desk {
     cluster.desk_with(&pair)
 }
 
-/// The cells of a spreadsheet as LibreOffice holds them: `type:text`, and whether any is a formula.
+/// Opens a spreadsheet in LibreOffice. Returns its cells as `type:text`, and whether any is a formula.
 fn opened_by_libreoffice(file: &Path, filter: &[&str]) -> (Vec<String>, bool) {
     let folder = file.parent().unwrap().join("office");
     let mut command = Command::new("soffice");
@@ -330,7 +331,7 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
     day::cases(cluster, 0).await;
     let (admin, officer) = (cluster.admin(), cluster.officer());
 
-    // Bad input is refused, with its place.
+    // Invalid input is refused, and the error locates it.
     let ten_years = proto::ReportQuery { from: day(-3_653), ..query("cases", "") };
     assert_eq!(ask(&admin, ten_years).await.unwrap_err(), "REPORT_TOO_LARGE");
     assert_eq!(ask(&admin, query("casses", "")).await.unwrap_err(), "REPORT_UNKNOWN");
@@ -362,7 +363,7 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
         (Some(377_580.0 / f64::from(days)), None)
     );
 
-    // Each sees their own.
+    // Each caller sees only their own offices.
     let rows =
         async |desk: &Desk, group| cells(desk, query("cases", group)).await.into_keys().collect::<Vec<_>>();
     assert_eq!(

@@ -1,4 +1,5 @@
-//! Signs of trouble (R-P4) on three real nodes: they come with their trouble, go with it, and are for heads.
+//! Tests early warnings (R-P4) on three real nodes: they appear and clear with their cause, and are visible
+//! to heads.
 
 use okno_client::v1::{self as proto, TroubleKind, advance_case_request::Step};
 use okno_e2e::{accounts, cluster::Cluster, desk::Desk, people};
@@ -51,7 +52,8 @@ async fn signs_come_and_go_with_their_trouble() {
     drafts.sort();
     assert_eq!(cited, drafts);
 
-    // The region sees them with their office, and none in the other; colleagues do not.
+    // The regional administrator sees the warnings with their office, and none for the other office. Officers
+    // see none.
     assert_eq!(
         signs(&cluster.admin(), "").await.iter().map(|sign| sign.office.as_str()).collect::<Vec<_>>(),
         [office; 2]

@@ -1,4 +1,5 @@
-//! Quality marks on three real nodes: who gives them, who sees them, and their way to the monitoring (R-I11).
+//! Tests quality ratings on three real nodes: who may give them, who sees them, and their delivery to the
+//! monitoring system (R-I11).
 
 use okno_client::{CallError, v1 as proto};
 use okno_e2e::{
@@ -59,7 +60,7 @@ async fn a_case_is_rated_once_and_no_officer_learns_how() {
     assert_eq!(refused(kiosk.call(mark(&first, [5, 5, 261, 5, 5], "")).await), "FIELD_INVALID");
     assert_eq!(refused(kiosk.call(mark(&accepted(&officer, 4, "").await, [5; 5], "")).await), "MARK_EARLY");
 
-    // Two at once: one counts. The channel is missing, which holds up nothing.
+    // Of two concurrent ratings, one counts. The missing channel blocks nothing.
     let typed = format!("№ {}-{}", &first.number[..3], &first.number[3..]);
     let (one, other) =
         tokio::join!(kiosk.call(by_number(&typed)), pages.call(mark(&first, [1, 2, 3, 4, 5], "")));

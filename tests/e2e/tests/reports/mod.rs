@@ -1,4 +1,4 @@
-//! Reports, marks, telephone and publication on three real nodes.
+//! Tests reports, quality ratings, the call centre and publication on three real nodes.
 
 mod contents;
 mod day;

@@ -1,4 +1,4 @@
-//! What is published, as anybody on the internet gets it from a node (R-I15).
+//! Tests the public pages and data as an anonymous internet user gets them from a node (R-I15).
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -29,10 +29,10 @@ impl Got {
     }
 }
 
-/// The reader that the nodes trust as their proxy.
+/// The last octet of the loopback address that the nodes trust as their proxy.
 const PROXY: u8 = 9;
 
-/// From the loopback address that ends in `reader`; `more` are whole lines of the head.
+/// Sends a GET from the loopback address that ends in `reader`. `more` holds complete extra header lines.
 async fn get(pages: SocketAddr, reader: u8, path: &str, more: &str) -> Got {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, reader], 0).into()).unwrap();
@@ -45,7 +45,7 @@ async fn get(pages: SocketAddr, reader: u8, path: &str, more: &str) -> Got {
     Got { status: head[9..12].parse().unwrap(), head: head.to_owned(), body: body.to_owned() }
 }
 
-/// How often node 1 was asked for a publication.
+/// Returns the number of `GetPublication` calls that node 1 has served.
 async fn asked(cluster: &Cluster) -> f64 {
     let figures = http::get(cluster.entry(1).health, "/metrics").await.unwrap();
     let counts = figures.lines().filter(|line| line.contains("_total{") && line.contains("GetPublication"));
@@ -124,7 +124,7 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     let accepted = [0, 1].map(|at| figures["offices"][at]["figures"]["accepted"].as_f64());
     assert_eq!(accepted, [Some(0.0), Some(3.0)], "{figures}");
 
-    // Every answer may be kept by anybody, is the same for everybody, and has nothing of a person or a case.
+    // Every response is publicly cacheable, the same for everybody, and free of personal and case data.
     let (one, page) =
         (format!("/public/services/{}", people::SERVICE), format!("/public/figures?month={month}"));
     let files = ["/public/data/offices.json", "/public/data/services.json", &numbers];
@@ -152,7 +152,7 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
         assert_eq!(get(pages, 3, path, "").await.status, 404, "{path}");
     }
 
-    // One reader asks without end, each time by another address of the page.
+    // One client floods the server, varying the URL each time.
     let (before, begun) = (asked(&cluster).await, std::time::Instant::now());
     assert!(before >= 3.0, "the figure counts");
     let mut refusals = Vec::new();
@@ -169,7 +169,8 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     );
     assert!(refusals.iter().all(|got| got.status == 429 && got.header("retry-after") == "1"));
     assert_eq!(get(pages, 5, "/public", "").await.status, 200, "others read on");
-    // Behind the proxy it is the same reader, whatever they write before their address; and only the proxy is believed.
+    // Behind the proxy, the client is still recognised whatever it prepends to `x-forwarded-for`. Only the
+    // proxy's header is trusted.
     for (peer, chain) in [(PROXY, "127.0.0.4"), (PROXY, "127.0.0.4:5000, 127.0.0.9"), (4, "127.0.0.9")] {
         let heads: Vec<_> = (0..50).map(|n| format!("x-forwarded-for: 192.0.2.{n}, {chain}\r\n")).collect();
         let all = futures::future::join_all(heads.iter().map(|head| get(pages, peer, "/public", head))).await;

@@ -28,7 +28,8 @@ fn shipped(name: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ops").join(name)).unwrap()
 }
 
-/// Starts `okno-phone` with a shipped file, in which the cluster and one key are this test's. Gives its log's path, too.
+/// Starts `okno-phone` with a shipped settings file, replacing the cluster and one key. Returns the process
+/// and its log's path.
 fn phone(
     cluster: &Cluster,
     name: &str,
@@ -53,7 +54,8 @@ fn phone(
     (Process::start(command, "okno-phone").unwrap(), log)
 }
 
-/// What the dial plan gets; where the cluster was too slow, a caller asks again.
+/// Posts to the voice menu as the dial plan does and returns the response, retrying if the cluster was too
+/// slow.
 async fn ask(menu: SocketAddr, path: &str, form: &str) -> String {
     eventually("an answer of the menu", SOON, async || {
         let answer = http::post(menu, path, form).await.map_err(|error| error.to_string())?;
@@ -69,7 +71,7 @@ fn named(case: &proto::Case) -> String {
         .fold("okno/case-ending".to_owned(), |list, digit| format!("{list}&digits/{digit}"))
 }
 
-/// It reads what anybody may know, and cases by their receipts: nothing else.
+/// Checks that a call centre can read only public data, and cases by their receipts.
 async fn a_call_centre_has_few_rights(cluster: &Cluster) {
     let mut grpc =
         Grpc::new(desk::channel(&cluster.file, cluster.identity("telephone", "centre"), cluster.entry(1)));
@@ -114,7 +116,8 @@ async fn a_thousand_guesses_shut_out_the_guesser_alone(cluster: &Cluster, case: 
             "everybody else is served"
         );
     }
-    // Hidden numbers, each guess in a new call: the case closes to strangers, and not to its applicant.
+    // Guessing from hidden numbers, with a new call each time, locks the case for strangers but not for its
+    // applicant.
     assert_eq!(keyed("", "one", &case.number, wrong).await, "RECEIPT_UNKNOWN");
     assert_eq!(keyed("", "two", &case.number, wrong).await, "TRIES_EXHAUSTED");
     assert_eq!(keyed(ANNA, "", &case.number, &case.receipt_code).await, "");
@@ -167,7 +170,7 @@ async fn a_caller_hears_how_cases_stand_and_who_guesses_is_refused() {
     a_thousand_guesses_shut_out_the_guesser_alone(&cluster, &older).await;
 }
 
-/// Takes up the next call file and ends it so. Gives its text.
+/// Processes the next call file as Asterisk would, ending it with `status`. Returns its text.
 async fn dialled(spool: &Path, status: &str) -> String {
     let next = async || fs::read_dir(spool.join("outgoing")).unwrap().next().ok_or("none");
     let file = eventually("a call file", SOON, next).await.unwrap();
@@ -214,7 +217,7 @@ async fn an_applicant_is_called_and_the_case_says_what_came_of_it() {
     assert_eq!(choose("8 809 000-00-00").await.refused(), "FIELD_INVALID");
     choose("8 (384) 200-00-00").await.result().unwrap();
     make_ready(&officer, &case).await;
-    // The exchange fails twice: the applicant is rung three times all the same.
+    // Two failures of the PBX do not count: the applicant is still called three times.
     for _ in 0..2 {
         dialled(&spool, "Failed").await;
     }

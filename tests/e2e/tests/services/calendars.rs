@@ -1,5 +1,5 @@
-//! Another production calendar is loaded while cases are open (R-C2): the leader has those counted anew that it changes, also one
-//! that takes over meanwhile.
+//! Tests loading a changed production calendar while cases are open (R-C2). The leader recomputes the
+//! affected deadlines, even across a change of leader.
 
 use okno_client::v1 as proto;
 use okno_e2e::{calendars::with_holiday, cluster::Cluster, desk::Desk, eventually, people};
@@ -46,7 +46,7 @@ async fn open_cases_are_counted_anew_by_another_calendar() {
     let last = case.steps.last().expect("steps");
     assert_eq!((last.step.as_str(), last.note.as_str()), ("recount", format!("{before} → {after}").as_str()));
 
-    // Once is enough, also when the same files are loaded again.
+    // Loading the same files again causes no second recount.
     cluster.admin().load_catalogue(&with_holiday(&before)).await.expect("the same");
     let again = officer.case(&cases[0]).await.expect("a case");
     assert_eq!(again.steps.len(), case.steps.len());

@@ -1,5 +1,5 @@
-//! The directory from the command line: what `docs/administrator/first-office.md` says leads from an empty cluster to an office that works, and
-//! nobody loses what somebody else has changed.
+//! Tests managing the directory from the command line. The steps in `docs/administrator/first-office.md` must
+//! lead from an empty cluster to a working office, and concurrent edits must not overwrite each other.
 
 use okno_client::v1 as proto;
 use okno_e2e::{
@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-/// Days with hours of their own need it.
+/// The feature level that allows special opening hours for single days.
 const LEVEL: u32 = 5;
 
 /// Runs lines of a shell where `oknoctl` is the program under test and calls this cluster.
@@ -30,14 +30,14 @@ fn shell(cluster: &Cluster, script: &str) -> Output {
         .expect("there is a shell")
 }
 
-/// What a script prints; it must succeed.
+/// Runs a shell script, which must succeed, and returns its output.
 fn run(cluster: &Cluster, script: &str) -> String {
     let output = shell(cluster, script);
     assert!(output.status.success(), "{script}\n{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// A new cluster raises its level by itself, about a second after its founders have met.
+/// Waits for `LEVEL`. A new cluster raises its level by itself about a second after its founders connect.
 async fn at_level(cluster: &Cluster) {
     let node = cluster.leader().await;
     eventually("the cluster's level", Duration::from_secs(10), async || match cluster.status(node).await {
@@ -87,7 +87,7 @@ async fn what_is_not_named_stays_and_an_older_version_is_refused() {
     let now = admin.call(read()).await.expect("the office");
     assert_eq!(now.office, Some(wanted.clone()), "address, region, kiosks and zone are as they were");
 
-    // A save that rests on what was read before; others of the directory do not count.
+    // A save is conditional on the version read earlier; changes to other directory entries do not conflict.
     let put = |version: u64, address: &str| proto::PutOfficeRequest {
         meta: Some(proto::RequestMeta { seen_version: version, ..Default::default() }),
         office: Some(proto::Office { address: address.into(), ..wanted.clone() }),
@@ -131,7 +131,7 @@ async fn places_and_zones_are_understood_as_people_type_them() {
     let office = people::QUIET_OFFICE;
     run(&cluster, &format!("oknoctl directory window put {office} 12А"));
     run(&cluster, &format!("oknoctl queue ticket --office {office} --purpose collect-result"));
-    // Latin letters, and small ones.
+    // Latin look-alikes and lower case are accepted.
     run(&cluster, &format!("oknoctl queue call p001 --office {office} --window 12a"));
     run(&cluster, &format!("oknoctl queue begin P001 --office {} --window 12A", office.to_uppercase()));
     let finished = run(&cluster, &format!("oknoctl queue finish р001 --office {office} --window 12А"));
@@ -152,7 +152,7 @@ async fn settings_are_edited_as_often_as_one_likes_and_holidays_are_opened_with_
     }
     let settings = || run(&cluster, &format!("oknoctl queue settings show --office {office}"));
     assert!(settings().contains("norm_minutes = 25"));
-    // Somebody else's change still counts.
+    // A change made by somebody else still causes a conflict.
     run(&cluster, &format!("{set} norm_minutes=30"));
     assert_eq!(shell(&cluster, &format!("{set} --file queue.toml norm_minutes=35")).status.code(), Some(1));
 
@@ -201,7 +201,7 @@ async fn a_load_names_the_windows_that_no_longer_fit() {
     let cluster = Cluster::start(1).await;
     at_level(&cluster).await;
     run(&cluster, "oknoctl directory office put t4 --name X");
-    // The letters that passports had before, and which nobody has now.
+    // This is the former ticket prefix of passports, which no service has now.
     run(&cluster, "oknoctl directory window put t4 1 --groups П");
     let told = run(&cluster, "oknoctl catalogue load --dry-run");
     assert!(told.contains("t4: no window calls tickets of"), "{told}");

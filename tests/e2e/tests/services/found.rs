@@ -78,7 +78,7 @@ async fn a_case_is_found_by_name_and_its_applicant_put_right() {
     assert_eq!(list(&officer, by_phone("89000000001")).await.unwrap(), newest);
     assert_eq!(list(&officer, by_officer(people::OFFICER)).await.unwrap(), cases);
 
-    // The wrong letter is put right.
+    // Correct the misspelt name.
     let applicants = vec![visitor(0, "Семёнова", "+7 900 000-00-01")];
     let correct = proto::CorrectApplicantsRequest {
         case_id: cases[0].clone(),
@@ -110,7 +110,7 @@ async fn a_case_is_found_by_name_and_its_applicant_put_right() {
     assert_eq!(list(&stranger, by_officer(people::OFFICER)).await.unwrap(), Vec::<String>::new());
     assert_eq!(list(&officer, by_phone("нет")).await.unwrap_err().reason(), "FIELD_INVALID");
 
-    // Who looked for whom is recorded, and the names are not.
+    // The security log records who searched, but not the names searched for.
     let logs = eventually("the reads are recorded", SOON, async || {
         let log =
             |node| fs::read_to_string(cluster.entry(node).data.join("security.log")).unwrap_or_default();

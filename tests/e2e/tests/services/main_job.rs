@@ -59,7 +59,7 @@ async fn wait_linked(officer: &Desk, case: &str) {
     .await;
 }
 
-/// The number on the receipt leads to the case, as people type it; a slip is noticed.
+/// Checks that a case is found by its receipt number as people type it, and that a typo is detected.
 async fn finds_by_number(officer: &Desk, case: &str) {
     eventually("the accepted case shows its number", SOON, async || {
         let found = officer.case(case).await.map_err(|error| error.to_string())?;
@@ -190,7 +190,7 @@ async fn cases_are_listed_watched_and_denied_to_strangers() {
             ..proto::WatchCasesRequest::default()
         },
     );
-    // The first sign of life: from here on the watch sees everything.
+    // After the first heartbeat, the watch sees every change.
     watch.next().await.unwrap();
 
     let mut cases = Vec::new();
@@ -249,7 +249,7 @@ async fn cases_are_listed_watched_and_denied_to_strangers() {
     let by_applicant = proto::CaseFilter { by: Some(proto::case_filter::By::Applicant(people::snils(3))) };
     assert_eq!(list(by_applicant, 10).await, [cases[3].clone()]);
 
-    // Another office's officer is told nothing of them but that they are not his.
+    // An officer of another office learns only that the cases are not theirs.
     let stranger = cluster.desk("operator", &people::writer(0));
     let error = stranger.add(&cases[0], "чужое").await.unwrap_err();
     assert_eq!((error.reason(), error.problem().code), ("OFFICE_FOREIGN", tonic::Code::PermissionDenied));

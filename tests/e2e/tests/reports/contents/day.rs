@@ -1,4 +1,4 @@
-//! A busy day in two offices: cases that go every way, visitors that end every way, consultations and complaints.
+//! Generates a busy day in two offices: cases and visits with every outcome, consultations and complaints.
 
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{
@@ -9,13 +9,14 @@ use okno_e2e::{
 
 const SERVICES: [&str; 3] = [people::SERVICE, "fns.inn", "mvd.no-criminal-record"];
 
-/// The offices' day, so many days from today.
+/// Returns the offices' local date this many days from today.
 pub fn day(from_today: i64) -> String {
     let shifted = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(7 + 24 * from_today);
     shifted.strftime("%Y-%m-%d").to_string()
 }
 
-/// Of six cases in a row five are accepted, one of those is withdrawn, one refused, two are issued.
+/// Plays case number `n`. Of every six cases, five are accepted; of those, one is withdrawn, one refused and
+/// two are issued.
 async fn case(officer: &Desk, office: &str, n: u32) {
     let request =
         proto::OpenCaseRequest { service: SERVICES[(n / 6) as usize % 3].into(), ..desk::open(office, n) };
