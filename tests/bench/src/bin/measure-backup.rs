@@ -1,9 +1,10 @@
-//! `measure-backup [CASES]`: what a backup of a living cluster costs, and how fast it comes back. One JSON object.
+//! `measure-backup [CASES]` measures the cost of backing up a running cluster and the time to restore it. It
+//! prints one JSON object.
 //!
-//! Opens so many cases (1,000,000), measures paced writes at half of what the cluster takes, first without and then
-//! during a backup of everything, and the same around a second backup, which stores what is new, as one does every day;
-//! then verifies the second and restores it to three data directories. Says when and for how long writes waited.
-//! `make measure-operations` builds and runs it; `docs/operator/operations.md` has the figures.
+//! It opens CASES cases (default 1,000,000) and measures writes at half the cluster's capacity, without and
+//! then during a full backup. It repeats this around an incremental backup, as taken daily, then verifies
+//! that one and restores it to three data directories. It reports when writes stalled and for how long. `make
+//! measure-operations` builds and runs it; `docs/operator/operations.md` has the results.
 
 use okno_client::{Call, Client};
 use okno_e2e::{
@@ -30,9 +31,9 @@ const PACED: usize = 64;
 /// How long full and half load are measured.
 const FULL: Duration = Duration::from_secs(20);
 const HALF: Duration = Duration::from_secs(120);
-/// A second in which a write waited longer than this, in milliseconds, is named.
+/// Latency threshold in milliseconds; every second that has a slower write is reported.
 const LONG_MS: f64 = 250.0;
-/// A backup may take so long, and four hours is what a restore may take (R-R7).
+/// Time limit for a backup, in seconds, equal to the four hours allowed for a restore (R-R7).
 const FOUR_HOURS: f64 = 4.0 * 3_600.0;
 
 fn main() -> ExitCode {
@@ -48,7 +49,7 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Runs `oknoctl -o json`; it must succeed. Also the seconds it took.
+/// Runs `oknoctl -o json`, which must succeed. Returns its output and the seconds that it took.
 async fn oknoctl(context: &Path, arguments: &[String]) -> (Value, f64) {
     let mut command = tokio::process::Command::from(bare(&sibling("oknoctl")));
     let begun = Instant::now();
@@ -170,7 +171,7 @@ async fn open_cases(clients: &[Client], count: u64) -> Arc<Vec<String>> {
                 if number % 100_000 == 99_999 {
                     eprintln!("{} cases", number + 1);
                 }
-                // A case takes 500 documents: enough of them for the writes to come.
+                // A case holds 500 documents, so retain enough case ids for the later writes.
                 if number.is_multiple_of(100) || count < 10_000 {
                     some.push(id);
                 }
@@ -188,8 +189,8 @@ async fn write<C: Call>(client: &Client, request: C) -> C::Response {
 /// When a write was due, in seconds since its load began, and how many milliseconds later it was done.
 type Write = (f64, f64);
 
-/// Writers, as fast as they can or paced, one after the other and not all at once. A write's time counts from when it was
-/// due, so that waiting for one's turn counts too.
+/// Background writers, either unthrottled or paced at staggered times. Latency counts from when a write was
+/// due, so it includes queueing.
 struct Load {
     stop: Arc<AtomicBool>,
     writers: Vec<JoinHandle<Vec<Write>>>,

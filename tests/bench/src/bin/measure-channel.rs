@@ -1,16 +1,20 @@
-//! `measure-channel [MESSAGES]`: how many messages a second one channel moves with eight connectors, twice. One JSON object.
+//! `measure-channel [MESSAGES]` measures the messages per second of one channel with eight connectors, in two
+//! runs. It prints one JSON object.
 //!
-//! - `backlog`: cases ask while the channel is paused, so that the backlog stands; then it is opened. Timed is from opening it
-//!   to the last verdict that counted (`completed`) and to the last answer seen in its case (`answered`).
-//! - `flow`: end to end. Connectors are at work when the cases begin to ask; timed is from the first request to the last answer
-//!   seen in its case.
+//! - `backlog`: cases send requests while the channel is paused, and then it is resumed. Times run from
+//!   resuming to the last accepted verdict (`completed`) and to the last answer seen in its case
+//!   (`answered`).
+//! - `flow`: connectors are already running when cases start sending. The time runs from the first request to
+//!   the last answer seen in its case.
 //!
-//! Cases are opened and accepted beforehand. They ask for 16 messages a call, 128 a case; a connector is a loop that takes up to
-//! 64 messages and settles them in the call that takes the next. It settles at once, so that it acknowledges nothing apart.
-//! Eight cases at a time are read every tenth of a second meanwhile: that is the step of `answered`.
+//! Cases are opened and accepted beforehand. Each makes `ASKS` calls of `REQUESTS` messages. A connector is a
+//! loop that takes up to 64 messages and settles them in the call that takes the next ones, so it needs no
+//! separate acknowledgement. Eight cases at a time are polled every 100 ms, which is the resolution of
+//! `answered`.
 //!
-//! That every message was answered once is checked, not assumed: no verdict counted twice, every request of every case is
-//! `answered` with the body that was given for its message id, and the channel counts as many ends as there were messages.
+//! The benchmark verifies that every message was answered exactly once: no verdict counts twice, every
+//! request is `answered`, sampled answers have the body given for their message id, and the channel counts as
+//! many ended messages as were sent.
 
 use futures::StreamExt;
 use okno_client::v1 as proto;
@@ -33,20 +37,20 @@ use std::{
 
 const CHANNEL: &str = "measured";
 const CONNECTORS: usize = 8;
-/// Requests of one ask, and asks of one case: together as many requests as a case may have.
+/// Requests per call. With `ASKS` calls per case, this is the most requests that a case may have.
 const REQUESTS: usize = 16;
 const ASKS: usize = 4;
 /// Bytes of a request's body, and of its answer.
 const BODY: usize = 1_024;
-/// Cases that ask at a time.
+/// Number of cases that send requests concurrently.
 const ASKING: usize = 32;
-/// Messages of one call: as many as it may take.
+/// Messages per call, which is the maximum allowed.
 const A_CALL: usize = 64;
-/// Cases that are looked at at a time, so that those at the end are not seen late one after the other.
+/// Number of cases polled concurrently, so that sequential polling does not delay seeing the last answers.
 const LOOKING: usize = 8;
-/// Between two looks at a case.
+/// Interval between polls of a case.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// Far beyond what it should take.
+/// A timeout far beyond the expected duration.
 const WITHIN: Duration = Duration::from_secs(600);
 
 fn main() -> ExitCode {
@@ -110,7 +114,7 @@ async fn measure(messages: usize) -> Value {
     })
 }
 
-/// Cases that may ask.
+/// Opens and accepts cases, so that they can send requests.
 async fn accepted(cluster: &Cluster, visitors: std::ops::Range<u32>) -> Vec<String> {
     let officer = cluster.officer();
     let opened = futures::stream::iter(visitors).map(async |visitor| {
@@ -162,7 +166,8 @@ async fn flow(cluster: &Cluster, workers: &[Desk], cases: &[String]) -> Value {
     told
 }
 
-/// Lets the connectors work beside something else until every request is answered; when the last answer was seen.
+/// Runs the connectors alongside `beside` until every request is answered. Returns their work and the time
+/// when the last answer was seen.
 async fn carried(
     cluster: &Cluster,
     workers: &[Desk],
@@ -193,7 +198,7 @@ async fn carried(
     (all, answered)
 }
 
-/// What the channel says of it, once what is checked holds.
+/// Verifies the counts of a run and returns the channel's statistics for it.
 async fn outcome(
     cluster: &Cluster,
     before: &proto::ChannelFigures,
@@ -249,7 +254,7 @@ fn answer_to(message_id: &str) -> Vec<u8> {
     body
 }
 
-/// Waits until all that a case asks for is answered.
+/// Waits until all requests of a case are answered.
 async fn all_answered(officer: &Desk, case: &str) -> Vec<proto::CaseExchange> {
     let until = Instant::now() + WITHIN;
     loop {
@@ -280,7 +285,7 @@ async fn check_answers(officer: &Desk, case: &str) {
     }
 }
 
-/// What one connector, or all of them, did.
+/// The work done by one connector, or by all of them.
 #[derive(Default)]
 struct Worked {
     calls: u64,
@@ -290,7 +295,7 @@ struct Worked {
     completed: BTreeSet<String>,
 }
 
-/// Takes and completes until it is over.
+/// Pulls and completes messages until `over` is set.
 async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
     let mut worked = Worked::default();
     let mut held = Vec::new();
@@ -331,11 +336,12 @@ async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
                     let id = result.message_id.clone();
                     assert!(worked.completed.insert(id), "two verdicts on {} counted", result.message_id);
                 }
-                // Said again in the next call.
+                // Retry this verdict in the next call.
                 "CALL_FULL" => {
                     held.extend(said.iter().filter(|one| one.message_id == result.message_id).cloned());
                 }
-                // Handed out anew, to whoever has it now; the channel's figures tell how often.
+                // The message was dispatched again, to another connector; the channel's statistics count
+                // this.
                 "DELIVERY_LOST" | "LEASE_FOREIGN" | "MESSAGE_UNKNOWN" => {}
                 other => panic!("{}: {other}", result.message_id),
             }

@@ -1,8 +1,10 @@
-//! `measure-restore-files [MEGABYTES]`: how fast files come back after all three machines were lost. One JSON object.
+//! `measure-restore-files [MEGABYTES]` measures how fast files are restored after all three hosts are lost.
+//! It prints one JSON object.
 //!
-//! Uploads so many megabytes (2,000) in files of 2 MB, lets the archive take them, encrypted, removes all data and keys, restores
-//! the state, starts the nodes, and brings the files back. Needs four times that much room in the temporary folder.
-//! `make measure-operations` builds and runs it; `docs/operator/operations.md` has the figures.
+//! It uploads MEGABYTES (default 2,000) in files of 2 MB and waits for the encrypted archive. Then it removes
+//! all data and keys, restores the state, starts the nodes and restores the files. It needs four times that
+//! space in the temporary folder. `make measure-operations` builds and runs it; `docs/operator/operations.md`
+//! has the results.
 
 use futures::StreamExt;
 use okno_e2e::{cluster::Cluster, eventually, members::oknoctl, queue};
@@ -12,14 +14,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A pair made for tests, known to everybody.
+/// A publicly known age key pair, for tests only.
 const SECRET: &str = "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
 const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
 const FILE_BYTES: usize = 2_000_000;
 const UPLOADERS: usize = 4;
-/// What a restore may take (R-R7).
+/// The time allowed for a restore (R-R7).
 const FOUR_HOURS: Duration = Duration::from_secs(4 * 3_600);
-/// Asking more often would take processor time from what is measured.
+/// Polling interval. Polling more often would take CPU time from what is measured.
 const ASK_EVERY: Duration = Duration::from_millis(500);
 
 fn main() -> ExitCode {

@@ -76,7 +76,7 @@ fn open_on(days: impl IntoIterator<Item = String>) -> Option<proto::SpecialDays>
     Some(proto::SpecialDays { days: days.into_iter().map(open).collect() })
 }
 
-/// What an export of the office's journal says.
+/// Exports the office's queue events.
 async fn export(desk: &Desk) -> Vec<proto::WatchQueueResponse> {
     let request = proto::WatchQueueRequest { office: OFFICE.into(), ..proto::WatchQueueRequest::default() };
     let mut stream = desk.client.watch_queue(None, request).await.expect("an export begins");
@@ -116,7 +116,7 @@ async fn a_day_in_the_hall_from_booking_to_statistics() {
     let list = proto::ListBookingsRequest { office: OFFICE.into(), ..proto::ListBookingsRequest::default() };
     assert_eq!(officer.call(list).await.expect("listed").bookings, [cancelled]);
 
-    // One visitor is sent on and put off, one does not come, one leaves, one is bound to a window.
+    // One visitor is redirected and postponed, one does not come, one leaves and one is bound to a window.
     let first = ticket_of(&officer).await.expect("a ticket");
     let second = ticket_of(&officer).await.expect("a ticket");
     let third = ticket_of(&officer).await.expect("a ticket");
@@ -236,7 +236,8 @@ fn recount(cluster: &Cluster, day: &str) {
     }
 }
 
-/// Without what is absent: one writes it as null, the other not at all. And without consultations, which are no tickets'.
+/// Normalises statistics for comparison. It drops absent values, which one side writes as null and the other
+/// omits, and consultations, which do not belong to tickets.
 fn present(value: &Value) -> Value {
     match value {
         Value::Object(fields) => fields
@@ -254,7 +255,7 @@ async fn closing_a_day_tells_of_those_who_had_booked() {
     queue::levelled(&cluster).await;
     let (admin, officer, portal) = (cluster.admin(), cluster.officer(), cluster.desk("portal", "region"));
     let day = date(3);
-    // The office as somebody types it: its bookings are counted all the same.
+    // The office code is in upper case; its bookings must still be counted.
     let settings = |closed_days: &[&str]| proto::QueueSettings {
         office: OFFICE.to_uppercase(),
         closed_days: closed_days.iter().map(|day| (*day).to_owned()).collect(),
@@ -286,7 +287,7 @@ async fn closing_a_day_tells_of_those_who_had_booked() {
     };
     let mut told = portal.client.watch_queue(None, watch).await.expect("a portal hears of its bookings");
 
-    // Before it is saved, and after.
+    // List the affected bookings both before and after the settings are saved.
     let tried = officer.call(hindered(Some(settings(&[&day])))).await.expect("listed").bookings;
     assert_eq!(tried.len(), 1);
     assert_eq!(officer.call(hindered(None)).await.expect("listed").bookings, []);
@@ -320,7 +321,7 @@ async fn bad_input_gets_a_clear_refusal_and_loses_nothing() {
     let (officer, kiosk) = (cluster.officer(), cluster.desk("kiosk", "hall-tikhaya"));
     let portal = cluster.desk("portal", "region");
 
-    // A kiosk repeats its request: the same ticket. It asks anew for what it was just given: told so.
+    // A kiosk's retry gets the same ticket. A new request for what it was just given is refused.
     let ask = |id: Uuid, attempt| proto::TakeTicketRequest {
         meta: meta(id, attempt),
         office: OFFICE.into(),
@@ -362,7 +363,7 @@ async fn bad_input_gets_a_clear_refusal_and_loses_nothing() {
     let watched = BoardWatch::new(officer.client.clone(), nowhere).next().await;
     assert_eq!(refused(watched), "OFFICE_UNKNOWN");
 
-    // Those who may not.
+    // Callers without the necessary rights are refused.
     let close = proto::CloseDayRequest { meta: None, office: OFFICE.into() };
     assert_eq!(refused(officer.call(close).await), "ACCESS_DENIED");
     let foreign = proto::GetQueueStatisticsRequest {
@@ -435,7 +436,8 @@ async fn a_board_goes_on_at_another_node_and_is_the_same_everywhere() {
     assert!(sequences.windows(2).all(|pair| pair[0] < pair[1]), "in order, none twice: {sequences:?}");
     assert!(spoken.iter().any(|said| said.contains("окно")), "{spoken:?}");
 
-    // The same from every node that lives, from the beginning and from where the first one is.
+    // Every live node shows the same board, whether watched from scratch or from the first watcher's
+    // position.
     let standing = ticket_of(&officer).await.expect("a ticket");
     call_number(&officer, &standing, "1").await.expect("called");
     let board_at = |node| cluster.desk_at(node, "board", "board-tikhaya").client.clone();
@@ -494,7 +496,7 @@ async fn an_outside_queue_system_tells_and_is_told() {
     assert_eq!(refused(connector.call(foreign).await), "OUTSIDE_FOREIGN");
     let ticket = connector.call(registered.clone()).await.expect("taken").ticket.expect("a ticket");
     assert_eq!((ticket.outside_system.as_str(), ticket.outside_number.as_str()), ("hall2", "B-12"));
-    // Told again it is the same event, whatever has happened since.
+    // A repeated event is a duplicate, whatever has happened since.
     connector.call(event("2", OutsideKind::Called, "1")).await.expect("taken");
     let again = connector.call(registered).await.expect("the same").ticket.expect("a ticket");
     assert_eq!((again.number.clone(), again.state()), (ticket.number.clone(), TicketState::Called));
@@ -507,7 +509,7 @@ async fn an_outside_queue_system_tells_and_is_told() {
     let tickets = cluster.officer().tickets(OFFICE).await.expect("listed");
     assert_eq!(tickets.len(), 1);
 
-    // Outwards the same kinds come, once each.
+    // The outbound stream has the same kinds of events, once each.
     let mut kinds = Vec::new();
     let told = eventually("the connector is told", SOON, async || {
         while kinds.len() < 4 {

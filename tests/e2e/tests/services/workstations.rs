@@ -79,9 +79,9 @@ async fn a_lease_is_renewed_and_the_loss_of_a_node_is_told() {
 
 const WORKSTATION: &str = "ws-tikhaya-3";
 const WINDOW: &str = "3";
-/// A window must be known to be unattended so soon (R-R1).
+/// Time limit for marking a window as unattended (R-R1).
 const MARKED_WITHIN: Duration = Duration::from_secs(30);
-/// What the tests' nodes give a workstation: short, so that the tests are.
+/// A short workstation lease, to keep the tests short.
 const LEASE: Duration = Duration::from_secs(8);
 const GRACE_SECONDS: u32 = 4;
 
@@ -100,7 +100,7 @@ async fn window(cluster: &Cluster) -> proto::Desk {
     queue::window(&cluster.officer(), people::QUIET_OFFICE, WINDOW).await
 }
 
-/// Until the window is as wanted.
+/// Waits until the window's state satisfies `wanted`.
 async fn window_is(cluster: &Cluster, what: &str, wanted: impl Fn(&proto::Desk) -> bool) -> proto::Desk {
     eventually(what, MARKED_WITHIN, async || {
         let desk = window(cluster).await;
@@ -125,8 +125,8 @@ async fn a_killed_workstation_leaves_its_window_to_others_and_takes_it_up_again(
     assert_eq!(at_window.number, called.number);
     let draft = officer.open(1).await.expect("a case");
 
-    // The leader is lost: the workstation keeps its lease at a node that lives, and its window notices nothing for
-    // longer than a lease and everything that is added to it.
+    // The leader is lost. The workstation keeps its lease on a live node, and its window stays attended for
+    // well over a lease period.
     cluster.kill(leader);
     cluster.leader().await;
     let until = std::time::Instant::now() + LEASE * 3;
@@ -189,14 +189,14 @@ async fn a_half_open_workstation_keeps_its_visitor_and_goes_on_where_it_was() {
     let called = officer.call_next(people::QUIET_OFFICE, WINDOW).await.expect("somebody waits");
     let served = officer.begin(&called, WINDOW).await.expect("the visitor has come");
 
-    // Its connection stays open; nothing is said on it.
+    // The paused workstation's connection stays open but silent.
     station.pause().await;
     let lost = window_is(&cluster, "the window is marked unattended", |desk| desk.unattended).await;
     assert_eq!(lost.ticket.as_ref().map(|ticket| &ticket.number), Some(&served.number));
     station.resume();
     station.wait_for("attached", SOON);
     let back = window_is(&cluster, "the window is attended", |desk| desk.attached && !desk.unattended).await;
-    // Who was being served is being served.
+    // The visitor who was being served is still in service.
     let ticket = back.ticket.expect("the visitor is still there");
     assert_eq!((&ticket.number, ticket.state()), (&served.number, proto::TicketState::InService));
     officer.finish(&ticket, WINDOW).await.expect("and is done");

@@ -12,7 +12,8 @@ use serde_json::json;
 use std::io::Write;
 use v1::advance_case_request::Step;
 
-/// The emulator's charges by the last digit but one: 4,000 of which 1,500 are paid; paid; unknown.
+/// UINs for the emulator, where the next-to-last digit sets the status: 1,500 of 4,000 roubles paid; fully
+/// paid; unknown.
 const PARTLY_PAID: &str = "18810000000000000060";
 const PAID: &str = "18810000000000000079";
 const UNKNOWN: &str = "18810000000000000095";
@@ -114,7 +115,7 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     );
     assert!(oknoctl(&cluster, &format!("ask send {case} --needed")).unwrap().contains("nothing is left"));
 
-    // A slip stops all of a click.
+    // One typo makes the whole batch of requests fail.
     let slip = request("gmp.charges-by-uin", &[("uin", "18810000000000000002")]);
     let refused = work.send(vec![request("gmp.charges-by-payer", &[]), slip], false).await.unwrap_err();
     assert!(refused.problem().message.contains("check digits agree"), "{refused:?}");
@@ -187,7 +188,7 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     assert!(cluster.admin().call(work.wanted(8)).await.unwrap().answer.is_some());
 }
 
-/// The address register with one house.
+/// Imports an address register with one house.
 fn import_addresses(rig: &Rig) {
     let live = "ISACTUAL='1' ISACTIVE='1'";
     let ids = |n: u32| format!("ID='{n}' OBJECTID='{n}' OBJECTGUID='00000000-0000-4000-8000-{n:012}'");

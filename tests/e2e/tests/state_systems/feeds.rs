@@ -21,7 +21,7 @@ async fn switch_on(cluster: &Cluster, module: &str) {
     cluster.admin().call(channel::install(&text.replace("on = false", "on = true"))).await.unwrap();
 }
 
-/// A visitor is received, and leaves an application. Gives the case.
+/// Plays a visit in which an application is submitted, and returns the case id.
 async fn visit(officer: &Desk, visitor: u32) -> String {
     officer.take_ticket(QUIET_OFFICE, SERVICE).await.unwrap();
     let ticket = officer.call_next(QUIET_OFFICE, WINDOW).await.unwrap();
@@ -61,7 +61,8 @@ async fn to_the_end(officer: &Desk, case: &str) {
     }
 }
 
-/// What the emulator has taken under this root element, oldest first, as the signature's transform writes it.
+/// Returns the XML of the messages with this root element that the emulator accepted, oldest first, after the
+/// SMEV transform.
 async fn taken(rig: &Rig, root: &str) -> Vec<String> {
     let received = rig.received().await;
     let good = received.iter().filter(|one| one["root"] == root && one["fault"] == "");
@@ -76,7 +77,7 @@ fn between<'a>(xml: &'a str, before: &str, after: char) -> &'a str {
 async fn what_happens_is_told_once_and_in_order_over_a_pause_and_a_change_of_leader() {
     let (mut cluster, rig) = Rig::start(3).await;
     let (officer, admin) = (cluster.officer(), cluster.admin());
-    // As shipped the feeds are off: of this visitor nothing is ever told.
+    // The feeds are off by default, so nothing about this visitor is ever sent.
     visit(&officer, 1).await;
     switch_on(&cluster, "mdm").await;
     switch_on(&cluster, "epgu").await;

@@ -1,4 +1,5 @@
-//! Kinds of data as data (R-I4): the shipped modules there and back, and a region that adds one by the manual.
+//! Tests configurable data kinds (R-I4): a round trip for each shipped module, and adding a module by
+//! following the manual.
 
 use okno_client::{
     state::{Answer, Outcome},
@@ -15,7 +16,7 @@ use serde_json::json;
 use std::path::Path;
 
 const MANUAL: &str = include_str!("../../../../docs/administrator/modules.md");
-/// The samples' charge has no payments at the emulator; this one has.
+/// The samples' charge, which has no payments in the emulator. `PAID` has one.
 const UNPAID: &str = "18810000000000000001";
 const PAID: &str = "18810000000000000079";
 /// As much of the tax service's schema as the new kind needs. It takes only the emulator's region, 99.
@@ -29,7 +30,7 @@ const SCHEMA: &str = r#"<xs:schema xmlns:xs="http://www.w3.org/2001/XMLSchema" e
   </xs:complexType></xs:element>
 </xs:schema>"#;
 
-/// Runs a command of `okno-smev` with the connector's file. Gives all that it said.
+/// Runs an `okno-smev` command with the connector's settings and returns its combined output.
 fn command(rig: &Rig, words: &[&str]) -> Result<String, String> {
     let mut command = bare(&std::path::absolute(sibling("okno-smev")).unwrap());
     let output = command.current_dir(&rig.keys).args(["--config", "smev.toml"]).args(words).output().unwrap();
@@ -63,7 +64,7 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
     let (cluster, rig) = Rig::start(1).await;
     let (officer, samples) = (cluster.officer(), samples());
     assert_eq!(samples.len(), 16);
-    // An ask of the test's own reaches those kinds, too, that no officer asks.
+    // A test-only request definition also covers the kinds that officers never request.
     let requests: Vec<_> =
         samples.iter().map(|(code, _)| format!("{{ channel = \"{CHANNEL}\", kind = \"{code}\" }}")).collect();
     let module = format!(
@@ -96,7 +97,7 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
         assert!(!answer.signed_by.is_empty(), "{code}: {answer:?}");
     }
 
-    // Those that come to us.
+    // Now test the inbound kinds.
     let number = officer.case(&case).await.unwrap().number;
     rig.order(json!({ "do": "ask-progress", "number": number })).await;
     rig.order(json!({ "do": "send-result", "number": number })).await;
@@ -118,7 +119,7 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
     assert!(result.summary.contains("98-000001: услуга оказана"), "{result:?}");
 }
 
-/// The file of this name as the manual prints it.
+/// Writes the named file with the contents shown in the manual, and returns them.
 fn write_as_in_the_manual(folder: &Path, name: &str) -> String {
     let (_, from_here) = MANUAL.split_once(&format!("`{name}`:\n\n```")).unwrap();
     let text = from_here.split_once('\n').unwrap().1.split_once("```").unwrap().0;

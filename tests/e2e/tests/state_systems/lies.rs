@@ -1,4 +1,4 @@
-//! A state that lies, repeats and loses.
+//! Tests a SMEV that forges, repeats and loses messages.
 
 use okno_client::v1 as proto;
 use okno_e2e::asks::{self, Asked, LIES};
@@ -11,7 +11,7 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
     let (cluster, mut rig) = Rig::start(3).await;
     let (officer, admin) = (cluster.officer(), cluster.admin());
 
-    // Each request is answered by a lie alone, whichever gets which.
+    // Each request gets only a forged answer; it does not matter which gets which.
     let mut asked = Vec::new();
     for (visitor, (lie, ..)) in (0..).zip(LIES) {
         asks::order_lie(&rig, lie, "held").await;
@@ -23,7 +23,7 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
             Err(how) => wrong.push(how),
             Ok(letter) => {
                 println!("{}: {} {}", lie.0, letter.reason, letter.subject);
-                // What came is kept, for whoever must find out who lied.
+                // The received bytes are stored for investigation.
                 let whose = Some(proto::get_channel_body_request::Whose::Letter(letter.number));
                 let request =
                     proto::GetChannelBodyRequest { channel: rig::CHANNEL.into(), whose, read: None };
@@ -46,13 +46,15 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
         one.truly_answered(&officer).await.unwrap();
     }
 
-    // A version that is not installed is SMEV's true word: it is acknowledged and kept, and the officer is told.
+    // An answer in an uninstalled version is genuine, so it is acknowledged and stored, and the officer is
+    // notified.
     asks::order_lie(&rig, "unknown-version", "never").await;
     let (request, _) = Asked::charge(&officer, 20).await.ended(&officer).await;
     assert!(request.state == "rejected" && request.summary.contains("99.0.0"), "{request:?}");
     asks::refused(&rig, &admin, ("unknown-version", "ANSWER_UNREADABLE", true)).await.unwrap();
 
-    // The same message again is dropped. A second one under another id changes no answer, and is a letter of the case.
+    // A duplicate is dropped. A second answer under another id leaves the first unchanged and becomes an
+    // inbound message of the case.
     for (order, letters) in [(json!({"do": "repeat"}), 0), (json!({"do": "lie", "lie": "twice"}), 1)] {
         let before = rig.counts().await["accepted"].as_u64().unwrap();
         rig.order(order.clone()).await;

@@ -1,4 +1,4 @@
-//! Messages to the state on three real nodes, with signer, connector and emulator.
+//! Tests messages to government systems on three real nodes, with the signer, the connector and the emulator.
 
 mod desk;
 mod feeds;

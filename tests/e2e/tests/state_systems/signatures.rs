@@ -43,7 +43,7 @@ impl Case {
             .unwrap()
     }
 
-    /// The first of its kind.
+    /// Returns the case's first signable subject of this kind.
     async fn subject(&self, desk: &Desk, kind: &str) -> Option<proto::SignedSubject> {
         self.list(desk)
             .await
@@ -165,7 +165,7 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
     }
     assert_eq!(case.list(&officer).await.unwrap().signatures, []);
     assert_eq!(certify("officer", &page).await.unwrap().check(), SignatureCheck::Valid);
-    // What came with the document is anybody's, and is kept even when it is bad.
+    // A signature that came with the document may be anybody's, and is stored even if invalid.
     for (holder, due) in [("provider", SignatureCheck::Valid), ("expired", SignatureCheck::Invalid)] {
         let signature = Some(upload(&officer, "page.sig", &sign(&rig, holder, &page).await).await);
         let attach = proto::AttachSignatureRequest {
@@ -225,7 +225,8 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
     assert_eq!(fault(case.check(&officer, &all[0]).await), "SIGNER_AWAY");
     assert_eq!(fault(case.list(&cluster.desk("operator", &people::writer(0))).await), "OFFICE_FOREIGN");
 
-    // Later: another leader, and the officer's certificate is revoked. Lists count in whole seconds.
+    // Later, the leader changes and the officer's certificate is revoked. Revocation times are in whole
+    // seconds, so wait for the next one.
     cluster.kill(cluster.leader().await);
     let last = all.last().unwrap().at.unwrap().seconds;
     eventually("a later second", SOON, async || {
@@ -330,7 +331,7 @@ async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
     for _ in 0..2 {
         assert_eq!(send(uin, &own).await.unwrap().request, 1);
     }
-    // The same without a signature is the same request.
+    // The same request without a signature counts as a duplicate.
     let again = proto::AskKindsRequest {
         case_id: case.0.clone(),
         requests: vec![proto::KindRequest { again: 1, ..Default::default() }],
@@ -358,7 +359,7 @@ async fn a_request_leaves_with_the_officers_signature_or_not_at_all() {
     assert_eq!((all.signatures.len(), all.signable[0].open), (1, false));
     assert_eq!(case.check(&officer, &all.signatures[0]).await.unwrap().check(), SignatureCheck::Valid);
 
-    // Sent again, it goes without what was signed.
+    // A resent request does not include the signed statement.
     officer.call(again).await.unwrap();
     rig.counted("requests", 2).await;
     let second = rig.received().await.into_iter().rfind(|one| one["operation"] == "SendRequest").unwrap();

@@ -40,7 +40,7 @@ async fn ended(officer: &Desk, asked: &Asked) -> (v1::CaseExchange, Answer) {
         return (exchange, Answer::default());
     }
     let bytes = body(officer, &asked.case, exchange.received.as_ref()).await;
-    // The case's hold on a file follows its answer by a commit.
+    // The case gains access to a file one commit after the answer, so retry.
     let answer =
         eventually("an answer", ANSWERED_WITHIN, async || Answer::read(&officer.client, &bytes).await).await;
     (exchange, answer)
@@ -60,7 +60,8 @@ async fn calls(rig: &Rig, text: &str, fault: &str) -> Vec<Value> {
     calls
 }
 
-/// A request that the emulator's orders can tell from others, and the text by which.
+/// Sends a request that the emulator's control commands can single out. Returns it with the text that
+/// identifies it.
 async fn marked(officer: &Desk, visitor: u32) -> (Asked, String) {
     let case = officer.open(visitor).await.unwrap();
     (Asked::kind(officer, &case, "gmp.charges-by-payer", &[]).await, mark(visitor))
@@ -101,7 +102,7 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     rig.kill_connector();
     rig.order(json!({"do": "behave"})).await;
 
-    // Another machine: another certificate and instance, and nothing of the first one's.
+    // Restart the connector as if on another host, with a new certificate and instance and no old state.
     let pair = channel::certificate(&cluster, "smev-2");
     rig.set("okno", "cert", pair.certificate.to_str().unwrap());
     rig.set("okno", "key", pair.key.to_str().unwrap());
@@ -157,12 +158,12 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     assert_eq!(rig.counts().await["requests"], 4);
 }
 
-/// What must come of a fault.
+/// The expected outcome of a request after a fault.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Then {
-    /// Answered after a second call with so many ids in all.
+    /// It is answered after a second call, using this many message ids in total.
     Answered(usize),
-    /// The same, but only after an operator has redriven it.
+    /// It becomes a dead letter, and is answered after an operator redrives it.
     Dead,
     Rejected,
     /// It is not sent again.
@@ -267,7 +268,7 @@ async fn every_fault_and_status_has_its_reaction() {
     assert_eq!(asks::parked(&admin).await, []);
 }
 
-/// Lets cases put any body into the state's channel.
+/// Installs a module that lets cases send arbitrary bodies to the SMEV channel.
 async fn install_raw_asks(cluster: &Cluster) {
     let ask = |kind: &str| {
         format!(
@@ -317,7 +318,7 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
     rig.set("ftp", "from_bytes", 200_000);
     rig.start_connector();
 
-    // To us: the case's officers read the files, and the envelope in which they came.
+    // Inbound: the case's officers can read the attachments and the envelope in which they came.
     for (visitor, way) in (1..).zip(["inline", "mtom", "ftp"]) {
         rig.order(json!({"do": "attach", "way": way, "bytes": 100_000, "matching": mark(visitor)})).await;
         let (_, answer) = ended(&officer, &marked(&officer, visitor).await.0).await;
@@ -338,7 +339,8 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
     let (exchange, answer) = ended(&officer, &marked(&officer, 4).await.0).await;
     assert!(answer.charges.len() == 100 && answer.more && exchange.received.unwrap().bytes < 2_000);
 
-    // From us: within the message, also when that is larger than a body and must be sent twice; and by FTP.
+    // Outbound: attachments go inside the message, even when it exceeds a channel body and must be sent
+    // twice, or by FTP.
     let upload =
         async |bytes: &[u8]| officer.client.upload_file(people::QUIET_OFFICE, "", bytes).await.unwrap().id;
     let result = |number: &str, extras: Value| json!({"to": "MFC99", "number": number, "service": "Справка", "applicant": "Образцова Анна", "outcome": "result", "text": "Готово", "smev": extras});
@@ -372,7 +374,7 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
         );
     }
 
-    // An officer's own signature goes along; one that does not hold stops the request here.
+    // An officer's personal signature is forwarded; an invalid one stops the request before it is sent.
     let fields = [
         ("From", "MFC00"),
         ("To", "MFC99"),
@@ -427,7 +429,7 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
         Some(read.case.unwrap().number).filter(|number| !number.is_empty()).ok_or("none yet")
     })
     .await;
-    // Our response, once the request is acknowledged.
+    // Scripts an inbound request and returns Okno's response, once the request is acknowledged.
     let respond = async |order: Value| {
         let before = rig.received().await.len();
         rig.order(order).await;
@@ -449,7 +451,8 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
     assert!(respond(json!({"do": "ask-progress", "number": "12345"})).await.contains("NO_DATA"));
     figures(&admin, "two questions kept", |figures| (figures.letters, figures.parked) == (2, 0)).await;
 
-    // The acknowledgement finds nothing, so the request comes again: the case gets it once, SMEV one response.
+    // The acknowledgement fails, so the request is redelivered. The case gets it once, and SMEV gets one
+    // response.
     rig.order(json!({"do": "attach", "way": "mtom", "bytes": 1_000})).await;
     rig.order(json!({"do": "fault", "fault": "TargetMessageIsNotFound", "on": "Ack"})).await;
     assert!(respond(json!({"do": "send-result", "number": number})).await.contains("true"));

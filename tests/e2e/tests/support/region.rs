@@ -37,7 +37,7 @@ impl Region {
         let raise = okno_client::v1::RaiseLevelRequest::default();
         cluster.admin().call(raise).await.expect("every member knows the level");
         for name in ["mail-channel.toml", "sms-channel.toml"] {
-            // No test waits for minutes between attempts.
+            // Shorten the retry delays, which are minutes in production.
             let text = fs::read_to_string(shipped(name))
                 .expect("shipped")
                 .replace("max_ms = 1800000", "max_ms = 2000");
