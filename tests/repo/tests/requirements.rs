@@ -1,5 +1,5 @@
-//! `docs/contributor/requirements.md` is true: every requirement has its clause, every file and test it names is there, what is built has
-//! a test, and every id that code or docs cite stands on the page.
+//! Checks `docs/contributor/requirements.md`: every requirement cites its clause, every file and test that it
+//! names exists, everything built has a test, and every id cited in code or docs is on the page.
 
 use crate::root;
 use std::{
@@ -16,7 +16,7 @@ const CITING: &[&str] = &["rs", "proto", "md", "toml", "sh", "py", "yml", "json"
 struct Requirement {
     text: String,
     source: String,
-    /// Files, after "in part" where something is missing, or "not built yet".
+    /// The implementing files, prefixed with "in part" if incomplete, or "not built yet".
     does: String,
     /// Files, each with the tests in it that show the requirement; a dash where nothing is built.
     test: String,
@@ -38,7 +38,7 @@ fn requirements() -> BTreeMap<String, Requirement> {
     found
 }
 
-/// What stands between backticks.
+/// Iterates over the code spans of a table cell.
 fn quoted(cell: &str) -> impl Iterator<Item = &str> {
     cell.split('`').skip(1).step_by(2)
 }
@@ -93,7 +93,7 @@ fn what_is_built_has_a_test_and_what_is_not_says_so() {
     }
 }
 
-/// Every `R-` with a capital letter and digits behind it.
+/// Returns the requirement ids in a text: `R-`, a capital letter and digits.
 fn cited(text: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for (at, _) in text.match_indices("R-") {

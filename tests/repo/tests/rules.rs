@@ -1,5 +1,6 @@
-//! Alert rules, dashboards and runbooks hold together: promtool accepts and tries the rules, every figure they name
-//! exists, every alert was tried and has its page, and every command that a page names is one.
+//! Checks that alert rules, dashboards and runbooks are consistent: promtool accepts and tests the rules,
+//! every metric that they name exists, every alert has a test and a runbook, and every documented command
+//! parses.
 
 use crate::root;
 use clap::{Parser, error::ErrorKind};
@@ -88,7 +89,7 @@ fn every_alarm_of_a_node_has_its_page() {
     }
 }
 
-/// Names of families in a text of queries.
+/// Returns the names of the metric families used in PromQL queries.
 fn families(text: &str) -> BTreeSet<String> {
     let word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
     text.split(|letter: char| !word(letter))
@@ -100,7 +101,7 @@ fn families(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Families in the published list, which a running node is held against.
+/// Returns the metric families in the published list, which another test compares with a running node.
 fn published() -> BTreeSet<String> {
     let page = read("docs/operator/metrics.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `"));
@@ -147,7 +148,7 @@ fn pages() -> Vec<PathBuf> {
     let mut found = vec![root().join("README.md")];
     for entry in walkdir::WalkDir::new(root().join("docs")).sort_by_file_name() {
         let path = entry.expect("readable").into_path();
-        // Decisions tell what was, not what to type.
+        // Skip ADRs, which record past decisions rather than commands to type.
         if path.extension().is_some_and(|extension| extension == "md")
             && !path.starts_with(root().join("docs/contributor/adr"))
         {
@@ -157,7 +158,7 @@ fn pages() -> Vec<PathBuf> {
     found
 }
 
-/// A command as a page shows it, and whether the page means it to be typed as it stands.
+/// A command found in the documentation. `whole` is true if it is meant to be typed exactly as written.
 #[derive(Debug)]
 struct Shown {
     text: String,
@@ -173,7 +174,7 @@ fn commands(page: &str, name: &str) -> Vec<Shown> {
         if line.trim_start().starts_with("```") {
             fenced = !fenced;
         } else if fenced {
-            // Ends of lines that go on, and what stands before the command itself.
+            // Join continued lines, and strip prompts and `sudo`.
             open.push_str(line.trim());
             if let Some(rest) = open.strip_suffix('\\') {
                 open = rest.to_owned();
@@ -195,7 +196,7 @@ fn commands(page: &str, name: &str) -> Vec<Shown> {
     found
 }
 
-/// Words of a line as a shell parts them: quotes hold together, a comment or a redirection ends it.
+/// Splits a line into words as a shell does, honouring quotes and stopping at a comment or redirection.
 fn words(line: &str) -> Vec<String> {
     let (mut words, mut word, mut quote, mut begun) = (Vec::new(), String::new(), None, false);
     for letter in line.chars() {
@@ -220,7 +221,8 @@ fn words(line: &str) -> Vec<String> {
     words
 }
 
-/// Why a command is none of `oknoctl`'s. In running text arguments may be left out, and words in capitals stand for them.
+/// Returns the reason that `oknoctl` cannot parse a command, if any. Inline commands may omit arguments, and
+/// words in capitals are placeholders.
 fn wrong(shown: &Shown) -> Option<String> {
     let placeholder = |word: &str| word.chars().all(|letter| letter.is_ascii_uppercase() || letter == '_');
     let example = |word: String| match word.as_str() {

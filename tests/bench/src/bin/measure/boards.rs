@@ -1,12 +1,13 @@
-//! What the boards of an office cost it: 500 commits a second in one office without boards, and with many that watch it on
-//! one node, in turns.
+//! Measures what display boards cost an office: 500 commits per second, in alternating phases without boards
+//! and with many boards on one node.
 //!
-//! - The commits are visits: ticket, call, call again, begin, finish; four of the five change the board.
-//! - Writers and boards are at the leader: the node that decides, replicates and applies also serves every board.
-//! - Every board is a client of its own with a connection of its own, as in a hall. They share a thread of this process that
-//!   yields to everything else: boards are machines of their own, and what they cost the node is asked for. That they keep up all
-//!   the same is checked.
-//! - At the end every board must show what the queue shows, having been told of every change or of a later one of the ticket.
+//! - The commits are visits: ticket, call, call again, begin, finish. Four of the five change the board.
+//! - Writers and boards use the leader, so one node decides, replicates, applies and serves every board.
+//! - Each board is a separate client with its own connection. They share one idle-priority thread, because
+//!   real boards are separate devices and only the node's cost is measured. The benchmark checks that they
+//!   keep up.
+//! - At the end every board must match the queue, having received each change or a later one for the same
+//!   ticket.
 
 use crate::figures::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary};
 use futures::StreamExt;
@@ -32,16 +33,17 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// What an office may come to, with every window at work.
+/// Commits per second: the peak of an office with every window busy.
 const RATE: u32 = 500;
 const SECONDS: u32 = 7;
-/// Phases with boards; one more is without, for they take turns: a disk that is slow for a while is slow for both.
+/// Number of phases with boards. They alternate with phases without (one more), so that a temporarily slow
+/// disk affects both.
 const ROUNDS: usize = 11;
-/// Counted by nobody: connections, caches and windows are opened in it.
+/// Unmeasured warm-up, in which connections, caches and windows are opened.
 const WARM_UP_SECONDS: u32 = 5;
-/// Each has one visitor at a time: more than ever have a call under way.
+/// Number of windows, each with one visitor at a time; more than the calls ever in flight.
 const WINDOWS: usize = 48;
-/// Letters of the office's groups, one a service: 999 tickets each.
+/// Ticket prefixes, one per service; each allows 999 tickets.
 const LETTERS: &str = "АБВГДЕЖЗИКЛМНОПРСТ";
 const SERVICES: [&str; 17] = [
     "fns.inn",
@@ -62,10 +64,10 @@ const SERVICES: [&str; 17] = [
     "sfr.snils",
     "sfr.unified-benefit",
 ];
-/// Boards that connect at a time: fewer than a node takes handshakes.
+/// Number of boards that connect concurrently, below a node's limit on handshakes.
 const CONNECTING: usize = 16;
 const CONNECTED_WITHIN: Duration = Duration::from_secs(120);
-/// Until the last change has reached every board: its frame is under way for a fraction of a second.
+/// Time limit for the last change to reach every board, which normally takes a fraction of a second.
 const SHOWN_WITHIN: Duration = Duration::from_secs(20);
 
 pub async fn boards(watchers: usize) -> Value {
@@ -103,10 +105,10 @@ pub async fn boards(watchers: usize) -> Value {
         "with": summary(&Phase::all(&with)),
         "p99_ratio": ratio(p99(&with), p99(&without)),
         "p99_ratio_of_median_phases": ratio(Phase::median_p99(&with), Phase::median_p99(&without)),
-        // To the mean of the phases before and after it, the median of all phases with boards: a host that is slow for some
-        // phases is slow on both sides.
+        // The median ratio of each phase with boards to the mean of its two neighbours, which cancels out a
+        // temporarily slow host.
         "p99_ratio_to_neighbours": median(to_neighbours(&with, &without)),
-        // What the machine does by itself shows in how far phases of one kind differ.
+        // The spread among phases of one kind shows the host's own noise.
         "phases_without": without.iter().map(Phase::told).collect::<Vec<_>>(),
         "phases_with": with.iter().map(Phase::told).collect::<Vec<_>>(),
         "boards": seen,
@@ -122,7 +124,7 @@ struct Phase {
 }
 
 impl Phase {
-    /// Every commit of these phases.
+    /// Returns the latencies of all commits in these phases.
     fn all(phases: &[Self]) -> Vec<Duration> {
         phases.iter().flat_map(|phase| &phase.times).copied().collect()
     }
@@ -131,7 +133,8 @@ impl Phase {
         percentile(&self.times, 99).unwrap_or_default().as_secs_f64()
     }
 
-    /// Of the phase in the middle: one in which the disk or the host stood still does not decide.
+    /// Returns the median of the phases' p99, so that one phase with a stalled disk or host does not
+    /// dominate.
     fn median_p99(phases: &[Self]) -> Option<Duration> {
         median(phases.iter().map(Self::p99).collect()).map(Duration::from_secs_f64)
     }
@@ -146,7 +149,7 @@ impl Phase {
     }
 }
 
-/// Phase `n` with boards stands between the phases `n` and `n + 1` without.
+/// Returns the ratio of each phase's p99 with boards to the mean of phases `n` and `n + 1` without.
 fn to_neighbours(with: &[Phase], without: &[Phase]) -> Vec<f64> {
     let around = without.windows(2).map(|around| (around[0].p99() + around[1].p99()) / 2.0);
     with.iter().zip(around).map(|(phase, around)| phase.p99() / around).collect()
@@ -179,7 +182,7 @@ async fn cpu(cluster: &Cluster) -> BTreeMap<u64, f64> {
     used
 }
 
-/// The whole queue, a letter for every service, and windows enough.
+/// Waits for the queue's feature level, then sets up a ticket prefix for every service and enough windows.
 async fn furnish(cluster: &Cluster) {
     queue::levelled(cluster).await;
     let admin = cluster.admin();
@@ -200,7 +203,7 @@ async fn furnish(cluster: &Cluster) {
     }
 }
 
-/// Where a window's visit stands.
+/// The stage of a window's current visit.
 enum At {
     Nothing,
     Waiting,
@@ -209,12 +212,12 @@ enum At {
     Serving(proto::Ticket),
 }
 
-/// One window: visit after visit, a commit a turn. A window calls once for every ticket that it had given out, so that
-/// somebody always waits.
+/// A worker that plays visits at one window, one commit per turn. It calls once for each ticket that it took,
+/// so somebody is always waiting.
 struct Visit {
     desk: Desk,
     window: String,
-    /// Tickets of all windows so far: services take turns.
+    /// The number of tickets taken by all windows, used to rotate through the services.
     taken: Rc<Cell<usize>>,
     at: At,
 }
@@ -250,13 +253,13 @@ impl Worker for Visit {
     }
 }
 
-/// What one board was told.
+/// Statistics of the frames that one board received.
 #[derive(Default)]
 struct Seen {
-    /// Sequence of the first picture and of the last frame.
+    /// The sequence number of the first frame; `last` is that of the latest.
     first: u64,
     last: u64,
-    /// Frames with news, frames that are a sign of life; pictures among them.
+    /// The number of frames with changes. `idle` counts heartbeats, and `anew` full refreshes.
     frames: u64,
     idle: u64,
     anew: u64,
@@ -266,7 +269,7 @@ struct Seen {
     board: Board,
 }
 
-/// How far the boards are, for those who wait for them.
+/// The boards' progress, shared with the code that waits for them.
 #[derive(Default)]
 struct Progress {
     connected: AtomicUsize,
@@ -304,7 +307,7 @@ impl Watching {
         watching
     }
 
-    /// Waits until every board shows what there is, and ends them.
+    /// Waits until every board is up to date, stops them and returns their statistics.
     async fn end(self, cluster: &Cluster, node: u64) -> Value {
         let watched_mib = resident_mib(cluster, node);
         let desk = cluster.desk_at(node, "board", "board-tikhaya");
@@ -325,7 +328,7 @@ impl Watching {
             assert_eq!(seen.board, shown, "a board shows what the queue shows");
         }
         let sum = |of: fn(&Seen) -> u64| boards.iter().map(of).sum::<u64>();
-        // What every board would have been told change by change.
+        // The number of entries that the boards would have received without coalescing.
         let changes = sum(|seen| seen.last - seen.first);
         let ages: Vec<Duration> = boards.iter().flat_map(|seen| seen.ages.iter().copied()).collect();
         json!({
@@ -361,7 +364,7 @@ async fn watch_all(
     progress: &Progress,
     stopped: &watch::Receiver<bool>,
 ) -> Vec<Seen> {
-    // Connected some at a time, and all of them watched from their first frame on.
+    // Connect a few boards at a time, and watch each from its first frame on.
     let turns = tokio::sync::Semaphore::new(CONNECTING);
     let boards: futures::stream::FuturesUnordered<_> = (0..progress.sequences.len())
         .map(async |number| {
@@ -404,7 +407,8 @@ impl Seen {
         } else {
             self.frames += 1;
             self.entries += frame.entries.len() as u64;
-            // Behind the newest of a picture there may have come one that is gone again.
+            // In a full refresh, the newest entry may not be the latest change, because a later ticket may
+            // already be gone.
             let newest = frame.entries.last().filter(|newest| newest.sequence == frame.sequence);
             let at = newest.and_then(|newest| SystemTime::try_from(newest.at?).ok());
             self.ages.extend(at.and_then(|at| at.elapsed().ok()));

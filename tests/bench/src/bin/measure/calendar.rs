@@ -1,5 +1,6 @@
-//! What it costs that another production calendar moves the deadlines of open cases (R-C2): the leader counts them anew beside
-//! running work. All cases are due on one day, which becomes a holiday: the worst that can be.
+//! Measures the cost of a production calendar change that moves the deadlines of open cases (R-C2). The
+//! leader recomputes them alongside normal work. This is the worst case: all are due on one day, which
+//! becomes a holiday.
 
 use crate::{
     clients,
@@ -13,10 +14,10 @@ use proto::case_filter::{By, DeadlineFilter};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// Commands a second of the officers beside it.
+/// Commands per second of the officers' background load.
 const RATE: u32 = 300;
 const SECONDS: u32 = 20;
-/// Longer than counting all of them may take.
+/// A timeout longer than recomputing all deadlines may take.
 const WITHIN: Duration = Duration::from_secs(900);
 
 pub async fn calendar(cases: u64) -> Value {

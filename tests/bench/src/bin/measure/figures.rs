@@ -1,4 +1,4 @@
-//! What measurements have in common: calls at an even pace, times summed up, figures read from nodes.
+//! Shared helpers for benchmarks: evenly paced calls, latency summaries and node metrics.
 
 use okno_drills::{harness::http, limits};
 use okno_e2e::cluster::Cluster;
@@ -9,13 +9,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// One who makes a call whenever its turn comes.
+/// A load generator that makes one call per turn.
 pub trait Worker {
     async fn turn(&mut self);
 }
 
-/// Gives out `rate` turns a second for so many seconds, at even distances, and tells how long after its moment each
-/// was done: a turn that found no worker free has waited, and that is counted. The clock has steps of a millisecond.
+/// Runs `rate` evenly spaced turns per second for `seconds`. Returns each turn's latency from its scheduled
+/// time, including any wait for a free worker. The timer's resolution is one millisecond.
 pub async fn paced(workers: &mut [impl Worker], rate: u32, seconds: u32) -> Vec<Duration> {
     let (next, turns) = (Cell::new(0), rate * seconds);
     let begun = Instant::now();
@@ -50,18 +50,18 @@ pub fn percentile(times: &[Duration], percent: usize) -> Option<Duration> {
     sorted.get(place).copied()
 }
 
-/// To hundredths.
+/// Converts a duration to milliseconds, rounded to two decimals.
 pub fn millis(time: Duration) -> f64 {
     (time.as_secs_f64() * 1e5).round() / 1e2
 }
 
-/// One time's part of another, to hundredths; `None`: one of them is missing or nought.
+/// Returns `one / other` rounded to two decimals, or `None` if either is missing or `other` is zero.
 pub fn ratio(one: Option<Duration>, other: Option<Duration>) -> Option<f64> {
     let (one, other) = (one?.as_secs_f64(), other?.as_secs_f64());
     (other > 0.0).then(|| (one / other * 100.0).round() / 100.0)
 }
 
-/// A node's page of figures: family with its labels, as shown, and the value.
+/// A node's Prometheus metrics, keyed by name with labels.
 #[derive(Debug, Default)]
 pub struct Page(BTreeMap<String, f64>);
 
@@ -79,7 +79,7 @@ impl Page {
         self.0.get(name).copied()
     }
 
-    /// Those of a family that has labels, by the label `key`.
+    /// Returns the samples of a family, keyed by the value of the label `key`.
     pub fn by_label(&self, family: &str, key: &str) -> BTreeMap<String, f64> {
         let (begin, key) = (format!("{family}{{"), format!("{key}=\""));
         let of_family = self.0.iter().filter(|(name, _)| name.starts_with(&begin));

@@ -1,26 +1,34 @@
-//! Measurements of whole clusters that are too long for a test; each prints one JSON object on standard output.
+//! Benchmarks of whole clusters that are too long for a test. Each prints one JSON object on standard output.
+//! Defaults are in parentheses.
 //!
-//! - `measure failover [N]`: SIGKILL of the leader under 16 writers, N times (20): time to the next acknowledged write.
-//! - `measure transfer [N]`: leadership handed over N times (20) under 16 writers: what they feel of it.
-//! - `measure rolling [N]`: every node stopped, started and ready again in turn, N rounds (2).
-//! - `measure mains [N]`: mains lost at one machine N times (10): time to the notice at a workstation of another.
-//! - `measure replace [N]`: a member's machine replaced by a new one N times (5): added, sent a copy of the database,
-//!   promoted, the old one taken out.
-//! - `measure residency [CASES]`: memory that resident idle case actors take (100,000).
-//! - `measure restart [CASES]`: time until a node with so many cases on disk is ready (1,000,000).
-//! - `measure boards [WATCHERS]`: 500 commits a second in one office without boards and with so many on one node (1,000).
-//! - `measure pages [PAGES]`: commits without pages and with so many open officers' pages (1,000), and their memory.
-//! - `measure link`: an officer's page behind the narrowest link that the law allows.
-//! - `measure timers [TIMERS]`: commands and restarts without pending timers and with so many (1,000,000).
-//! - `measure calendar [CASES]`: another production calendar moves the deadline of so many open cases (100,000).
-//! - `measure reports [SECONDS]`: commands at half load while nodes keep figures and while they do not, in eight phases of so long (15).
-//! - `measure scans [OFFICERS]`: commands without scans, and while so many officers each add one of 2 MB a minute (50).
-//! - `measure smev [MESSAGES] [BACKLOG]`: signed requests there and back through one connector (6,000); commands without and
-//!   while so many answers are taken in that have waited in SMEV (100,000).
-//! - `measure office [PART] [PERCENT]`: an office's machine behind a narrow or broken line, as a table in Markdown. Parts: `break`,
-//!   `first`, `day`, `pages`, `days`, of at most four minutes each (`all`); at so many hundredths of their size (100).
+//! - `measure failover [N]`: kills the leader N times (20) under 16 writers; time to the next acknowledged
+//!   write.
+//! - `measure transfer [N]`: transfers leadership N times (20) under 16 writers; the effect on them.
+//! - `measure rolling [N]`: restarts every node in turn, for N rounds (2).
+//! - `measure mains [N]`: cuts mains power at one host N times (10); time to the notice at a workstation of
+//!   another node.
+//! - `measure replace [N]`: replaces a member's host N times (5): add, send a snapshot, promote, remove the
+//!   old member.
+//! - `measure residency [CASES]`: memory of idle resident case actors (100,000).
+//! - `measure restart [CASES]`: time until a node with this many cases on disk is ready (1,000,000).
+//! - `measure boards [WATCHERS]`: 500 commits per second in one office, without and with boards on one node
+//!   (1,000).
+//! - `measure pages [PAGES]`: commits without and with open officers' pages (1,000), and their memory.
+//! - `measure link`: an officer's page over the slowest link that the law allows.
+//! - `measure timers [TIMERS]`: commands and restarts without and with pending timers (1,000,000).
+//! - `measure calendar [CASES]`: a calendar change that moves the deadlines of open cases (100,000).
+//! - `measure reports [SECONDS]`: commands at half load with and without report collection, in eight phases
+//!   of this length (15).
+//! - `measure scans [OFFICERS]`: commands without scans and while this many officers each add 2 MB per minute
+//!   (50).
+//! - `measure smev [MESSAGES] [BACKLOG]`: round trips of signed requests through one connector (6,000);
+//!   commands without and while draining a backlog of answers from SMEV (100,000).
+//! - `measure office [PART] [PERCENT]`: an office server on a slow or broken link, printed as a Markdown
+//!   table. The parts are `break`, `first`, `day`, `pages` and `days`, of at most four minutes each (`all`);
+//!   PERCENT scales their size (100).
 //!
-//! `residency`, `restart` and `timers` write through the public interface and take as long as that takes: see `docs/operator/performance.md`.
+//! `residency`, `restart` and `timers` load their data through the public API, which takes a while: see
+//! `docs/operator/performance.md`.
 
 mod boards;
 mod calendar;
@@ -142,9 +150,9 @@ async fn tries(count: usize) -> serde_json::Value {
     })
 }
 
-/// Opens so many cases and compares how the leader's memory grows with how the followers' does: stores, caches and
-/// queues grow alike on all, actors live on the leader alone. What grows with work only (write buffers, queues) is
-/// filled beforehand by writes to few entities.
+/// Opens cases and compares the leader's memory growth with the followers'. Stores, caches and queues grow
+/// alike on all nodes, but actors live only on the leader. Write buffers and queues are filled beforehand by
+/// writes to a few entities.
 async fn residency(cases: u64) -> serde_json::Value {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.wait_ready().await.0;
@@ -155,7 +163,7 @@ async fn residency(cases: u64) -> serde_json::Value {
     let begun = Instant::now();
     open_cases(&clients, cases, 1_000).await;
     let seconds = begun.elapsed().as_secs_f64();
-    // Followers apply the last of it.
+    // Wait until the followers have applied everything.
     let index = cluster.status(leader).await.expect("the leader answers").applied_index;
     for node in cluster.ids() {
         cluster.wait_applied(node, index).await;
@@ -222,7 +230,7 @@ async fn open_cases(clients: &[Client], count: u64, from: u32) -> Vec<String> {
     open_cases_of(clients, count, from, |_| people::SERVICE.to_owned()).await
 }
 
-/// As [`open_cases`], of a service that goes by the visitor's number.
+/// Like [`open_cases`], but `service` chooses each case's service from the visitor's number.
 async fn open_cases_of(clients: &[Client], count: u64, from: u32, service: fn(u32) -> String) -> Vec<String> {
     let next = Arc::new(AtomicU64::new(0));
     let openers = (0..OPENERS).map(|n| {
@@ -282,7 +290,7 @@ fn resident_kib(pid: u32) -> u64 {
     line.split_whitespace().nth(1).and_then(|kib| kib.parse().ok()).expect("a number of KiB")
 }
 
-/// What the node itself says about its actors, line by line, so that the figure above can be read beside it.
+/// Returns the node's own metrics about resident actors, for comparison with the measured memory.
 async fn resident_actors(cluster: &Cluster, node: u64) -> Vec<String> {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     let mut stream =

@@ -4,9 +4,9 @@ use okno_drills::harness::ups::Supplies;
 use okno_e2e::{cluster::Cluster, station::Station};
 use std::time::{Duration, Instant};
 
-/// A notice that takes longer is not told at all.
+/// Timeout for the notice; the benchmark fails beyond it.
 const TOLD_WITHIN: Duration = Duration::from_secs(60);
-/// How long mains must stand before the alarm is over; short, so that the next try comes soon.
+/// How long mains must be stable before the alarm clears; short, to speed up the next try.
 const STEADY: &str = "1s";
 
 /// Loses mains at node 1, `count` times. Needs Debian's nut-server, like the tests of supplies.

@@ -1,9 +1,11 @@
-//! What pages cost: the cluster, when a thousand officers have one open, and the officer behind a narrow link.
+//! Measures the cost of web pages: for the cluster, with a thousand officers' pages open, and for an officer
+//! on a slow link.
 //!
-//! - The officers work in [`OFFICES`] offices, and visitors come to those as fast as a thousand officers serve them; each change
-//!   draws the strip of every page of its office anew. Beside that the same commits are measured as without pages.
+//! - The officers work in [`OFFICES`] offices, where visitors arrive as fast as a thousand officers serve
+//!   them. Each change redraws the queue strip on every page of its office. The same commits are timed with
+//!   and without pages.
 //! - Pages are WebSockets with an officer's session, spread over all nodes, without workstations.
-//! - The narrow link is the browser's own: it holds back what is sent and received as the law's smallest link would.
+//! - The slow link is emulated by the browser, which throttles traffic to the legal minimum.
 
 use crate::figures::{millis, percentile, ratio, resident_mib, summary};
 use fantoccini::wd::WebDriverCompatibleCommand;
@@ -29,9 +31,9 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 const OFFICES: usize = 40;
 /// Five changes a visit, ten visits an hour, a thousand officers.
 const CHANGES_A_SECOND: u64 = 14;
-/// Documents added one after the other: what an officer waits for.
+/// Number of timed commits. Each adds a document, a typical command that an officer waits for.
 const COMMITS: usize = 3_000;
-/// Kilobits a second and milliseconds there and back (R-R9).
+/// The link's speed in kbit/s and its round-trip time in milliseconds (R-R9).
 const LINK: (u64, u64) = (256, 100);
 
 pub async fn pages(count: usize) -> Value {
@@ -71,7 +73,7 @@ pub async fn pages(count: usize) -> Value {
     })
 }
 
-/// MiB of all nodes together.
+/// Returns the resident memory of all nodes together, in MiB.
 fn memory(cluster: &Cluster) -> u64 {
     cluster.ids().into_iter().map(|node| resident_mib(cluster, node)).sum()
 }
@@ -80,7 +82,7 @@ fn office(number: usize) -> String {
     format!("pages-{number:02}")
 }
 
-/// Offices with an officer each; their sessions.
+/// Creates offices with one officer each and returns the officers' sessions.
 async fn furnish(cluster: &Cluster) -> Vec<String> {
     let admin = cluster.admin();
     let server = cluster.desk("web", "pages");
@@ -114,7 +116,7 @@ async fn furnish(cluster: &Cluster) -> Vec<String> {
     sessions
 }
 
-/// One officer's open page; how often it was drawn.
+/// Holds one officer's page open and returns how often it was redrawn.
 async fn page(home: String, session: String, open: Arc<AtomicUsize>, stop: Arc<AtomicBool>) -> usize {
     let host = home.trim_start_matches("http://").to_owned();
     let port = host.rsplit(':').next().expect("a port").to_owned();
@@ -167,7 +169,7 @@ async fn commits(cluster: &Cluster) -> Vec<Duration> {
     times
 }
 
-/// Has Chromium hold back its traffic.
+/// A WebDriver command that makes Chromium throttle its traffic.
 #[derive(Debug)]
 struct Narrow;
 
@@ -184,7 +186,8 @@ impl WebDriverCompatibleCommand for Narrow {
     }
 }
 
-/// Bytes of bodies for the page that is shown. What the worker hands on counts as it is after decompression.
+/// Returns the body bytes received for the current page. Responses that pass through the service worker count
+/// at their decompressed size.
 async fn received(browser: &Browser) -> u64 {
     let script = "return performance.getEntries().reduce((sum, one) => sum + (one.encodedBodySize || 0), 0)";
     browser
@@ -196,7 +199,7 @@ async fn received(browser: &Browser) -> u64 {
         .map_or(0, |sum| sum as u64)
 }
 
-/// An officer at a narrow link.
+/// Measures an officer's pages over a slow link.
 pub async fn link() -> Value {
     let cluster = Cluster::start(3).await;
     accounts::open(&cluster, people::OFFICER).await;

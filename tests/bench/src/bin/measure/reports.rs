@@ -1,5 +1,5 @@
-//! What keeping the figures of reports costs: commands at half the rate that the cluster can take, with nodes that keep them and with
-//! nodes that do not. How long a year's report takes is measured by `node/reports/examples/year.rs`.
+//! Measures the cost of collecting report data: commands at half the cluster's capacity, with collection on
+//! and off. `node/reports/examples/year.rs` measures how long a year's report takes.
 
 use crate::figures::{Worker, paced, percentile, ratio, summary};
 use okno_client::v1::{self as proto, advance_case_request::Step};
@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 const WORKERS: u32 = 64;
-/// In this order, so that neither gets the younger database or the quieter minute.
+/// Whether collection is on in each phase. The order gives neither setting the younger database or a quieter
+/// minute.
 const KEEPS: [bool; 8] = [false, true, true, false, true, false, false, true];
 
 /// Takes one case after another through its whole life, a command a turn; a third of the commands give a fact.

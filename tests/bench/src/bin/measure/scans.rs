@@ -12,14 +12,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Commands a second of the officers beside it.
+/// Commands per second of the officers' background load.
 const RATE: u32 = 300;
 const WARM_UP_SECONDS: u32 = 10;
-/// Phases of a minute, without and with in turn, so that what else happens on the machine falls on both.
+/// Number of rounds, each a minute without scans and a minute with, so that noise on the host affects both.
 const ROUNDS: u32 = 2;
 const SECONDS: u32 = 60;
 
-/// An A4 page at 300 or 150 dpi, with as much grain as makes a JPEG of so many bytes.
+/// Returns a noisy A4 JPEG at 300 or 150 dpi, at the lowest quality that reaches `size` bytes.
 pub fn page(dpi: u32, size: usize) -> Vec<u8> {
     let grain = |x: u32, y: u32| {
         (x.wrapping_mul(0x9E37_79B9) ^ y.wrapping_mul(0x85EB_CA6B)).wrapping_mul(0xC2B2_AE35) >> 27
@@ -38,7 +38,7 @@ pub fn page(dpi: u32, size: usize) -> Vec<u8> {
 
 /// Adds a page as the scan of a case's document; each `number` makes another file of it.
 pub async fn add(desk: &Desk, office: &str, (case, document): (&str, u32), page: &[u8], number: u32) {
-    // A comment behind the first marker.
+    // Insert a JPEG comment after the first marker to make the file unique.
     let bytes = [&page[..2], &[0xFF, 0xFE, 0, 6], &number.to_be_bytes(), &page[2..]].concat();
     let file = desk.client.upload_file(office, "scan.jpg", &bytes).await.expect("a good scan");
     let files = vec![proto::NamedFile { id: file.id, name: file.name }];

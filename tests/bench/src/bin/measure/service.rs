@@ -1,5 +1,6 @@
-//! What clients feel of planned work on a cluster: leadership handed over, every node restarted in turn, machines replaced. The writers use
-//! the client library as applications do, so what it hides is hidden here too.
+//! Measures how planned maintenance affects clients: leadership transfers, rolling restarts and host
+//! replacements. The writers use the client library as applications do, so failures that it retries are not
+//! visible.
 
 use okno_client::v1 as proto;
 use okno_e2e::cluster::Cluster;
@@ -11,9 +12,9 @@ use std::time::{Duration, Instant};
 const WRITERS: usize = 16;
 /// Writes between two events: everybody is back and at work.
 const WRITES_BETWEEN: usize = 500;
-/// Ids of machines that come in the place of others.
+/// The node id of the first replacement host.
 const FIRST_NEW: u64 = 11;
-/// A window without an acknowledged write after it has failed.
+/// Time limit for the first acknowledged write after a maintenance window.
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(30);
 
 /// Hands leadership over, `count` times.
@@ -55,8 +56,8 @@ pub async fn rolling(rounds: usize) -> serde_json::Value {
     finish("rolling", cluster, load, windows).await
 }
 
-/// Puts a new machine in the place of a member, the leader's among them, `count` times. The log is short, so that each new
-/// one is sent a copy of the database. The clients are given the addresses of all machines beforehand.
+/// Replaces a member, sometimes the leader, with a new host `count` times. The log is short, so each new node
+/// needs a snapshot. The clients know all hosts' addresses in advance.
 pub async fn replacements(count: usize) -> serde_json::Value {
     let plan = Plan::default().setting("raft", "keep_log_for", "1s").setting("raft", "keep_log_entries", 100);
     let mut cluster = Cluster::prepare_as(&plan);
@@ -89,7 +90,7 @@ pub async fn replacements(count: usize) -> serde_json::Value {
     finish("replace", cluster, load, windows).await
 }
 
-/// Checks that nothing was lost, and says what the windows cost.
+/// Checks that no write was lost and reports the latencies during the maintenance windows.
 async fn finish(
     measurement: &str,
     cluster: Cluster,

@@ -1,5 +1,6 @@
-//! Signed messages through one connector to SMEV and back (R-I1), and what a backlog of answers costs everybody else. Three nodes,
-//! connector, signer and emulator share the machine; a message is three signed calls of ours and two signatures that we check.
+//! Measures round trips of signed messages through one SMEV connector (R-I1), and the effect of a backlog of
+//! answers on other commands. Three nodes, the connector, the signer and the emulator share the host. Each
+//! message takes three signed calls and two signature checks.
 
 use crate::{
     figures::{paced, percentile, ratio, resident_mib, summary},
@@ -18,15 +19,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Requests of one click, each for a case of its own.
+/// Number of requests that each case sends in one call.
 const CLICK: u64 = 4;
 /// Officers who click at once.
 const ASKERS: usize = 16;
-/// Commands a second of the officers beside the backlog.
+/// Commands per second of the officers' background load.
 const RATE: u32 = 100;
 const WARM_UP_SECONDS: u32 = 3;
 const USUAL_SECONDS: u32 = 15;
-/// Of a run that gets nowhere.
+/// Timeout for a run that makes no progress.
 const WITHIN: Duration = Duration::from_secs(3_600);
 
 async fn figures(admin: &Desk) -> proto::ChannelFigures {
@@ -43,7 +44,7 @@ async fn until(admin: &Desk, what: &str, holds: impl Fn(&proto::ChannelFigures) 
     .await;
 }
 
-/// Every case asks for the charges of its applicant, so many times. Gives the number of requests.
+/// Makes every case send `CLICK` requests for its applicant's charges. Returns the total number of requests.
 async fn ask(cluster: &Cluster, cases: &[String]) -> u64 {
     let (clients, next) = (crate::clients(cluster), Cell::new(0));
     let request = proto::KindRequest { kind: "gmp.charges-by-payer".into(), ..Default::default() };
@@ -58,7 +59,7 @@ async fn ask(cluster: &Cluster, cases: &[String]) -> u64 {
     cases.len() as u64 * CLICK
 }
 
-/// The sampled cases have all their answers.
+/// Waits until a sample of the cases have all their answers.
 async fn answered(cluster: &Cluster, cases: &[String]) {
     let auditor = cluster.admin();
     for case in cases.iter().step_by(cases.len() / 50 + 1).chain(cases.last()) {
@@ -77,7 +78,7 @@ async fn answered(cluster: &Cluster, cases: &[String]) {
 
 pub async fn smev(messages: u64, backlog: u64) -> Value {
     let mut cluster = Cluster::prepare(3);
-    // As long as the live system is believed to wait.
+    // Use the redelivery time that the real SMEV is believed to have.
     let mut rig = Rig::prepare(&cluster, &["--order", r#"{"do":"redeliver","ms":600000}"#]).await;
     rig.set("connector", "workers", 32);
     cluster.start_all();

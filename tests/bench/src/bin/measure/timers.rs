@@ -1,11 +1,13 @@
-//! What pending timers cost: commands, restarts and the firing of other timers, before and after a million are set.
+//! Measures the cost of pending timers: command latency, restarts and the punctuality of other timers, before
+//! and after a million are set.
 //!
-//! - The timers are those of terms (R-C2): a case that is accepted has one for the day on which its term is near and one for
-//!   its end, so that half as many cases as timers are opened. They are rows like all others and stand in one order by due
-//!   time; nothing of them is kept in memory.
-//! - The same cases lie on the same disks both times: first as drafts, which have no timer, then accepted. What differs is one
-//!   commit a case with its two timers.
-//! - The timers that fire meanwhile are of visitors who are put off for a minute, one a queue, in offices of their own.
+//! - The timers are case deadlines (R-C2). An accepted case has one for the approaching deadline and one for
+//!   its end, so half as many cases as timers are opened. Timers are ordinary rows ordered by due time; none
+//!   is held in memory.
+//! - Both phases use the same cases on the same disks: first as drafts, which have no timers, then accepted.
+//!   The only difference is one commit with two timers per case.
+//! - The timers that fire meanwhile belong to visitors postponed for a minute, one timer per queue, in
+//!   separate offices.
 
 use crate::{
     OPENERS, clients,
@@ -31,16 +33,16 @@ use std::{
 const TIMERS_A_CASE: u64 = 2;
 /// Services whose terms differ by a day each: due times are spread over weeks, as where people work.
 const SERVICES: u32 = 30;
-/// Commands a second while they are measured; what the machine is not busy with.
+/// Commands per second during measurement, a rate that does not saturate the host.
 const RATE: u32 = 500;
-/// Longer than visitors are put off for.
+/// Length of a phase, which exceeds the time for which visitors are postponed.
 const SECONDS: u32 = 90;
 const WARM_UP_SECONDS: u32 = 5;
 const WORKERS: usize = 32;
 /// Documents of a case before the next is opened.
 const DOCUMENTS: u32 = 20;
-/// Offices with visitors who are put off, how many each, and how far apart: a queue has one timer for all of them, which
-/// fires once a second at most.
+/// Number of offices with postponed visitors. Those visitors are spaced out, because a queue has one timer
+/// for all of them, which fires at most once a second.
 const OFFICES: usize = 20;
 const PUT_OFF: u32 = 10;
 const PUT_OFF_EVERY: Duration = Duration::from_secs(3);
@@ -81,7 +83,7 @@ pub async fn timers(count: u64) -> Value {
 
 struct Phase {
     commands: Vec<Duration>,
-    /// By bound in seconds: timers that fired meanwhile and were no later.
+    /// A cumulative histogram of timer lateness: counts by upper bound in seconds.
     late: BTreeMap<String, f64>,
     /// Rows of the family of timers, as the engine estimates them.
     timer_rows: f64,
@@ -104,7 +106,7 @@ impl Phase {
     }
 }
 
-/// How long it took, each time.
+/// The duration of each restart.
 #[derive(Default)]
 struct Restarts(Vec<Duration>);
 
@@ -113,7 +115,7 @@ impl Restarts {
         self.0.iter().copied().map(millis).collect()
     }
 
-    /// By how much the slowest was slower than another's slowest.
+    /// Returns how many milliseconds longer the slowest restart took than the slowest of `other`.
     fn later_than(&self, other: &Self) -> Option<f64> {
         let slowest = |one: &Self| one.0.iter().max().copied().map(millis);
         Some(((slowest(self)? - slowest(other)?) * 100.0).round() / 100.0)
@@ -153,7 +155,7 @@ async fn phase(cluster: &mut Cluster, number: u32) -> Phase {
     Phase { commands, late, timer_rows, leader_mib, follower, whole }
 }
 
-/// A follower, killed: the end of the log is applied anew.
+/// Kills a follower and times its restart, which reapplies the tail of the log.
 async fn restarts_of_a_follower(cluster: &mut Cluster) -> Restarts {
     let mut took = Restarts::default();
     for _ in 0..RESTARTS {
@@ -167,7 +169,7 @@ async fn restarts_of_a_follower(cluster: &mut Cluster) -> Restarts {
     took
 }
 
-/// All nodes, killed: until a write is acknowledged, by a leader that has looked for its timers.
+/// Kills all nodes and times the first acknowledged write, by a leader that has scanned its timers.
 async fn restarts_of_all(cluster: &mut Cluster) -> Restarts {
     let mut took = Restarts::default();
     for turn in 0..RESTARTS {
@@ -207,7 +209,7 @@ fn office(number: usize) -> String {
     format!("later-{number:02}")
 }
 
-/// The visitors who are put off, in all offices at a time.
+/// Postpones visitors in all offices concurrently.
 async fn put_off_all(cluster: &Cluster, leader: u64) {
     let officer = cluster.desk_at(leader, "operator", people::OFFICER);
     futures::stream::iter(0..OFFICES)
@@ -231,7 +233,8 @@ async fn put_off_all(cluster: &Cluster, leader: u64) {
         .await;
 }
 
-/// The shipped catalogue and directory, services that ask for no document, offices for those who are put off.
+/// Loads the shipped catalogue and directory, services that require no documents, and offices for postponed
+/// visitors.
 async fn furnish(cluster: &Cluster) {
     let mut files = shipped_catalogue();
     files.push(proto::CatalogueFile { path: "services/measured.toml".into(), text: catalogue() });

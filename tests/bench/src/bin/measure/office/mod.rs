@@ -1,8 +1,8 @@
-//! An office's machine behind a narrow or broken line (R-R8, R-R9, R-R10). Each part prints rows of one table.
+//! Measures an office server on a slow or broken link (R-R8, R-R9, R-R10). Each part prints rows of one
+//! table.
 //!
-//! - `sync` the line breaks, and what crosses it afterwards · `pages` a whole hall at work · `tab` a browser without one
-//! - As root the machine is in a network namespace, and the kernel narrows the line, headers included. Otherwise the line goes
-//!   through this process. The table says which.
+//! As root, the server runs in a network namespace and the kernel throttles the link, headers included.
+//! Otherwise the link is proxied through this process. The table states which was used.
 
 mod pages;
 mod sync;
@@ -17,12 +17,12 @@ use std::{fmt::Display, time::Duration};
 
 const OFFICE: &str = "lesnaya";
 const PARTS: [&str; 5] = ["break", "first", "day", "pages", "days"];
-/// Each way, on a narrow line.
+/// One-way delay of a slow link.
 const DELAY: Duration = Duration::from_millis(25);
-/// Of a page at 150 dpi.
+/// Size of a page scanned at 150 dpi.
 const SCAN_BYTES: usize = 400_000;
 
-/// Hundredths of the full size.
+/// The scale of a run, in percent of the full size.
 #[derive(Debug, Clone, Copy)]
 struct Size(u32);
 
@@ -32,7 +32,7 @@ impl Size {
     }
 }
 
-/// The error is about the arguments.
+/// Runs the selected parts. Returns an error only for invalid arguments.
 pub fn run(arguments: &[String]) -> Result<(), String> {
     let wanted = arguments.first().map_or("all", String::as_str);
     if wanted != "all" && !PARTS.contains(&wanted) {

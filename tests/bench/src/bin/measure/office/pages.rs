@@ -1,8 +1,9 @@
-//! Twenty workplaces, two kiosks and a board at the machine's pages, with 1,024 kbit/s to the cluster (R-R9).
+//! Measures twenty workplaces, two kiosks and a board using the office server's pages, with a 1,024 kbit/s
+//! link to the cluster (R-R9).
 //!
-//! - Every workplace holds its page's connection with the workstation's lease, and receives a visitor a minute: six times as many
-//!   as real ones do. Scans come at the real pace, one of each visitor.
-//! - Pages cross the office's own network only; the line carries the calls behind them.
+//! - Each workplace holds a live connection with its workstation's lease and receives one visitor per minute,
+//!   six times the real rate. Scans come at the real rate of one per visitor.
+//! - Pages cross only the office's LAN; the link carries the calls behind them.
 
 use super::{DELAY, OFFICE, SCAN_BYTES, Size, cluster, memory, row, setup, spread, tab::Tab};
 use crate::scans;
@@ -128,7 +129,8 @@ async fn scan(officer: &Desk, page: &[u8], took: &mut Vec<Duration>) {
     }
 }
 
-/// An office that has gone alone stays so for some round trips at least: longer than between two looks.
+/// Counts how often the office goes offline. It stays offline for several round trips at least, longer than
+/// the polling interval.
 async fn watch(machine: &Machine, times_alone: &Cell<u32>) {
     let mut was_alone = false;
     loop {

@@ -1,4 +1,5 @@
-//! The line breaks, and what crosses it: the first copy, a day's journal with its scans, ten days' journal.
+//! Measures link failures and sync traffic: the initial replica, one day's journal with its scans, and ten
+//! days' journal.
 
 use super::{DELAY, OFFICE, SCAN_BYTES, Size, cluster, memory, row, setup, spread};
 use crate::scans;
@@ -16,13 +17,13 @@ use std::{
 };
 use tokio::time::sleep;
 
-/// The narrowest line that the law allows (R-R9).
+/// The speed of the slowest link that the law allows, in kbit/s (R-R9).
 const KILOBITS: u32 = 256;
 const TRIES: u32 = 10;
 const OPEN_CASES: u32 = 6_000;
 const VISITORS_A_DAY: u32 = 300;
 const WINDOWS: u32 = 5;
-/// A sync that takes longer is ended on a wide line, or not waited for.
+/// How long a sync is observed. A longer one is finished on a fast link or abandoned.
 const WATCHED: Duration = Duration::from_secs(150);
 /// Scans are watched for so long before the line breaks, and again after it.
 const SCANS_WATCHED: Duration = Duration::from_secs(40);
@@ -44,7 +45,7 @@ pub async fn breaks(size: Size) {
         let (mut waits, mut reunions) = (Vec::new(), Vec::new());
         for n in 0..size.of(TRIES) {
             let case = officer.call(desk::open(OFFICE, n)).await.expect("a case").case_id;
-            // At another moment of the lease each time.
+            // Break the link at a different point of the lease each time.
             sleep(Duration::from_millis(43) * n).await;
             let broken = Instant::now();
             hurt(&machine.line);
@@ -93,7 +94,7 @@ pub async fn first(size: Size) {
     memory(&machine, "after it");
 }
 
-/// One officer's commands, each timed, until told to end.
+/// Runs and times one officer's commands until `ends` is set.
 async fn running_work(officer: &Desk, ledger: &Ledger, ends: &Cell<bool>) -> Vec<(Instant, Duration)> {
     let mut waits = Vec::new();
     let mut done = async |began: Instant| {
@@ -150,7 +151,7 @@ pub async fn day(size: Size) {
     memory(&machine, "after that day");
 }
 
-/// Mends the line; returns when the office works through the cluster again.
+/// Restores the link and waits for the day to sync. Returns the time when the office is online again.
 async fn tell_a_day(machine: &Machine, visitors: usize) -> Instant {
     let entries = machine.status().await.expect("it answers").untold;
     let (began, before) = (Instant::now(), machine.line.bytes());
@@ -165,7 +166,7 @@ async fn tell_a_day(machine: &Machine, visitors: usize) -> Instant {
 async fn carry_scans(machine: &Machine, scan_bytes: u64) {
     let waiting = async || machine.status().await.expect("it answers").files;
     let (began, bytes_before, files) = (Instant::now(), machine.line.bytes(), waiting().await);
-    // Not all in that time is what is expected.
+    // A timeout is expected, because not all scans fit in this time.
     let _ = machine.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
     let (before_break, broken) = (files - waiting().await, Instant::now());
     machine.line.cut();

@@ -1,4 +1,5 @@
-//! A browser's tab without the browser: it follows redirections, sends forms as they stand on the page, and holds its connection.
+//! A minimal simulated browser tab. It follows redirects, submits the page's forms and holds the live
+//! connection.
 
 use futures::StreamExt;
 use okno_e2e::{
@@ -28,12 +29,12 @@ pub struct Tab {
     pub page: String,
     /// The queue's strip, as the page's connection has drawn it last. Clones share it.
     strip: Rc<RefCell<String>>,
-    /// From each click to its page.
+    /// The latency of each navigation, from the click to the loaded page.
     pub waits: Vec<Duration>,
 }
 
 impl Tab {
-    /// Sessions of a person (may be empty) and of a device.
+    /// Creates a tab with the session cookies of a person (may be empty) and a device.
     pub fn new(machine: &Machine, person: &str, device: &str) -> Self {
         Self {
             address: machine.web,
@@ -46,7 +47,8 @@ impl Tab {
         }
     }
 
-    /// Where it is sent on to, if anywhere, and the body. HTTP/1.0, so that nothing comes in chunks.
+    /// Sends a request and returns the redirect target, if any, and the body. It uses HTTP/1.0 to avoid
+    /// chunked responses.
     async fn ask(&self, method: &str, path: &str, body: &str) -> (Option<String>, String) {
         let Self { host, cookies, .. } = self;
         let request = format!(
@@ -103,7 +105,7 @@ impl Tab {
         self.submit(action, &[]).await;
     }
 
-    /// Sends a form to the draft, as the page's script does while somebody types.
+    /// Saves a form as a draft, as the page's script does during typing.
     pub async fn keep(&self, action: &str, typed: &[(&str, &str)]) {
         let (action, fields) = self.form(action);
         let of = action.split_once('?').map_or("", |(_, query)| query);
@@ -132,7 +134,7 @@ impl Tab {
         (action, inputs.chain(choices).collect())
     }
 
-    /// Holds a page's connection, and opens it again when it ends. Counts both.
+    /// Holds a page's WebSocket, reconnecting when it closes. Counts connections and messages.
     pub async fn live(&self, path: &str, opened: &Cell<u32>, messages: &Cell<u32>) {
         loop {
             let mut request = format!("ws://{}{path}", self.host).into_client_request().expect("an address");
@@ -157,7 +159,7 @@ impl Tab {
     }
 }
 
-/// Of the tag in whose middle a text begins.
+/// Returns an attribute of the tag inside which `text` begins.
 fn attribute(text: &str, name: &str) -> Option<String> {
     let (_, rest) = text.split('>').next()?.split_once(&format!(" {name}=\""))?;
     Some(rest.split('"').next()?.replace("&quot;", "\"").replace("&amp;", "&"))
