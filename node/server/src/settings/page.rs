@@ -1,10 +1,10 @@
-//! For tests: the settings as Markdown, for `docs/operator/settings.md`.
+//! Test-only generator of the settings reference, `docs/operator/settings.md`.
 
 use super::Settings;
 use okno_settings::Value;
 use std::fmt::Write as _;
 
-/// A table for each section of the file.
+/// Renders the settings as Markdown, with one table per section of the settings file.
 fn markdown() -> String {
     let mut text = String::new();
     for row in Settings::default().rows() {

@@ -1,12 +1,14 @@
-//! Settings that a node starts with all the same, though something about them cannot work: releases before took them, and a
-//! machine that restarts by itself must come back. `okno check-config` refuses them, a start logs them.
+//! Detects settings that cannot work but do not prevent a node from starting. Earlier releases accepted them,
+//! and a host that reboots unattended must come back. `okno check-config` rejects them, while a starting node
+//! only logs them.
 
 use super::Settings;
 use okno_infra::{logs, tls::Finding};
 use okno_proto::address::Address;
 use std::path::Path;
 
-/// Everything that is doubtful; each finding names its setting.
+/// Returns a finding for each setting that cannot work. The text of each finding starts with the setting's
+/// key.
 pub fn doubts(settings: &Settings) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut fault = |key: &str, detail: String| found.push(Finding::fault(format!("{key}: {detail}")));

@@ -1,4 +1,4 @@
-//! Backups on this node: what `okno_ops::backup` needs of it, and the threads it works on.
+//! Connects `okno_ops::backup` to this node: implements the traits that it requires, and starts its threads.
 
 use crate::settings::Settings;
 use okno_api::features::files::store::Shelf;
@@ -20,10 +20,10 @@ use std::{
 };
 use uuid::Uuid;
 
-/// The effective settings, as they lie beside the data in a backup.
+/// The file in the data directory that receives the effective settings, so that a backup can include them.
 const SETTINGS_FILE: &str = "backup-settings.toml";
 
-/// This node, as backups see it.
+/// Gives the backup code access to this node's data, cluster status and alarms.
 pub struct Own {
     settings: Settings,
     cluster: Arc<ClusterHandle>,
@@ -35,7 +35,8 @@ pub struct Own {
 
 pub type Backups = Keeper<Own>;
 
-/// `None`: no target is set, or the node is quarantined and its data are left alone.
+/// Creates the backup service. Returns `None` if no target is configured, or if the node is quarantined and
+/// its data must not be touched.
 pub fn new(
     settings: &Settings,
     cluster: &Arc<ClusterHandle>,
@@ -59,8 +60,8 @@ pub fn new(
     Keeper::new(own, settings.backup.clone()).map(Some)
 }
 
-/// Starts the threads. The end of the node does not wait for them, because a target may hang; the next run clears away
-/// what they leave.
+/// Starts the backup, archive and scrub threads. Shutdown does not wait for them, because the target may
+/// hang. The next run cleans up whatever they leave behind.
 pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
     let keeper = backups.clone();
     std::thread::Builder::new().name("backup".into()).spawn(move || keeper.keep_backups())?;
@@ -113,7 +114,7 @@ impl keeper::Node for Own {
             Role::Follower { leader } => leader,
             Role::Candidate => None,
         };
-        // Only a node that serves takes part, not one that has not joined yet or was removed.
+        // Only a serving node takes part. A node that has not joined yet, or was removed, reports no leader.
         let serving = self.cluster.phases().borrow().is_serving();
         Sight {
             own: status.node_id,
@@ -183,7 +184,7 @@ impl keeper::Node for Own {
     }
 }
 
-/// `okno_backup_…`.
+/// Returns the `okno_backup_…` metrics as pairs of name suffix and value.
 pub fn backup_figures(figures: &Figures) -> Vec<(&'static str, f64)> {
     let mut found = vec![
         ("last_duration_seconds", figures.last_duration),
@@ -192,7 +193,8 @@ pub fn backup_figures(figures: &Figures) -> Vec<(&'static str, f64)> {
         ("taken_total", figures.taken_total),
         ("failed_total", figures.failed_total),
     ];
-    // Without a backup this figure is absent, so that an alert can tell "none" from "new".
+    // The age is omitted until a backup exists, so that an alert can distinguish "no backup" from "fresh
+    // backup".
     found.extend(figures.age.map(|age| ("age_seconds", age)));
     if let Some(age) = figures.scrub_age {
         found.extend([("scrub_age_seconds", age), ("damaged_files", figures.damaged)]);
@@ -200,7 +202,7 @@ pub fn backup_figures(figures: &Figures) -> Vec<(&'static str, f64)> {
     found
 }
 
-/// `okno_archive_…`.
+/// Returns the `okno_archive_…` metrics as pairs of name suffix and value.
 pub fn archive_figures(figures: &Figures) -> Vec<(&'static str, f64)> {
     vec![
         ("lag_seconds", figures.archive_lag),

@@ -1,12 +1,12 @@
-//! Cases that are behind are brought up to date: the leader goes through them in the background, a few at a time. Who has
-//! gone through all of them says so in the cluster's own records, so that nobody looks again.
+//! Migrates outdated cases in the background. The leader scans the cases and updates a few at a time. When a
+//! full scan finds none, it records the completion in replicated state, so that no node scans again.
 //!
-//! | A case gets | When | Said in |
+//! | Migration | Trigger | Completion is recorded in |
 //! |---|---|---|
-//! | what came with a feature level (`okno_domain::case::Command::BringUpToDate`) | the level was raised | the directory |
-//! | its days by the production calendars of now (`okno_domain::case::Command::Recount`) | one was loaded, or an office moved | the catalogue |
+//! | add the data of a feature level (`okno_domain::case::Command::BringUpToDate`) | the level was raised | the directory |
+//! | recount days by the current production calendars (`okno_domain::case::Command::Recount`) | a calendar was loaded, or an office moved | the catalogue |
 //!
-//! Another leader begins at the first case again; those that were done need nothing, and are only read.
+//! A new leader restarts from the first case. Cases that were already migrated are only read.
 
 use futures::{StreamExt, stream};
 use okno_api::{backend::Backend, node_backend::NodeBackend};
@@ -24,30 +24,33 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Cases looked at in one go, each for some tens of microseconds.
+/// The number of cases scanned per page. Each takes some tens of microseconds.
 const PAGE: usize = 100;
-/// Rests after a page, for each time that looking at it took: a quarter of one core at most.
+/// The pause after a page, as a multiple of the time the page took. This limits the scan to a quarter of one
+/// core.
 const RESTS: u32 = 3;
-/// Cases brought up to date at a time, so that officers notice nothing.
+/// The number of cases updated concurrently. It is small so that officers notice no slowdown.
 const AT_ONCE: usize = 4;
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// What a case gets may come by message, and one may change while others are looked at: all are looked at again this much
-/// later, and each time twice as late. A case that is quarantined would otherwise have all of them read for ever.
+/// The initial delay before the cases are scanned again. A rescan is needed because an update may arrive by
+/// message, and a case may change during a scan. The delay doubles each time; otherwise one quarantined case
+/// would cause constant full scans.
 const AGAIN_MIN: Duration = Duration::from_secs(10);
 const AGAIN_MAX: Duration = Duration::from_secs(3_600);
 
-/// Ids of cases, and where to go on.
+/// One page of a scan: the ids of outdated cases, and the cursor of the next page.
 type Found = Result<(Vec<String>, Option<ListCursor>), StorageError>;
 
-/// What cases may lack.
+/// One kind of case migration: how to find the cases that need it, update them, and record completion.
 struct Chore {
-    /// What says that no case lacks it any more; `None`: that was said.
+    /// Returns the command that records the migration as complete, with its target. Returns `None` if there
+    /// is nothing to record.
     open: fn(&World) -> Option<(EntityRef, AnyCommand)>,
-    /// The next of those that lack it.
+    /// Returns the next page of cases that need the migration.
     find: fn(&Query, Option<&ListCursor>) -> Found,
     command: case::Command,
-    /// The feature level that it came with.
+    /// The feature level that introduced the migration.
     level: u32,
     name: &'static str,
 }
@@ -78,15 +81,15 @@ const DAYS: Chore = Chore {
     name: "days by the present production calendars",
 };
 
-/// Looks after both while this node leads, until the node stops.
+/// Runs both migrations whenever this node is the leader. Returns when the node stops.
 pub async fn keep(backend: Arc<NodeBackend>) {
     tokio::join!(look_after(&backend, &LEVEL), look_after(&backend, &DAYS));
 }
 
 async fn look_after(backend: &NodeBackend, chore: &Chore) {
-    // The world in which there was nothing to do.
+    // The index of the `World` at which there was nothing to migrate.
     let mut idle_at = None;
-    // What was looked for last, when it is looked for again, and how long that was put off.
+    // The completion command of the last scan, the time of the next scan, and the current backoff.
     let mut last: Option<(AnyCommand, Instant, Duration)> = None;
     loop {
         tokio::select! {
@@ -130,7 +133,8 @@ fn leads(backend: &NodeBackend) -> bool {
     backend.cluster.role().leading_term().is_some()
 }
 
-/// How many cases lacked something. Ends early when the node stops or leads no longer.
+/// Scans all cases and sends the migration command to those that need it. Returns their number. The scan ends
+/// early if the node stops or loses leadership, and the result is then nonzero.
 async fn go_through(backend: &NodeBackend, chore: &Chore) -> Result<usize, StorageError> {
     let (mut found, mut place) = (0, None);
     loop {
@@ -141,10 +145,10 @@ async fn go_through(backend: &NodeBackend, chore: &Chore) -> Result<usize, Stora
         let told = cases.into_iter().map(|id| {
             tell(backend, EntityRef { kind: Kind::Case, id }, AnyCommand::Case(chore.command.clone()))
         });
-        // Whoever is not reached or refuses is found again the next time.
+        // A case that is unreachable or refuses the command is found again by the next scan.
         stream::iter(told).buffer_unordered(AT_ONCE).for_each(|_| async {}).await;
         if next.is_none() || backend.stop.is_cancelled() || !leads(backend) {
-            // A case may be left: this was not all.
+            // An incomplete scan may have missed a case, so it must not return 0.
             return Ok(found + usize::from(next.is_some()));
         }
         place = next;

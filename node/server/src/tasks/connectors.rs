@@ -1,10 +1,11 @@
-//! Connectors that run beside this node (R-I4): started with it, restarted with back-off when they end, ended with it. Their
-//! output goes to the node's log, line by line.
+//! Supervises the connector processes that run on this node's host (R-I4). They start and stop with the node,
+//! and are restarted with backoff when they exit. Each line of their output goes to the node's log.
 //!
 //! Invariants:
-//! - one process a connector; it never outlives the node, however that ends;
-//! - a connector that fails again and again costs a start a minute, and hinders nobody else; from the sixth failure in a row
-//!   on the alarm `CONNECTOR_FAILS` stands, until it has run for a minute.
+//!
+//! - Each connector has one process, which never outlives the node, however the node exits.
+//! - A connector that keeps failing is restarted once a minute and does not affect the others. Its sixth
+//!   consecutive failure raises the alarm `CONNECTOR_FAILS`, which clears after it has run for a minute.
 
 use okno_infra::{
     alarms::{Alarms, kinds::CONNECTOR_FAILS},
@@ -27,24 +28,26 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Pause before a restart: doubled each time, back to the shortest once the connector ran for [`STEADY`].
+/// The initial delay before a restart. The delay doubles each time, and resets once the connector has run for
+/// [`STEADY`].
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 const STEADY: Duration = Duration::from_secs(60);
-/// How long a connector may take to settle its messages when it is told to end.
+/// How long a connector may take to settle its messages after SIGTERM before it is killed.
 const END_WITHIN: Duration = Duration::from_secs(5);
-/// Bytes of one line of output that are logged; the rest of it is left out.
+/// The maximum logged length of an output line, in bytes. Longer lines are truncated.
 const LINE_MAX: usize = 4 * 1024;
-/// Failures in a row that raise the alarm: half a minute of tries.
+/// The number of consecutive failures that raises the alarm. They take about half a minute.
 const FAILURES_TOLD: u32 = 6;
 
-/// Connectors of one machine: each is a process.
+/// The maximum number of connectors on one host. Each is a separate process.
 const CONNECTORS_MAX: usize = 64;
 
 section! {
-    /// A connector beside this node.
+    /// A connector process that this node starts and supervises.
     pub struct ConnectorSection {
-        /// Required. The program by its full path, and its arguments; run as the node's user, its output goes to the node's log.
+        /// Required. The full path of the program, followed by its arguments. It runs as the node's user, and
+        /// its output goes to the node's log.
         command: Vec<String> = Vec::new();
     }
     check = full_path;
@@ -57,7 +60,8 @@ fn full_path(connector: &ConnectorSection) -> Result<(), Wrong> {
     Err(Wrong::new("command", "expected a program by its full path"))
 }
 
-/// The connectors of a file are not too many, and each has a name that can stand in a log and in figures.
+/// Checks that there are not too many connectors, and that each name is safe to use in logs and metric
+/// labels.
 pub fn check_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> Result<(), Wrong> {
     if names.len() > CONNECTORS_MAX {
         return Err(Wrong::new("connectors", format!("expected at most {CONNECTORS_MAX}")));
@@ -72,7 +76,7 @@ pub fn check_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> Resu
     Ok(())
 }
 
-/// How this node's connectors are doing. Kept in one place, because there is one alarm for all of them.
+/// The status of all connectors of this node. It is stored in one place because they share one alarm.
 pub struct Connectors {
     alarms: Arc<Alarms>,
     shown: Mutex<BTreeMap<String, Shown>>,
@@ -81,9 +85,9 @@ pub struct Connectors {
 #[derive(Debug, Clone, Copy, Default)]
 struct Shown {
     running: bool,
-    /// Starts, including those that failed.
+    /// The number of starts, including those that failed.
     starts: u64,
-    /// Failures in a row: each ended before it had run for [`STEADY`].
+    /// The number of consecutive runs that ended within [`STEADY`].
     failures: u32,
 }
 
@@ -117,12 +121,12 @@ impl Connectors {
     }
 }
 
-/// Pauses before restarts.
+/// The exponential backoff between restarts of a connector.
 #[derive(Debug)]
 struct Pauses(Duration);
 
 impl Pauses {
-    /// The pause after a process that ran for this long.
+    /// Returns the delay before restarting a process that ran for `ran`.
     fn next(&mut self, ran: Duration) -> Duration {
         if ran >= STEADY {
             self.0 = PAUSE_MIN;
@@ -133,7 +137,7 @@ impl Pauses {
     }
 }
 
-/// Keeps one connector running until `stop`.
+/// Runs one connector, restarting it whenever it exits, until `stop` is cancelled.
 pub async fn keep(
     name: String,
     section: ConnectorSection,
@@ -177,11 +181,12 @@ pub async fn keep(
     }
 }
 
-/// A command to start, and where the result goes.
+/// A request to the spawning thread: the command line, and the channel for the started process.
 type Order = (Vec<String>, oneshot::Sender<io::Result<Child>>);
 
-/// The thread that starts all connectors. The kernel kills them when this thread ends, so it must live as long as they
-/// may. A thread of the runtime does not: after blocking in place it hands over its work and is dismissed.
+/// A dedicated thread that spawns a connector's processes. The kernel kills a child when the thread that
+/// spawned it exits, so the thread must outlive the child. A Tokio worker may not: after `block_in_place` it
+/// hands over its work and can exit.
 struct Parent {
     orders: mpsc::Sender<Order>,
 }
@@ -192,9 +197,10 @@ impl Parent {
         let runtime = tokio::runtime::Handle::current();
         std::thread::Builder::new().name("connector".to_owned()).spawn(move || {
             let _within = runtime.enter();
-            // Ends when the keeper is gone, which has waited for the last child by then.
+            // The loop ends when the supervising task drops the sender. The task has waited for its last
+            // child by then.
             for (command, told) in taken {
-                // A child that nobody waits for any more is killed when it is dropped.
+                // If the receiver is gone, the child is dropped, which kills it.
                 let _ = told.send(start(&command));
             }
         })?;
@@ -214,7 +220,7 @@ fn start(command: &[String]) -> io::Result<Child> {
         command.split_first().ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?;
     let mut command = std::process::Command::new(program);
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // A connector does not get the node's own settings.
+    // Remove the node's own settings from the connector's environment.
     for (name, _) in std::env::vars_os() {
         if name.to_string_lossy().starts_with(okno_infra::settings::ENV_PREFIX) {
             command.env_remove(name);
@@ -257,7 +263,7 @@ async fn run(name: &str, mut child: Child, connectors: &Connectors, stop: &Cance
     }
 }
 
-/// Logs what a connector writes, a line at a time.
+/// Logs a connector's output line by line until the pipe closes.
 async fn log(connector: String, mut from: impl AsyncRead + Unpin) {
     let mut line = Vec::new();
     let mut piece = [0; 4096];
@@ -284,18 +290,20 @@ fn tell(connector: &str, line: &[u8]) {
     }
 }
 
-/// Asks a process and what it started to end.
+/// Sends SIGTERM to the child's process group, which includes the processes that it started.
 #[allow(unsafe_code)]
 fn terminate(child: &Child) {
     let Some(group) = child.id().and_then(|id| libc::pid_t::try_from(id).ok()) else { return };
-    // SAFETY: kill(2) touches no memory of ours; the child was not waited for, so the group is still its own.
+    // SAFETY: kill(2) does not access our memory. The child has not been reaped, so the group id still
+    // belongs to it.
     if unsafe { libc::kill(-group, libc::SIGTERM) } != 0 {
         let error = std::io::Error::last_os_error();
         tracing::warn!(group, %error, "a connector cannot be asked to end");
     }
 }
 
-/// The kernel kills the process when the thread that started it ends, and so with the node, however that ends.
+/// Makes the kernel kill the child when the spawning thread exits, and therefore whenever the node exits for
+/// any reason.
 #[allow(unsafe_code)]
 fn die_with_the_node(command: &mut std::process::Command) {
     let node = std::process::id();
@@ -306,7 +314,7 @@ fn die_with_the_node(command: &mut std::process::Command) {
             if libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) != 0 {
                 return Err(io::Error::last_os_error());
             }
-            // The node may have gone before the kernel was asked.
+            // The node may have exited before the prctl call.
             if u32::try_from(libc::getppid()).is_ok_and(|parent| parent == node) {
                 Ok(())
             } else {
@@ -362,7 +370,8 @@ mod tests {
     async fn a_connector_that_ends_is_started_again_and_ends_with_the_node() {
         let folder = tempfile::tempdir().expect("a folder");
         let [starts, listens, ended] = ["starts", "listens", "ended"].map(|name| folder.path().join(name));
-        // Ends by itself once, then runs until it is asked to end, which it notes.
+        // The script exits by itself on its first run. It then runs until SIGTERM, which it records in a
+        // file.
         let script = format!(
             "echo x >> {starts}; if [ $(wc -l < {starts}) -lt 2 ]; then exit 3; fi; \
              trap 'touch {ended}; exit 0' TERM; touch {listens}; while :; do sleep 0.05; done",
@@ -437,14 +446,15 @@ mod tests {
         until("it is tried again", || figure(&shown, "okno_connector_starts_total") >= 2.0).await;
         assert_eq!(figure(&shown, "okno_connector_running"), 0.0);
         stop.cancel();
-        // In the middle of a pause.
+        // The task is cancelled during a restart delay.
         tokio::time::timeout(Duration::from_secs(5), keeper)
             .await
             .expect("at once")
             .expect("the keeper ends");
     }
 
-    /// A thread of the runtime that blocks in place gives its work away and is dismissed.
+    /// A Tokio worker that blocks in place hands over its work and later exits. This must not kill the
+    /// connector.
     #[test]
     fn it_lives_on_when_a_thread_of_the_runtime_ends() {
         let keep_alive = Duration::from_millis(20);

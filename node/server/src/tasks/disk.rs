@@ -1,11 +1,15 @@
-//! Looks after the disk: how full it is, how slow it is, and what follows for this node and for the cluster.
+//! Monitors the free space and latency of the data disk, and applies the consequences to this node and the
+//! cluster.
 //!
-//! What the levels mean stands in `okno_ops::disk`. Here they become an alarm, the gate of the leader, a follower that
-//! takes no more entries, and leadership that goes to a member with more room. A file is held in reserve and deleted when
-//! nothing may be written any more, so that flushes, compactions and the cutting of the log still have room. While it is
-//! deleted its size counts as taken, so that deleting it does not reopen the intake.
+//! `okno_ops::disk` defines the fill levels. This task turns a level into actions: it raises an alarm,
+//! restricts the leader's intake, stops a follower from accepting entries, and transfers leadership to a
+//! member with more space.
 //!
-//! Everything clears by itself once there is room.
+//! A preallocated reserve file is deleted when writes must stop, so that flushes, compactions and log
+//! truncation still have space. Its size still counts as used while it is deleted, so that deleting it does
+//! not reopen the intake.
+//!
+//! All of these conditions clear automatically once there is space again.
 
 use okno_cluster::{
     ClusterHandle,
@@ -29,16 +33,18 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Pause between two looks. A disk fills up in minutes, and the thresholds leave room for one second of writing.
+/// The interval between disk checks. A disk takes minutes to fill, and the thresholds allow for one second of
+/// writes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Leadership is handed over at most this often: the next leader needs a moment to say how its disk is.
+/// The minimum interval between leadership transfers. The new leader needs time to report the state of its
+/// own disk.
 const HAND_OVER_EVERY: Duration = Duration::from_secs(10);
-/// Name of the file held in reserve, in the data directory.
+/// The name of the reserve file in the data directory.
 const RESERVE: &str = "reserve";
-/// The reserve is at most this part of the file system.
+/// The reserve is limited to the size of the file system divided by this number.
 const RESERVE_PART_MAX: u64 = 100;
 
-/// Figures for metrics.
+/// The disk metrics, as of the last check.
 #[derive(Debug, Default)]
 pub struct Figures {
     free: AtomicU64,
@@ -49,7 +55,8 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// As metrics; the level counts from 0 (fine) to 3 (nothing is written).
+    /// Returns the metrics as pairs of name suffix and value. `level` ranges from 0 (fine) to 3 (writes are
+    /// stopped).
     pub fn list(&self) -> Vec<(&'static str, f64)> {
         let of = |figure: &AtomicU64| figure.load(Relaxed) as f64;
         vec![
@@ -62,7 +69,7 @@ impl Figures {
     }
 }
 
-/// What the keeper works with.
+/// The dependencies of the disk task.
 pub struct Parts {
     pub cluster: Arc<ClusterHandle>,
     pub alarms: Arc<Alarms>,
@@ -77,7 +84,7 @@ fn room(directory: &Path) -> io::Result<Room> {
     okno_infra::disk::free_and_total_bytes(directory).map(|(free, total)| Room { free, total })
 }
 
-/// The file held in reserve.
+/// A preallocated file that is deleted to free space when the disk is full.
 struct Reserve {
     path: PathBuf,
     wanted: u64,
@@ -88,7 +95,7 @@ impl Reserve {
         Self { path: directory.join(RESERVE), wanted: settings.reserve.as_u64() }
     }
 
-    /// Its size on a file system of this size.
+    /// Returns the size that the reserve should have on a file system of `total` bytes.
     fn size(&self, total: u64) -> u64 {
         self.wanted.min(total / RESERVE_PART_MAX)
     }
@@ -108,7 +115,7 @@ impl Reserve {
     fn take(&self, size: u64) -> io::Result<()> {
         let file: File = OpenOptions::new().create(true).truncate(false).write(true).open(&self.path)?;
         let length = libc::off_t::try_from(size).map_err(io::Error::other)?;
-        // SAFETY: `file` keeps the descriptor open during the call, which touches no memory of ours.
+        // SAFETY: `file` keeps the descriptor open during the call, which does not access our memory.
         let code = unsafe { libc::posix_fallocate(file.as_raw_fd(), 0, length) };
         if code != 0 {
             self.release()?;
@@ -118,7 +125,8 @@ impl Reserve {
     }
 }
 
-/// Before the database is opened: a disk that is full gets its reserve back, or recovery could not even write its log.
+/// Deletes the reserve file if the disk is full. Call it before opening the database, because recovery needs
+/// space to write its log.
 pub fn make_room(directory: &Path, settings: &DiskSection) {
     let reserve = Reserve::new(directory, settings);
     let full = room(directory).is_ok_and(|room| room.free < settings.stop.of(room.total));
@@ -130,7 +138,8 @@ pub fn make_room(directory: &Path, settings: &DiskSection) {
     }
 }
 
-/// Looks at the file system once, and makes or deletes the reserve accordingly.
+/// Measures the free space, and allocates or deletes the reserve accordingly. Returns the space, the fill
+/// level and the reserve's current size.
 fn look(directory: &Path, reserve: &Reserve, gauge: &mut Gauge) -> io::Result<(Room, Level, u64)> {
     let mut room = room(directory)?;
     let (size, held) = (reserve.size(room.total), reserve.held());
@@ -144,7 +153,7 @@ fn look(directory: &Path, reserve: &Reserve, gauge: &mut Gauge) -> io::Result<(R
     Ok((room, level, reserve.held()))
 }
 
-/// Runs until the node stops.
+/// Monitors the disk until the node stops.
 pub async fn keep(parts: Parts) {
     let mut gauge = Gauge::new(parts.settings.clone());
     let mut slowness = Slowness::default();
@@ -157,7 +166,7 @@ pub async fn keep(parts: Parts) {
             _ = every.tick() => {}
         }
         let (directory, settings) = (parts.directory.clone(), parts.settings.clone());
-        // A file system that hangs must not hold a network thread.
+        // A hung file system must not block a network thread.
         let looked = tokio::task::spawn_blocking(move || {
             let found = look(&directory, &Reserve::new(&directory, &settings), &mut gauge);
             (gauge, found)
@@ -190,7 +199,7 @@ pub async fn keep(parts: Parts) {
     }
 }
 
-/// What another member says about its disk.
+/// The disk state that another member reports through its alarms.
 struct DiskReport {
     node: u64,
     level: Level,
@@ -223,8 +232,8 @@ impl Parts {
         self.alarms.set(kinds::DISK_SLOW, slow.then(reason));
     }
 
-    /// The levels of the other voters, from their alarms; no alarm means fine. A learner's disk closes nothing, and a
-    /// learner cannot lead.
+    /// Returns the disk states of the other voters, derived from their alarms. No alarm means fine. Learners
+    /// are ignored, because their disks do not restrict the intake and they cannot lead.
     fn voters(&self) -> Vec<DiskReport> {
         let all = self.cluster.alarms();
         let own = self.cluster.node_id();
@@ -246,11 +255,12 @@ impl Parts {
         said.collect()
     }
 
-    /// Sets the leader's gate. A follower sets its own too, so that it is right when the node comes to lead.
+    /// Sets the intake level from the voters' disk levels. A follower does so too, so that its intake is
+    /// correct if it becomes leader.
     fn open_and_close(&self, own: Level, others: &[DiskReport]) {
         let mut voters: Vec<Level> = others.iter().map(|said| said.level).collect();
         voters.push(own);
-        // Voters that were not heard yet count as fine.
+        // Voters that have not reported yet count as fine.
         voters.resize(voters.len().max(self.cluster.members().voters().count()), Level::Fine);
         let level = match cluster_level(own, &voters) {
             Level::Fine | Level::Low => intake::Level::Open,
@@ -263,7 +273,8 @@ impl Parts {
         self.intake.set(Reason::Disk, level, "");
     }
 
-    /// Whom to hand leadership over to; `None`: it stays.
+    /// Returns the member that should take over leadership because of its disk, or `None` if no transfer is
+    /// due.
     fn successor(&self, own: Level, slow: bool, others: &[DiskReport]) -> Option<u64> {
         if !matches!(self.cluster.role().role, Role::Leader { .. }) {
             return None;

@@ -1,5 +1,6 @@
-//! The leader follows the journal for each feed that is on, and gives it what it finds (`docs/administrator/feeds.md`). Nothing here is worth
-//! keeping: the cursor is the feed's, and another leader goes on from it.
+//! Fills the feeds from the event journal (`docs/administrator/feeds.md`). For each enabled feed, the leader
+//! reads the journal and sends the relevant entries to the feed entity. The task has no durable state: the
+//! cursor belongs to the feed, and a new leader continues from it.
 
 use okno_api::{backend::Backend, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
@@ -21,27 +22,30 @@ use std::{
 };
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Entries of the journal that are read in one go.
+/// The number of journal entries read per page.
 const PAGE: usize = 1_024;
-/// Rests after a page, for each time that reading it took: a quarter of one core at most.
+/// The pause after a page, as a multiple of the time the read took. This limits reading to a quarter of one
+/// core.
 const RESTS: u32 = 3;
-/// A cursor moves over entries without news only when they are so many, for moving it is an entry, too.
+/// The number of irrelevant entries after which the cursor advances without any items. Advancing it writes a
+/// journal entry too.
 const IDLE_ENTRIES: u64 = 10_000;
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
-/// The alarm stands when what happened so long ago has not been delivered, or the feed could not go on for so long.
+/// The alarm is raised when an undelivered event is this old, or when a feed has been blocked for
+/// `STUCK_FOR`.
 const BEHIND_MS: i64 = 4 * HOUR_MS;
 const STUCK_FOR: Duration = Duration::from_secs(600);
 
 struct Follower {
     source: Source,
-    /// A cursor, and up to where the journal has nothing for the feed after it.
+    /// A cursor value, and the index up to which the journal after that cursor has nothing for the feed.
     passed: (u64, u64),
     stuck_since: Option<Instant>,
-    /// What the alarm says of it.
+    /// The alarm text for this feed, if it is behind or blocked.
     trouble: Option<String>,
 }
 
-/// Looks after all feeds while this node leads, until the node stops.
+/// Fills all feeds whenever this node is the leader. Returns when the node stops.
 pub async fn keep(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
     let mut followers =
         Source::ALL.map(|source| Follower { source, passed: (0, 0), stuck_since: None, trouble: None });
@@ -74,7 +78,7 @@ pub async fn keep(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
 }
 
 impl Follower {
-    /// Gives the feed one batch, and says when to come again.
+    /// Sends one batch to the feed, and returns the delay before the next one.
     async fn turn(&mut self, backend: &NodeBackend) -> Result<Duration, String> {
         let began = Instant::now();
         let read = tokio::task::block_in_place(|| self.read(backend));
@@ -89,7 +93,7 @@ impl Follower {
             let take = AnyCommand::Feed(Command::Take(Box::new(batch)));
             match backend.own_command(self.source.entity(), take, "", COMMAND_WITHIN).await {
                 CallResult::Done { reply: AnyReply::Feed(Reply::Taken(true)), .. } => {}
-                // The cursor says next time whether it was taken.
+                // The next read of the cursor shows whether the batch was accepted.
                 CallResult::Done { .. } => return Ok(LOOK_EVERY),
                 CallResult::Refused(refusal) => return Err(refusal.reason),
                 CallResult::NotApplied { reason, .. } | CallResult::Unknown { reason } => return Err(reason),
@@ -98,9 +102,10 @@ impl Follower {
         stall.map_or(Ok(if through < applied { rest } else { LOOK_EVERY }), Err)
     }
 
-    /// The next batch, how far the journal goes, and why the batch ends early. `None`: the feed takes none now.
+    /// Returns the next batch, the journal's last applied index, and the reason if the batch ended early.
+    /// Returns `None` if the feed accepts no batch now.
     fn read(&mut self, backend: &NodeBackend) -> Result<Option<(Batch, u64, Option<String>)>, StorageError> {
-        // A directory that is newer than the entries does no harm.
+        // It is harmless if the directory is newer than the entries.
         let (snapshot, world) = (backend.query.snapshot()?, backend.query.world());
         let Some(root) = snapshot.feed_head(self.source)? else { return Ok(None) };
         let age_ms = age_ms(&root, &snapshot);
@@ -130,7 +135,7 @@ fn age_ms(root: &Root, snapshot: &Snapshot) -> i64 {
     root.oldest_ms.map_or(0, |at| snapshot.time_ms.saturating_sub(at).max(0))
 }
 
-/// The figures of the feeds that were ever on.
+/// Returns the metrics of every feed that has ever been enabled.
 pub fn samples(snapshot: &Snapshot) -> Result<Vec<Sample>, StorageError> {
     let mut samples = Vec::new();
     for source in Source::ALL {

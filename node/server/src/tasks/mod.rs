@@ -1,5 +1,4 @@
-//! What a node does by itself as long as it runs: each keeper is a task that looks after one thing, and ends with the
-//! node.
+//! The background tasks of a node. Each task has one responsibility and runs until the node stops.
 
 pub mod backups;
 pub mod case_migration;

@@ -1,4 +1,4 @@
-//! What operators are told of offices' machines: alarms of the leader, and figures of every node.
+//! Monitoring of office servers. The leader raises the alarms, and every node exports the metrics.
 
 use okno_api::{backend::Backend, features::offices::convert::numbers, sessions::now_ms};
 use okno_cluster::{ClusterHandle, api::Proposer};
@@ -19,14 +19,16 @@ use okno_storage::error::StorageError;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// A line that flaps, and a machine that restarts, are no reason to call anybody.
+/// How long an office may be offline before the alarm is raised. A flapping link or a restart should not
+/// alert anyone.
 const ALONE_FOR_MS: i64 = 5 * MINUTE_MS;
-/// Longer than a weekend.
+/// How long an office's task may stay open before the alarm is raised. It is longer than a weekend.
 const TASK_WAITS_MS: i64 = 3 * DAY_MS;
-/// Offices that an alarm names.
+/// The maximum number of offices listed in one alarm.
 const NAMED_MAX: usize = 10;
 
-/// An office as operators look at it; spans in milliseconds, 0 if there is none.
+/// The monitored state of one office. Durations are in milliseconds, and 0 means that the condition does not
+/// apply.
 struct Seen {
     outpost: Outpost,
     alone_ms: i64,
@@ -45,9 +47,10 @@ fn look(snapshot: &Snapshot) -> Result<Vec<Seen>, StorageError> {
     snapshot.outposts()?.into_iter().map(seen).collect()
 }
 
-/// Keeps the alarms while this node leads, until the node stops.
+/// Updates the office alarms until the node stops. They are raised only while this node is the leader.
 pub async fn keep(backend: Arc<Backend>, cluster: Arc<ClusterHandle>, alarms: Arc<Alarms>) {
-    // Blocks are topped up within a moment: only who is short at two looks in a row is named.
+    // Blocks of case numbers are refilled quickly, so an office is reported only if it is short in two
+    // consecutive checks.
     let mut short_before = BTreeSet::new();
     loop {
         tokio::select! {
@@ -79,7 +82,7 @@ pub async fn keep(backend: Arc<Backend>, cluster: Arc<ClusterHandle>, alarms: Ar
     }
 }
 
-/// `None`: there is no such office.
+/// Formats an alarm text that lists the offices. Returns `None` if there are none.
 fn named(what: &str, offices: impl Iterator<Item = String>) -> Option<String> {
     let offices: Vec<_> = offices.collect();
     let (shown, others) = offices.split_at(offices.len().min(NAMED_MAX));
@@ -87,7 +90,7 @@ fn named(what: &str, offices: impl Iterator<Item = String>) -> Option<String> {
     (!shown.is_empty()).then(|| format!("{what}: {}{more}", shown.join(", ")))
 }
 
-/// The figures of the offices that have or had a machine.
+/// Returns the metrics of every office that has or had an office server.
 pub fn samples(snapshot: &Snapshot) -> Result<Vec<Sample>, StorageError> {
     let mut samples = Vec::new();
     for Seen { outpost, alone_ms, oldest_task_ms } in look(snapshot)? {

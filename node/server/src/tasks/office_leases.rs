@@ -1,5 +1,6 @@
-//! The leases of offices' machines (R-R8): every node tells the leader which machines it has heard, and the leader tells an
-//! outpost when its machine is silent. All of it is in memory; the ledger is pure ([`okno_runtime::office::Ledger`]).
+//! Tracks the leases of office servers (R-R8). Every node reports to the leader which servers have contacted
+//! it. When a server falls silent, the leader notifies that office's sync entity. The tracking state is in
+//! memory only, and its logic is pure ([`okno_runtime::office::Ledger`]).
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use okno_api::{backend::Backend, features::offices::servers::Machines, sessions::now_ms};
@@ -22,17 +23,18 @@ use std::{
 };
 use tokio::time::MissedTickBehavior;
 
-/// How often a node tells, and the leader looks.
+/// The interval at which followers report and the leader checks the leases.
 const EVERY: Duration = Duration::from_millis(500);
 const TELL_WITHIN: Duration = Duration::from_secs(1);
-/// Machines in one report: under 100 KiB.
+/// The maximum number of office servers in one report, which keeps it under 100 KiB.
 const TOLD_AT_ONCE_MAX: usize = 1_000;
-/// Commands under way at a time. When the data centre's own line breaks, all offices lapse together.
+/// The maximum number of commands in flight. If the data centre's own link fails, all leases expire together.
 const COMMANDS_MAX: usize = 64;
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
 
-/// Tells the leader of the machines heard here until the node stops. There are none below feature level 8, so no member is
-/// sent a form that it cannot read.
+/// Periodically reports to the leader which office servers have contacted this node, until the node stops.
+/// There are no office servers below feature level 8, so no member receives a message format that it cannot
+/// read.
 pub async fn tell(backend: Arc<Backend>, machines: Arc<Machines>) {
     loop {
         tokio::select! {
@@ -43,7 +45,7 @@ pub async fn tell(backend: Arc<Backend>, machines: Arc<Machines>) {
         for some in machines.heard_here().chunks(TOLD_AT_ONCE_MAX) {
             let Some(told) = codec::encode_wire(&some) else { continue };
             let payload = [&[WIRE_FORM_OFFICES], told.as_ref()].concat().into();
-            // The next report follows soon, to whoever leads then.
+            // No retry is needed: the next report follows soon, and goes to the leader at that time.
             if let Err(error) =
                 machines.cluster().forward(leader, payload, Instant::now() + TELL_WITHIN).await
             {
@@ -54,7 +56,7 @@ pub async fn tell(backend: Arc<Backend>, machines: Arc<Machines>) {
     }
 }
 
-/// Keeps the ledger while this node leads, until the node stops.
+/// Expires the leases of silent office servers whenever this node is the leader. Returns when the node stops.
 pub async fn keep(backend: Arc<Backend>, machines: Arc<Machines>) {
     let mut looks = tokio::time::interval(EVERY);
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -90,7 +92,8 @@ fn silent(backend: &Backend, machines: &Machines) -> Vec<(String, Command)> {
     machines.ledger.lock().look(term, &outposts, machines.now_ms(), now_ms())
 }
 
-/// Returns the office. What did not apply the next look brings again.
+/// Notifies an office's sync entity that its server is silent, and returns the office code. If the command is
+/// not applied, the next check produces it again.
 async fn lapse(backend: &Backend, office: String, command: Command) -> String {
     let target = EntityRef { kind: Kind::Outpost, id: office.clone() };
     match backend.own_command(target, AnyCommand::Outpost(command), "", COMMAND_WITHIN).await {

@@ -1,13 +1,15 @@
-//! Watches the machine's power supplies and does what `okno_ops::power` decides (R-R4): alarms, leadership to a node that
-//! is on mains, and, when the battery will not last, the way out — intake stops, what was begun is ended, the process
-//! leaves with code 0, and the machine may be switched off.
+//! Monitors the host's power supplies (UPS) and carries out the decisions of `okno_ops::power` (R-R4). It
+//! raises alarms and transfers leadership to a node on mains power. If the battery will not last, it shuts
+//! the node down: the intake closes to new work, started work finishes, the process exits with code 0, and
+//! the host may be powered off.
 //!
-//! A node that left so says so in a file beside its data. Started again while the machine was not (`systemd` does), it
-//! waits with its data closed until mains has been seen; after a new start of the machine power has come back,
-//! and it only keeps away from a battery that is low.
+//! Such a shutdown writes a marker file in the data directory. If the node is restarted without a reboot (as
+//! `systemd` does), it leaves its data closed until it has seen mains power. After a reboot, power must have
+//! returned, so the node waits only while a battery is low.
 //!
-//! From the opening of the data to the end of the process the node is logged in at `upsd`: the primary waits for that
-//! before it has the load cut, 15 s unless told otherwise (`HOSTSYNC`). The way out is shorter, see [`Parts::leave`].
+//! The node stays logged in to `upsd` from opening its data until the process exits. The primary waits for
+//! the logout before it cuts the load, for 15 s by default (`HOSTSYNC`). The shutdown takes less than that;
+//! see [`Parts::leave`].
 
 use super::watchdog;
 use crate::settings::Settings;
@@ -42,60 +44,62 @@ use std::{
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-/// Reports of supplies that wait for the watch: two of every supply that the settings allow.
+/// The capacity of the queue of poll results: two for each supply that the settings allow.
 const QUEUE_MAX: usize = 2 * SUPPLIES_MAX;
-/// The watch looks at the time this often, whatever supplies say.
+/// The interval at which time-based conditions are evaluated, even if no supply reports.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// At a start every supply is asked once. One that has not answered by then counts as silent.
+/// How long startup waits for the first response of every supply. A supply that has not responded by then
+/// counts as silent.
 const FIRST_WORD_WITHIN: Duration = Duration::from_secs(5);
-/// Pause before a hand-over that failed is tried again.
+/// The delay before a failed leadership transfer is retried.
 const HAND_OVER_EVERY: Duration = Duration::from_secs(30);
-/// How long the command that switches the machine off may take.
+/// The timeout of the command that powers the host off.
 const SHUTDOWN_COMMAND_WITHIN: Duration = Duration::from_secs(10);
-/// The decision to leave, in the security log. Refusals from then on have the same reason.
+/// The name of the shutdown decision in the security log. Calls rejected after it have the same reason code.
 const POWER_FAILING: &str = "POWER_FAILING";
-/// The file that says that the node left for want of power.
+/// The marker file which records that the node shut down because of a power failure.
 const LEFT_FILE: &str = "power-left.json";
-/// A password takes one line.
+/// The size limit of a password file, which holds a single line.
 const PASSWORD_FILE_BYTES_MAX: u64 = 4 * 1024;
 
-/// What the file says.
+/// The contents of the marker file that a power-failure shutdown leaves.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Left {
-    /// Which start of the machine it was.
+    /// The kernel's boot id at the time of the shutdown.
     boot_id: String,
     reason: String,
-    /// Milliseconds since 1970.
+    /// The time of the shutdown, in Unix milliseconds.
     since_ms: u64,
 }
 
-/// Connections to the supplies, and what the node concludes from them.
+/// Receives the poll results of the host's power supplies, and derives the node's power state from them.
 pub struct Power {
     /// This node's id.
     node: u64,
     rules: PowerSection,
     words: mpsc::Receiver<Polled>,
-    /// Whether the data are open, so that the primary must wait for this node.
+    /// True once the node's data is open. The pollers then log in to `upsd`, so that the primary waits for
+    /// this node.
     open: watch::Sender<bool>,
     watch: Arc<Mutex<PowerWatch>>,
     began: Instant,
 }
 
-/// What the keeper acts on.
+/// The parts of the node that the power task acts on.
 pub struct Parts {
     pub cluster: Arc<ClusterHandle>,
     pub alarms: Arc<Alarms>,
     pub intake: Arc<Intake>,
     pub security: SecurityLog,
     pub data_dir: std::path::PathBuf,
-    /// `None`: quarantined, its data are left alone.
+    /// The node's database. It is `None` on a quarantined node, whose data must not be touched.
     pub home: Option<Arc<RocksHome>>,
-    /// Cancelled when the node must go down.
+    /// The task cancels this token to make the node shut down.
     pub leave: CancellationToken,
     pub stop: CancellationToken,
 }
 
-/// How to log in at a supply's `upsd`, if the settings say so; the error names the file that cannot be read.
+/// Reads the credentials for a supply's `upsd`, if any are configured. The error names the unreadable file.
 fn login(ups: &UpsSection) -> Result<Option<Login>> {
     let Some(file) = &ups.password_file else { return Ok(None) };
     let text = okno_settings::read_text(file, PASSWORD_FILE_BYTES_MAX)
@@ -103,8 +107,8 @@ fn login(ups: &UpsSection) -> Result<Option<Login>> {
     Ok(Some(Login { user: ups.user.clone(), password: text.trim_end_matches(['\r', '\n']).to_owned() }))
 }
 
-/// The files that the settings name can be read, and the program that switches the machine off be run: that one is only
-/// missed when it is needed.
+/// Checks that the password files are readable and that the shutdown program is executable. A missing program
+/// would otherwise be noticed only during a power failure.
 pub fn check_files(power: &PowerSection) -> Result<()> {
     if let Some(program) = power.shutdown_command.first() {
         let found =
@@ -116,7 +120,8 @@ pub fn check_files(power: &PowerSection) -> Result<()> {
 }
 
 impl Power {
-    /// Begins to ask; `None`: the settings name no supply. Must be called within a tokio runtime.
+    /// Starts polling the supplies. Returns `None` if none is configured. Must be called within a Tokio
+    /// runtime.
     pub fn start(settings: &Settings) -> Result<Option<Self>> {
         let power = &settings.power;
         if power.ups.is_empty() {
@@ -140,7 +145,8 @@ impl Power {
         u64::try_from(self.began.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// Waits until the node may open its data. See the module.
+    /// Waits until the power supply allows the node to open its data. After a power-failure shutdown without
+    /// a reboot, this requires mains power. Otherwise, the battery must not be low.
     pub async fn wait(&mut self, data_dir: &Path) -> Result<()> {
         let left = read_left(data_dir);
         let same_start = left.as_ref().is_some_and(|left| left.boot_id == boot_id());
@@ -169,12 +175,12 @@ impl Power {
             tracing::info!("power is back: the node starts");
         }
         self.open.send_replace(true);
-        // The watch begins anew: nothing from before the start counts.
+        // Reset the state, so that nothing observed before the start counts.
         *self.watch.lock() = PowerWatch::new(self.node, self.rules.clone(), self.now_ms());
         Ok(())
     }
 
-    /// Figures for metrics.
+    /// Returns a function that samples the power metrics.
     pub fn figures(&self) -> impl Fn() -> Vec<(&'static str, f64)> + Send + Sync + use<> {
         let (watch, began) = (Arc::clone(&self.watch), self.began);
         move || {
@@ -194,7 +200,7 @@ impl Power {
         }
     }
 
-    /// Watches to the end of the process: see the module.
+    /// Monitors the supplies and carries out the resulting actions until the process exits.
     pub async fn keep(mut self, parts: Parts) {
         let mut look = tokio::time::interval(LOOK_EVERY);
         look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -237,7 +243,7 @@ impl Power {
     }
 }
 
-/// Conditions that stand, by kind and supply. All of one kind share one alarm.
+/// The active power conditions, by kind and supply. All conditions of one kind share one alarm.
 type Standing = BTreeMap<Kind, BTreeMap<Option<String>, Words>>;
 
 impl Parts {
@@ -272,7 +278,7 @@ impl Parts {
         }
     }
 
-    /// Records what happened to the power in the security log, which needs no quorum.
+    /// Records a power event in the security log, which needs no quorum.
     fn record(&self, kind: &str, text: &str) {
         tracing::warn!(kind, text, "power");
         let event = Event {
@@ -282,35 +288,37 @@ impl Parts {
             method: kind.to_owned(),
             subject: text.to_owned(),
         };
-        // That the log cannot be written has an alarm of its own; power does not wait for it.
+        // An unwritable log raises its own alarm, and must not delay power handling.
         let _ = self.security.record(event);
     }
 
-    /// Leaves for want of power. This is not taken back, even if mains returns.
+    /// Begins a shutdown because of a power failure. It is not cancelled even if mains power returns.
     ///
-    /// Until the process is gone it takes 13 s at most, as settings are by default: 5 s (`power.finish_within`), 3 s for
-    /// leadership, 5 s (`node.drain_timeout`). Memory tables are written meanwhile, so that the end has few to write.
+    /// With default settings, the process exits within 13 s: 5 s for `power.finish_within`, 3 s for the
+    /// leadership transfer, and 5 s for `node.drain_timeout`. Memtables are flushed in the meantime, so that
+    /// the final flush is short.
     fn leave(&self, why: &Words, finish_within: Duration) {
         let detail = format!("the node leaves for want of power: {}", why.english);
         self.intake.set(Reason::Power, Level::Completions, &detail);
         self.record(POWER_FAILING, &why.english);
         if let Err(error) = write_left(&self.data_dir, &why.english) {
-            // Without the file systemd starts the node again, and it leaves again: noisy, but harmless.
+            // Without the marker, the node restarts under systemd and shuts down again. That is noisy but
+            // harmless.
             tracing::error!(%error, "the mark of a power cut cannot be written");
         }
         if let Some(home) = self.home.clone() {
-            // The end of the process does it again, and says what fails.
+            // The final shutdown flushes again and reports any error.
             tokio::task::spawn_blocking(move || home.live().flush());
         }
         let leave = self.leave.clone();
         tokio::spawn(async move {
-            // Officers finish what they are doing, and other nodes hear of it.
+            // Give officers time to finish their work, and other nodes time to learn of the shutdown.
             tokio::time::sleep(finish_within).await;
             leave.cancel();
         });
     }
 
-    /// If this node leads: a voter that answers and says nothing of running on battery.
+    /// If this node is the leader, returns a connected voter that has no battery alarm and can take over.
     fn on_mains(&self) -> Option<NodeId> {
         if !matches!(self.cluster.role().role, Role::Leader { ready: true }) {
             return None;
@@ -331,12 +339,12 @@ impl Parts {
                 && !member.quarantined
                 && !dark.contains(&member.id)
         });
-        // The one that has applied most takes over soonest.
+        // The member with the longest log can take over fastest.
         fit.max_by_key(|member| (member.match_index, member.id)).map(|member| member.id)
     }
 }
 
-/// Runs the command that switches the machine off; after everything is on the disk.
+/// Runs the command that powers the host off. Call it only after all data is on disk.
 pub async fn switch_off(command: &[String]) {
     let Some((program, arguments)) = command.split_first() else { return };
     tracing::warn!(?command, "switching the machine off");
@@ -350,15 +358,15 @@ pub async fn switch_off(command: &[String]) {
     }
 }
 
-/// Names this start of the machine. Where that is unknown, all starts count as the same one, and the node waits until
-/// it sees mains.
+/// Returns the kernel's id of the current boot. If it is unavailable, all boots get the same empty id, so a
+/// node with a shutdown marker waits for mains power.
 fn boot_id() -> String {
     std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
         .map_or_else(|_| String::new(), |id| id.trim().to_owned())
 }
 
-/// A file that cannot be read counts as written since the machine's last start: the node then waits for mains, which
-/// does no harm.
+/// Reads the shutdown marker, if there is one. An unreadable marker is treated as written during the current
+/// boot. The node then waits for mains power, which is harmless.
 fn read_left(data_dir: &Path) -> Option<Left> {
     let text = match std::fs::read_to_string(data_dir.join(LEFT_FILE)) {
         Ok(text) => text,

@@ -1,9 +1,11 @@
-//! Writes into the replicated journal how the whole cluster is supplied, whenever that changes (R-R4): mains lost at some
-//! nodes, a battery low, mains back everywhere. The leader does it, from what every member says about itself.
+//! Records changes of the cluster's power state in the replicated journal (R-R4): some nodes lost mains
+//! power, a battery is low, or mains power is back everywhere. The leader writes these notes from the alarms
+//! that the members report.
 //!
-//! What was last written is read from the journal itself, so that a new leader goes on where the last one ended, and a note
-//! whose outcome nobody knows is written again only if it is not there. A node that is not heard of counts as it was last
-//! written: one that left for want of power has not got mains back.
+//! The previous note is read from the journal itself. A new leader therefore continues where the old one
+//! stopped, and a note with an unknown outcome is rewritten only if it is missing. A node that does not
+//! report keeps its last recorded state: if it shut down in a power failure, its silence does not mean that
+//! power is back.
 
 use okno_cluster::{
     ClusterHandle,
@@ -24,14 +26,14 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Pause between two looks; members report several times a second.
+/// The interval between checks. Members report several times a second.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// An older report does not count.
+/// The maximum age of a member's report. Older reports are ignored.
 const HEARD_WITHIN_MS: u64 = 3_000;
-/// Pause after a note that was not applied.
+/// The delay before retrying a note that was not applied.
 const AGAIN_AFTER: Duration = Duration::from_secs(5);
 
-/// What the keeper works with.
+/// The dependencies of the task that writes power notes.
 pub struct Parts {
     pub cluster: Arc<ClusterHandle>,
     pub query: Query,
@@ -39,16 +41,17 @@ pub struct Parts {
     pub stop: CancellationToken,
 }
 
-/// What one member says of its supply.
+/// The power state that one member reports, with its explanation in both languages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct SupplyReport {
-    /// `None`: it is on mains.
+    /// The member's power problem, or `None` if it is on mains power.
     state: Option<PowerState>,
     russian: String,
     english: String,
 }
 
-/// The note to be written, if things changed. `said`: the members that were heard of.
+/// Returns the note to write if the power state differs from `before`. `said` holds the reports of the
+/// members that reported recently.
 fn changed(
     before: &PowerNote,
     members: &BTreeSet<u64>,
@@ -69,7 +72,7 @@ fn changed(
             PowerState::Failing => ("батарея на исходе", "battery low, it leaves"),
         };
         let parted = if russian.is_empty() { "" } else { "; " };
-        // A string takes whatever is written to it.
+        // Writing to a `String` cannot fail.
         let _ = write!(russian, "{parted}сервер {node}: {of_it}");
         let _ = write!(english, "{parted}node {node}: {of_it_english}");
         match heard {
@@ -96,7 +99,7 @@ fn changed(
 }
 
 impl Parts {
-    /// The members, and the reports of those that were heard of.
+    /// Returns the ids of all members, and the power reports of those that reported recently.
     fn look(&self) -> (BTreeSet<u64>, BTreeMap<u64, SupplyReport>) {
         let members = self.cluster.members().current.iter().map(|member| member.node_id).collect();
         let alarms = self.cluster.alarms();
@@ -115,14 +118,15 @@ impl Parts {
         (members, said.collect())
     }
 
-    /// Writes what changed. `Err`: it was not taken, and why.
+    /// Writes a note if this node is the leader and the power state has changed. The error explains why the
+    /// note was not written.
     async fn write(&self) -> Result<(), String> {
         let leads = matches!(self.cluster.role().role, Role::Leader { ready: true });
         if !leads {
             return Ok(());
         }
         let (members, said) = self.look();
-        // A leader that is ready has applied whatever others wrote.
+        // A ready leader has applied all notes of earlier leaders.
         let before = match self.query.power_note() {
             Ok(before) => before.unwrap_or_default(),
             Err(error) => return Err(format!("the journal cannot be read: {error}")),
@@ -140,7 +144,7 @@ impl Parts {
     }
 }
 
-/// Runs until the node stops.
+/// Records power changes until the node stops.
 pub async fn keep(parts: Parts) {
     let mut pause = LOOK_EVERY;
     loop {
@@ -190,7 +194,7 @@ mod tests {
             .expect("a battery is low");
         assert_eq!(low.short, [(2, OnBattery), (3, Failing)].into());
 
-        // The third is gone, and whether it has mains is unknown.
+        // Node 3 is down, so its power state is unknown.
         let back = changed(&low, &members, &said(&[(1, None), (2, None)])).expect("the second is on mains");
         assert_eq!(back.short, [(3, Failing)].into());
         assert_eq!(back.english, "power: node 3: battery low, it leaves (not heard of)");
@@ -198,7 +202,7 @@ mod tests {
         assert_eq!(all_back.english, "mains is back at every node");
         assert!(all_back.short.is_empty());
 
-        // Removed from the cluster: it no longer counts.
+        // A node that was removed from the cluster no longer counts.
         assert!(
             changed(&back, &[1, 2].into(), &said(&[(1, None), (2, None)])).expect("over").short.is_empty()
         );

@@ -1,5 +1,5 @@
-//! Reports on a schedule: the leader computes those that are due and offers their letters to `okno_domain::reporting`, which takes each
-//! once, whoever leads.
+//! Sends scheduled reports by e-mail. The leader computes the reports that are due and offers the e-mails to
+//! `okno_domain::reporting`, which accepts each one only once, even across leader changes.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use okno_api::{backend::Backend, failure::Failure, features::reports::Asked, node_backend::NodeBackend};
@@ -25,13 +25,13 @@ use std::{
 };
 
 const LOOK_EVERY: Duration = Duration::from_secs(3);
-/// A schedule whose letters were not taken rests so long.
+/// The delay before retrying a schedule whose e-mails were not accepted.
 const AGAIN: Duration = Duration::from_secs(30);
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
-/// What a body needs beside the attachment: address, names, the text with the totals.
+/// The space reserved in a message body for its other fields, such as the address and names, in bytes.
 const LETTER_BYTES: usize = 2 * 1024;
 
-/// While this node leads, until it stops.
+/// Sends the reports that are due whenever this node is the leader. Returns when the node stops.
 pub async fn keep(backend: Arc<NodeBackend>) {
     let mut resting: BTreeMap<String, Instant> = BTreeMap::new();
     loop {
@@ -45,7 +45,7 @@ pub async fn keep(backend: Arc<NodeBackend>) {
         let Ok(reporting) = backend.reporting() else { continue };
         resting.retain(|_, until| *until > Instant::now());
         let (now_ms, world) = (okno_api::features::reports::now_ms(), backend.query.world());
-        // A day is over when it is over in every office.
+        // A day counts as over only when it has ended in every office's time zone.
         let offset = world.directory.offices().map(|office| office.utc_offset_minutes).min().unwrap_or(0);
         for mut schedule in
             reporting.settings(Sort::Schedule).filter_map(|one| Schedule::parse(&one.text).ok())
@@ -80,7 +80,7 @@ async fn send(
             Ok(order(&question, &table, &files::write(own.format, &question, &table, words)?, words))
         });
         match made {
-            // Whoever waits for a report learns why none comes.
+            // Tell the recipients why the report could not be built.
             Err(Failure::Refused(refusal)) => {
                 let subject = format!("Отчёт {} за {} не построен", own.report, words.period(period));
                 Ok(letter(&subject, &format!("{}\n\nРассылка: {}.", refusal.text_ru, own.code)))
@@ -105,7 +105,8 @@ async fn send(
     Ok(())
 }
 
-/// An order for the connector of mail (`docs/administrator/notices.md`). Names are facts, so that none is read as a template.
+/// Builds a request for the mail connector (`docs/administrator/notices.md`). The subject and text are passed
+/// as facts (template variables), so that they are not interpreted as templates.
 fn letter(subject: &str, text: &str) -> Value {
     json!({"occasion": "report", "subject": "{{ subject }}", "text": "{{ text }}", "facts": {"subject": subject, "text": text}})
 }

@@ -1,8 +1,9 @@
-//! Reads the whole store again and again at a low rate, to find rot before somebody needs what is rotten
-//! (`okno_storage::scrub`).
+//! The scrubber periodically reads the whole store at a low rate, to detect corruption before the data is
+//! needed (`okno_storage::scrub`).
 //!
-//! Rot closes the node: it is in this copy only, and the others are sound. Rows without their owner raise an alarm and
-//! no more, because every member would have them. A disk that fails to read ends the process, here as anywhere.
+//! Corruption quarantines the node, because only this replica is affected. Orphaned rows (rows whose owner is
+//! missing) only raise an alarm, because every member would have them. A read error ends the process, as it
+//! does elsewhere.
 
 use okno_cluster::{
     ClusterHandle, ProcessExit, REMEDY_REBUILD,
@@ -24,27 +25,29 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Bytes read at once: some milliseconds of disk and processor, and a bound on memory.
+/// The number of bytes read per step. It bounds memory use, and costs a few milliseconds of disk and CPU
+/// time.
 const STEP_BYTES: u64 = 256 * 1024;
-/// Rest after each step, as a multiple of the time it took, whatever the rate allows. With small rows the processor is
-/// the cost, and those who serve need it.
+/// The minimum pause after a step, as a multiple of the time the step took, whatever the configured rate.
+/// Small rows make scrubbing CPU-bound, and serving requests needs the CPU.
 const RESTS: u32 = 9;
-/// Rows without an owner that the alarm names; the log has more.
+/// The number of orphaned rows listed in the alarm. The log lists more.
 const ORPHANS_NAMED: usize = 3;
 
 section! {
-    /// Reading the whole store through, to find damage. It takes a tenth of one processor at most.
+    /// A periodic background read of the whole store that detects corruption. It uses at most a tenth of one
+    /// CPU core.
     pub struct ScrubSection {
-        /// From the beginning of one pass to the next.
+        /// The time from the start of one pass to the start of the next.
         interval: Duration = Duration::from_secs(7 * 24 * 3_600), at_least(Duration::from_secs(1));
-        /// From the start of the node to its first pass.
+        /// The delay between the node's start and its first pass.
         first_after: Duration = Duration::from_secs(600);
-        /// Read in a second.
+        /// The maximum amount of data read per second.
         rate: ByteSize = ByteSize::mib(8), at_least(ByteSize::kib(64));
     }
 }
 
-/// Figures for metrics.
+/// The scrubber's metrics.
 #[derive(Debug, Default)]
 pub struct Figures {
     rows: AtomicU64,
@@ -52,7 +55,7 @@ pub struct Figures {
     passes: AtomicU64,
     orphans: AtomicU64,
     damaged: AtomicU64,
-    /// Seconds since the epoch.
+    /// The time at which the last pass ended, in Unix seconds.
     ended: AtomicU64,
 }
 
@@ -70,7 +73,7 @@ impl Figures {
     }
 }
 
-/// What the keeper works with.
+/// The dependencies of the scrub task.
 pub struct Parts {
     pub cluster: Arc<ClusterHandle>,
     pub alarms: Arc<Alarms>,
@@ -80,7 +83,7 @@ pub struct Parts {
     pub stop: CancellationToken,
 }
 
-/// Runs until the node stops, or until damage was found.
+/// Scrubs the store periodically, until the node stops or corruption is found.
 pub async fn keep(parts: Parts) {
     let mut pause = parts.settings.first_after;
     loop {
@@ -99,7 +102,8 @@ pub async fn keep(parts: Parts) {
 }
 
 impl Parts {
-    /// One pass at the rate of the settings. `None`: the node stops.
+    /// Reads the whole store once at the configured rate. Returns `None` if the node is stopping or a step
+    /// panicked.
     async fn pass(&self) -> Result<Option<Seen>, StorageError> {
         let rate = self.settings.rate.as_u64().max(1);
         let mut pass = Pass::default();
@@ -111,7 +115,7 @@ impl Parts {
                 let step = pass.step(&*engine.view(), budget);
                 (pass, step)
             });
-            // A panic while reading is a fault of the program. The scrubber then rests until the node's next start.
+            // A panic while reading is a bug. The scrubber then stays off until the node restarts.
             let Ok((after, step)) = step.await else { return Ok(None) };
             pass = after;
             let bytes = pass.seen().bytes - before.bytes;
