@@ -1,4 +1,5 @@
-//! A gRPC call as the switch holds it: whole, so that it can be made again elsewhere, and with what is known of its outcome.
+//! Buffered gRPC calls. The switch holds each request in full, so that it can retry the call on another
+//! route, and tracks whether an earlier attempt may have taken effect.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use http::{HeaderMap, HeaderValue, Request, Response, header};
@@ -14,45 +15,47 @@ use tokio::time::Instant;
 use tonic::{Code, Status, body::Body};
 
 const TIMEOUT: &str = "grpc-timeout";
-/// Before a message: whether it is compressed, and its length.
+/// The size of the gRPC message prefix: a compression flag and the length.
 const PREFIX_BYTES: usize = 5;
-/// Largest answer that is held, in bytes: what clients take.
+/// The size limit of a buffered response, in bytes. It equals the limit of clients.
 const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// For a call without a deadline, and the furthest one; as a node has them.
+/// The timeout of a call that specifies none. This default and the maximum below are the same as on a node.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(15);
 const DEADLINE_MAX: Duration = Duration::from_secs(600);
-/// Of the caller's time, so that it hears why there is no result before its own timer ends the call.
+/// A margin subtracted from the caller's deadline, so that the caller receives the error before its own timer
+/// fires.
 const WAY_BACK: Duration = Duration::from_millis(40);
-/// The methods whose callers send a stream. It is not held, and so it has one way only.
+/// The methods with a request stream. A stream is not buffered, so it can be sent only once.
 const BOTH_WAYS: [&str; 2] = ["/okno.v1.WorkstationService/Attach", "/okno.v1.Connectors/AttachConnector"];
 
-/// What the requests of all methods that mutate begin with.
+/// The first field, which the requests of all mutating methods share. It gives access to `meta` without
+/// knowing the method.
 #[derive(Clone, PartialEq, Message)]
 struct Identified {
     #[prost(message, optional, tag = "1")]
     meta: Option<v1::RequestMeta>,
 }
 
-/// See the module.
+/// A buffered gRPC call that can be attempted several times, at the cluster or locally.
 pub struct Call {
     pub path: String,
     headers: HeaderMap,
     extensions: http::Extensions,
-    /// With its prefix; empty if the caller streams.
+    /// The request message, including its gRPC prefix. It is empty for a streaming request.
     pub message: Bytes,
-    /// What a caller streams, until it is sent.
+    /// The body of a streaming request, until an attempt takes it.
     stream: parking_lot::Mutex<Option<Body>>,
-    /// `None`: it is answered by a stream.
+    /// The effect of the method (read or mutation), or `None` if its response is a stream.
     pub effect: Option<Effect>,
     pub language: Language,
     pub deadline: Instant,
-    /// Number of the next attempt, and of the one that the message names.
+    /// The number of the next attempt. `named` is the attempt number that the caller sent.
     attempt: u32,
     named: u32,
 }
 
 impl Call {
-    /// Reads a request. The error is its answer.
+    /// Reads and buffers a request. On failure, returns the error response for the caller.
     pub async fn read(request: Request<Body>) -> Result<Self, Box<Response<Body>>> {
         let (head, body) = request.into_parts();
         let path = head.uri.path().to_owned();
@@ -90,29 +93,31 @@ impl Call {
         })
     }
 
-    /// An attempt has ended unknown.
+    /// Records that an attempt ended with an unknown outcome. For a mutation, this increments the attempt
+    /// number.
     pub fn doubt(&mut self) {
         if self.effect == Some(Effect::Mutates) {
             self.attempt = self.attempt.saturating_add(1);
         }
     }
 
-    /// One of the attempts made here may have taken effect.
+    /// Returns true if an attempt made by this server may have taken effect.
     pub const fn is_doubtful(&self) -> bool {
         self.attempt > self.named
     }
 
-    /// The same, or one of the caller's own before.
+    /// Returns true if any earlier attempt, by this server or by the caller, may have taken effect.
     pub const fn is_repeated(&self) -> bool {
         self.attempt > 1
     }
 
-    /// What the caller streams has gone to somebody.
+    /// Returns true if the request stream has been consumed, so that the call cannot be retried.
     pub fn is_spent(&self) -> bool {
         BOTH_WAYS.contains(&self.path.as_str()) && self.stream.lock().is_none()
     }
 
-    /// The caller's headers, with the time that is left. A stream keeps what its caller said.
+    /// Returns the caller's headers with the timeout set to the remaining time. A streaming call keeps its
+    /// original timeout.
     pub fn headers(&self) -> HeaderMap {
         let mut headers = self.headers.clone();
         headers.remove(header::CONTENT_LENGTH);
@@ -122,7 +127,7 @@ impl Call {
         headers
     }
 
-    /// The body of the next attempt.
+    /// Returns the request body for the next attempt, with the current attempt number.
     pub fn body(&self) -> Body {
         if let Some(stream) = self.stream.lock().take() {
             return stream;
@@ -130,25 +135,27 @@ impl Call {
         if !self.is_doubtful() {
             return Body::new(Full::new(self.message.clone()));
         }
-        // A message that follows another is merged into it, field by field: so no method has to be known here.
+        // Protobuf merges concatenated messages field by field, so appending sets the attempt number for any
+        // method.
         let meta = v1::RequestMeta { attempt: self.attempt, ..Default::default() };
         let later = Identified { meta: Some(meta) }.encode_to_vec();
         Body::new(Full::new(prefixed(&[self.message.get(PREFIX_BYTES..).unwrap_or_default(), &later])))
     }
 
-    /// The next attempt, for the office's own services.
+    /// Builds the next attempt as a request to the local services.
     pub fn request(&self) -> Request<Body> {
         let mut request = Request::new(self.body());
         *request.method_mut() = http::Method::POST;
         *request.version_mut() = http::Version::HTTP_2;
-        // It was the path of a URI before.
+        // The path came from a URI, so it parses.
         *request.uri_mut() = self.path.parse().unwrap_or_default();
         *request.headers_mut() = self.headers();
         *request.extensions_mut() = self.extensions.clone();
         request
     }
 
-    /// Ends the call without a result. Once an attempt may have taken effect, nothing else is true than "unknown".
+    /// Builds the error response for the call. If an attempt may have taken effect, the outcome is always
+    /// reported as "unknown".
     pub fn fail(&self, failure: &Failure) -> Response<Body> {
         if self.is_doubtful() {
             return Failure::Unknown { reason: failure.reason().to_owned() }
@@ -159,7 +166,7 @@ impl Call {
     }
 }
 
-/// A whole answer of a unary method.
+/// The fully buffered response of a unary method.
 pub struct Answer {
     pub head: http::response::Parts,
     pub message: Bytes,
@@ -167,7 +174,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// `None`: it broke off, or is larger than any client takes.
+    /// Buffers a response. Returns `None` if it was truncated or exceeds the clients' size limit.
     pub async fn read(response: Response<Body>) -> Option<Self> {
         let (head, body) = response.into_parts();
         let whole = Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?;
@@ -183,13 +190,13 @@ impl Answer {
     }
 }
 
-/// What a response says that is no result. Okno's services say it in the head.
+/// Returns the error of a response, or `None` if it has none. Okno's services report errors in the headers.
 pub fn problem_of(headers: &HeaderMap) -> Option<Problem> {
     let status = Status::from_header_map(headers).filter(|status| status.code() != Code::Ok)?;
     Some(classify(&status, Effect::Mutates).problem)
 }
 
-/// Nothing has happened, and the caller may come again at once.
+/// Returns a "not applied" failure, which the caller may retry almost immediately.
 pub fn not_now(detail: &str) -> Failure {
     Failure::not_applied("NO_LEADER", Duration::from_millis(25), detail)
 }
@@ -215,7 +222,7 @@ fn timeout(left: Duration) -> HeaderValue {
     HeaderValue::try_from(format!("{}m", left.as_millis().max(1))).unwrap_or(HeaderValue::from_static("1S"))
 }
 
-/// The headers of a call of the program's own.
+/// Returns the headers for a gRPC call that the office server itself originates.
 pub fn grpc_headers(within: Duration) -> HeaderMap {
     let mut headers = HeaderMap::new();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
@@ -234,12 +241,13 @@ fn prefixed(parts: &[&[u8]]) -> Bytes {
     bytes.freeze()
 }
 
-/// A message as gRPC sends it.
+/// Encodes a message with its gRPC prefix.
 pub fn framed(message: &impl Message) -> Bytes {
     prefixed(&[&message.encode_to_vec()])
 }
 
-/// `None`: these bytes are not one whole, plain message of that type.
+/// Decodes a message with a gRPC prefix. Returns `None` unless the bytes are exactly one uncompressed message
+/// of type `M`.
 pub fn unframed<M: Message + Default>(bytes: &Bytes) -> Option<M> {
     let ([0, length @ ..], rest) = bytes.split_first_chunk::<PREFIX_BYTES>()? else { return None };
     (u32::from_be_bytes(*length) as usize == rest.len())

@@ -1,4 +1,5 @@
-//! The command line of `okno-office`. Exit codes: 0 done, 1 refused, 2 usage, 74 the disk has failed, 75 alone for ten days.
+//! The command line of `okno-office`. The exit code is 0 for success, 1 for a refusal, 2 for wrong usage, 74
+//! after a disk failure, and 75 after ten days offline.
 
 use crate::{
     join, ops,
@@ -30,7 +31,7 @@ struct Cli {
     /// Settings file.
     #[arg(long, global = true, value_name = "FILE", default_value = SETTINGS_PATH)]
     config: PathBuf,
-    /// One setting, for example `--set office.data_dir=/data`; may be repeated.
+    /// Override one setting, for example `--set office.data_dir=/data`; may be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     set: Vec<String>,
     #[command(subcommand)]
@@ -39,32 +40,32 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run the machine; the same without a command.
+    /// Run the office server. This is the default command.
     Serve,
-    /// Check the settings and the files they name, and print what is in effect.
+    /// Check the settings and the files they refer to, and print the effective settings.
     #[command(alias = "check-config")]
     Check,
-    /// Take the cluster's invitation, once. The last line printed is the recovery code.
+    /// Join the cluster with a one-time invitation. The last line printed is the recovery code.
     Join {
-        /// The invitation's code, as the administrator has passed it on.
+        /// The invitation code, received from the administrator.
         #[arg(long)]
         code: String,
     },
-    /// Give the running, locked program the recovery code, which is read from standard input.
+    /// Unlock the running server with the recovery code, which is read from standard input.
     Unlock,
-    /// Replace a lost recovery code. It needs the line, and the program must be stopped.
+    /// Replace a lost recovery code. The cluster must be reachable, and the server must be stopped.
     NewRecoveryCode,
-    /// Print how the running program gets on, as JSON.
+    /// Print the status of the running server as JSON.
     Status,
-    /// Write manual pages and completion scripts into a folder; for packages.
+    /// Write man pages and shell completion scripts into a directory, for packaging.
     #[command(hide = true)]
     Paper { into: PathBuf },
-    /// Look into one file for the program that has started this process.
+    /// Process one scanned file on behalf of the parent process.
     #[command(hide = true, name = okno_scans::SUBCOMMAND)]
     ScanWorker,
 }
 
-/// Runs the command line to its exit code. Call it on the main thread, before any runtime.
+/// Runs the command line and returns the exit code. Call it on the main thread, before starting any runtime.
 pub fn run() -> ExitCode {
     let cli = Cli::parse();
     let outcome = match &cli.command {
@@ -109,12 +110,12 @@ fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitC
     Ok(ExitCode::SUCCESS)
 }
 
-/// A dump would put the key and people's data on the disk, readable.
+/// Disables core dumps, which would write the key and personal data to disk unencrypted.
 #[allow(unsafe_code)]
 fn leave_no_dumps() -> io::Result<()> {
     let none = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: the first call gets a pointer to a struct that lives through it, the second none. Dumps that go to a program pass by
-    // their limit, hence both.
+    // SAFETY: setrlimit gets a pointer to a struct that outlives the call, and prctl gets no pointer. Both
+    // are needed, because dumps that are piped to a program ignore the limit.
     let failed = unsafe {
         libc::setrlimit(libc::RLIMIT_CORE, &none) != 0
             || libc::prctl(libc::PR_SET_DUMPABLE, 0 as libc::c_ulong) != 0
@@ -148,11 +149,12 @@ fn at_the_cluster<T>(settings: &Settings, work: impl Future<Output = Result<T>>)
 
 #[allow(unsafe_code)]
 fn user() -> u32 {
-    // SAFETY: geteuid(2) reads nothing of ours and cannot fail.
+    // SAFETY: geteuid(2) does not access our memory and cannot fail.
     unsafe { libc::geteuid() }
 }
 
-/// Files that another user writes there, even root, the service cannot read.
+/// Fails if the directory belongs to another user. The service could not read files that a different user,
+/// even root, writes there.
 fn is_own_directory(directory: &Path, user: u32) -> Result<()> {
     match directory.metadata().map(|found| found.uid()) {
         Ok(owner) if owner != user => bail!(

@@ -1,8 +1,9 @@
-//! One ask, at whichever node answers.
+//! Sends a sync request to the cluster, hedging it across the nodes.
 //!
-//! Giving an ask twice does no harm. So a node that is late is not waited for: the next one is asked beside it, and the first
-//! answer counts. That leaves time for an election before the lease ends. The exchange stays with a node while it answers, and
-//! goes to the leader when that is within reach: calls follow it, and save a hop there.
+//! Sync requests are idempotent. If a node is slow, the request is also sent to the next node, and the first
+//! response wins. This leaves time for an election before the lease expires. The exchange stays with a node
+//! while it responds, and moves to the leader when that is reachable. Proxied calls go to the same node, so
+//! they save a hop.
 
 use crate::{
     call::{framed, grpc_headers, unframed},
@@ -27,63 +28,69 @@ use tokio::time::{Instant, sleep_until};
 use tonic::{Code, Status, body::Body};
 
 const PATH: &str = "/okno.v1.OfficeLineService/ExchangeWithOffice";
-/// After this silence the next node is asked as well: a held answer and a round trip, more on a line that is always slower.
+/// The minimum silence before the request is also sent to a second node. It covers a long poll and a round
+/// trip. The delay grows on a link that is consistently slow.
 const PATIENCE_MIN: Duration = Duration::from_millis(700);
 const PATIENCE_MAX: Duration = Duration::from_millis(1_300);
-/// The same for each further node.
+/// The delay before the request is sent to each further node.
 const NEXT_AFTER: Duration = Duration::from_millis(300);
-/// Before a node is asked again that had no answer.
+/// The delay before a node that failed is tried again.
 const AGAIN_AFTER: Duration = Duration::from_millis(150);
-/// After this silence no further node is asked: what is to be asked may have changed.
+/// The silence after which no further node is tried, because the request may be out of date.
 const ASKING_FOR: Duration = Duration::from_secs(2);
-/// After this silence the ask is given up. It doubles while nodes take connections and are still at work on the answer.
+/// The initial silence after which a request fails. It doubles while nodes accept connections but are still
+/// preparing the response.
 const LIMIT_MIN: Duration = Duration::from_secs(3);
 const LIMIT_MAX: Duration = Duration::from_secs(12);
-/// Bytes a second of the slowest line: an ask gets the time that it takes there.
+/// The bandwidth of the slowest supported link, in bytes per second. Timeouts are extended by the request's
+/// transfer time at this rate.
 const SLOWEST_LINE: u64 = 16 * 1024;
-/// How long the exchange stays away from a leader that did not answer.
+/// How long the exchange avoids the leader after the preferred node failed to respond first.
 const REST: Duration = Duration::from_secs(30);
-/// How often connections to the other nodes are made, so that the loss of one costs no handshake.
+/// The interval at which standby connections to the other nodes are opened, so that a failover needs no
+/// handshake.
 const SPARES_EVERY: Duration = Duration::from_secs(3);
-/// No pull is longer, in bytes.
+/// An upper bound on the encoded size of a pull request, in bytes.
 const PULL_BYTES_MAX: usize = 1024;
 
-/// Why an ask has no answer.
+/// The reason why a sync request got no response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unanswered {
-    /// A node has refused the certificate or the ask: asking again soon changes nothing.
+    /// True if a node rejected the certificate or the request, so that an immediate retry is pointless.
     pub refused: bool,
-    /// For the log and for people; it names the node.
+    /// A description for logs and operators, with the address of the node that failed.
     pub why: String,
 }
 
 struct Answer {
     said: Said,
     leader: u64,
-    /// From the ask to the head of its answer.
+    /// The time from sending the request to receiving the response headers.
     took: Duration,
 }
 
-/// How one ask gets on, over all its nodes.
+/// The progress of one sync request, shared by its attempts at all nodes.
 struct Progress {
-    /// Since when nothing was heard, not counting the ask's own way.
+    /// The start of the current silence, not counting the request's own transfer time.
     quiet: Mutex<Instant>,
-    /// A node has taken a new connection and the ask.
+    /// True if a node accepted a new connection for this request.
     reached: AtomicBool,
 }
 
-/// See the module.
+/// The client for sync requests. It chooses the node, hedges slow requests and adapts its timeouts to the
+/// link.
 pub struct Exchange {
     nodes: Arc<Nodes>,
-    /// Set while parts of an answer arrive; whoever counts the lease takes it back.
+    /// Set while parts of a response are arriving. The clock loop, which tracks the lease, resets it.
     pub arriving: Arc<AtomicBool>,
-    /// Asked first.
+    /// The index of the node to try first.
     first: usize,
-    /// Node that leads, as last heard; 0: unknown.
+    /// The id of the last known leader, or 0 if it is unknown.
     leader: u64,
-    /// Generation of the cluster and index of the newest answer: a node that is behind it has nothing to say.
+    /// The cluster generation and index of the newest response. A response from a node that is behind them is
+    /// rejected.
     newest: (u64, u64),
-    /// What an answer takes to begin, smoothed.
+    /// The smoothed time until the response headers arrive.
     usual: Duration,
     limit: Duration,
     stays_until: Instant,
@@ -105,18 +112,20 @@ impl Exchange {
         }
     }
 
-    /// For asks that are made before there is an office to make them.
+    /// Encodes and sends a request. It is used before the office's store is open, when no `Office` exists to
+    /// build requests.
     pub async fn plain(&mut self, ask: Ask) -> Result<Said, Unanswered> {
         let too_large = || Unanswered { refused: true, why: "the ask is too large".to_owned() };
         self.ask(ask.encode(level::OFFICES).ok_or_else(too_large)?).await
     }
 
-    /// Fails after some seconds of silence, or with the first refusal.
+    /// Sends an encoded request and returns the first response. Fails on the first refusal, or after several
+    /// seconds of silence.
     pub async fn ask(&mut self, ask: Bytes) -> Result<Said, Unanswered> {
         let nodes = self.nodes.clone();
         let count = nodes.all.len();
         let first = self.towards_leader().unwrap_or(self.first);
-        // The node that answered last comes second, if not first.
+        // The node that responded last is tried first or second.
         let mut order = vec![first];
         order.extend((0..count).map(|step| (self.first + step) % count).filter(|place| *place != first));
         let on_its_way = Duration::from_millis(ask.len() as u64 * 1_000 / SLOWEST_LINE);
@@ -129,7 +138,7 @@ impl Exchange {
         };
         let mut under_way = FuturesUnordered::new();
         under_way.push(attempt(first, ask.clone()));
-        // From when on each node may be asked; `None`: it is being asked.
+        // The earliest time at which each node may be tried, or `None` while a request to it is in flight.
         let mut free = vec![Some(began); count];
         free[first] = None;
         let mut patience = (self.usual * 5 / 4 + NEXT_AFTER / 2).clamp(PATIENCE_MIN, PATIENCE_MAX);
@@ -186,7 +195,8 @@ impl Exchange {
         }
     }
 
-    /// The leader's place, or one that may turn out to be it, if an ask would leave for it at once.
+    /// Returns the index of the leader if it is already connected and not being avoided. If no address is
+    /// known to be the leader's, returns a connected node whose id is still unknown.
     fn towards_leader(&self) -> Option<usize> {
         let of = |id: u64| {
             self.nodes
@@ -215,13 +225,13 @@ impl Exchange {
             (0..self.nodes.all.len()).map(|spare| (spare, Lane::Exchange)).chain([(place, Lane::Calls)]);
         for (spare, lane) in spares.filter(|(spare, lane)| !self.nodes.all[*spare].is_connected(*lane)) {
             let nodes = self.nodes.clone();
-            // A node that is away now is tried again with the next ones.
+            // A node that is unreachable now is retried in the next round.
             tokio::spawn(async move { drop(nodes.all[spare].open(lane).await) });
         }
     }
 }
 
-/// The same ask, not to be held back: time is short by now.
+/// Returns the request with long polling turned off, for hedged attempts that have no time to wait.
 fn hurried(ask: &Bytes) -> Bytes {
     let asked = (ask.len() <= PULL_BYTES_MAX).then(|| Asked::decode(ask).ok()).flatten();
     let at_once = match asked {
@@ -233,7 +243,7 @@ fn hurried(ask: &Bytes) -> Bytes {
     at_once.unwrap_or_else(|| ask.clone())
 }
 
-/// An ask on its way to one node.
+/// One attempt to send a sync request to one node.
 struct Asking<'a> {
     nodes: &'a Nodes,
     progress: &'a Progress,

@@ -1,4 +1,5 @@
-//! Taking an invitation, and a new recovery code for a lost one. Both need the line, and a program that does not run.
+//! Joining the cluster with an invitation, and replacing a lost recovery code. Both need the link to be up
+//! and the server to be stopped.
 
 use crate::{exchange::Exchange, locked::pass_of, nodes::Nodes, settings::Settings};
 use anyhow::{Context as _, Result, bail};
@@ -10,11 +11,13 @@ use okno_runtime::office::{Ask, Said};
 use okno_sealed::{Machine, RecoveryCode, Secret};
 use std::time::{Duration, Instant};
 
-/// For a cluster that does not answer: longer than an election, and short enough for somebody who waits.
+/// How long to retry while the cluster does not respond. It is longer than an election, but short enough for
+/// a person to wait.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(20);
 const AGAIN_AFTER: Duration = Duration::from_millis(250);
 
-/// Returns the machine's generation with its code. A join that broke off may be made again with the same invitation.
+/// Joins the cluster, and returns this server's generation and recovery code. An interrupted join can be
+/// repeated with the same invitation.
 pub async fn join(settings: &Settings, invitation: &str) -> Result<(u64, RecoveryCode)> {
     let mut exchange = Exchange::new(Nodes::new(settings)?);
     let mut machine = Machine::create(&settings.office.data_dir, &settings.office.code)?;
@@ -24,12 +27,13 @@ pub async fn join(settings: &Settings, invitation: &str) -> Result<(u64, Recover
     if standing.verdict != Verdict::InCharge {
         bail!("the invitation was not taken: it is mistyped, used, older than a day, or another office's");
     }
-    // Not the one just made: after a lost answer the cluster has kept that of the first claim.
+    // Fetch the secret rather than use the one just generated: if a response was lost, the cluster has the
+    // secret of the first claim.
     let secret = secret(&mut exchange, Pass { generation: standing.generation, ..pass }).await?;
     Ok((standing.generation, machine.joined(standing.generation, &secret)?))
 }
 
-/// The code before it no longer opens this disk.
+/// Issues a new recovery code. The previous code no longer unlocks this disk.
 pub async fn new_code(settings: &Settings) -> Result<RecoveryCode> {
     let mut exchange = Exchange::new(Nodes::new(settings)?);
     let mut machine = Machine::load(&settings.office.data_dir)?;

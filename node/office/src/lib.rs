@@ -1,17 +1,17 @@
-//! The program of an office's own machine (R-R8, R-R10; ADR 0021). It connects `okno_runtime::office` with the line, the sealed
-//! disk and the pages, and decides nothing itself.
+//! The office server (R-R8, R-R10; ADR 0021), which lets an office keep working while its link to the cluster
+//! is down. This crate connects `okno_runtime::office` to the network, the encrypted store and the pages. It
+//! makes no business decisions.
 //!
-//! Code map
-//! - `cli` the command line · `settings` what it is told · `join` taking an invitation
-//! - `serve` start and stop · `locked` the time before the disk is open, and its page · `listeners` the ways in
-//! - `nodes` connections to the cluster · `exchange` one ask, at whichever node answers · `link` all asks, and the clock
-//! - `switch` where a call goes · `call` one that can be made again · `passing` its way to a node
-//! - `report` how the office gets on · `ops` the port that tells it
+//! The server starts locked (`locked`), until the cluster or a recovery code provides the key. It then sends
+//! sync requests continuously (`link`, `exchange`). The `switch` routes each gRPC call either to the cluster
+//! or to the local `services`.
 //!
-//! Invariants
-//! - Only answers keep the lease: no connection, ping or refusal does.
-//! - The exchange has connections of its own, and files wait while it is late.
-//! - A call that may have reached the cluster goes on under a higher attempt number, and never ends as "not applied".
+//! Invariants:
+//!
+//! - Only sync responses renew the lease. Connections, pings and refusals do not.
+//! - Sync requests have their own connections, and file transfers pause while a sync response is late.
+//! - A call that may have reached the cluster is retried with a higher attempt number, and never ends as "not
+//!   applied".
 
 mod call;
 pub mod cli;

@@ -1,4 +1,5 @@
-//! The two loops that keep an open office going: its asks, one after the other, and its clock.
+//! The two loops of an unlocked office server. One sends sync requests one after another, and the other
+//! advances the office's clock.
 
 use crate::services::Services;
 use crate::{
@@ -24,16 +25,17 @@ use tokio::{
 };
 
 const TICK: Duration = Duration::from_millis(100);
-/// Least time from one ask to the next: after an answer without news, after none, and for a machine that has nothing to do.
+/// The minimum interval between sync requests after a response without changes. The next two apply after a
+/// failed request, and to a retired server with nothing left to sync.
 const IDLE: Duration = Duration::from_millis(15);
 const UNANSWERED: Duration = Duration::from_millis(250);
 const ADMITTED: Duration = Duration::from_secs(1);
-/// Refusals are asked again ever more slowly, up to this: each is a line in a node's security log.
+/// The maximum backoff after refusals. Each refusal adds a line to a node's security log.
 const REFUSED_MAX: Duration = Duration::from_secs(5);
-/// The pages are told the office's time at least so often.
+/// The maximum interval between updates of the office's time to the pages.
 const NEWS_EVERY: Duration = Duration::from_secs(30);
 
-/// Asks for ever. An error is that of the machine's file.
+/// Sends sync requests forever. Fails only if the server's identity file cannot be written.
 pub async fn ask(
     shared: &Shared,
     mut exchange: Exchange,
@@ -67,7 +69,7 @@ pub async fn ask(
         let untold = shared
             .with(|office, now| {
                 office.heard(said, now)?;
-                // The time that the own disk has taken is no silence of the line.
+                // Time spent on the local disk must not count as silence on the link.
                 office.hears(Shared::now());
                 Ok(office.status(now)?.untold)
             })
@@ -87,7 +89,8 @@ pub async fn ask(
     }
 }
 
-/// Lets the office's time pass, and tells how it gets on. That it runs shows systemd's watchdog that the store answers.
+/// Advances the office's clock and publishes its status, forever. It also feeds systemd's watchdog, since
+/// each iteration proves that the store responds.
 pub async fn tick(
     shared: &Shared,
     services: &Services,

@@ -1,4 +1,5 @@
-//! The ways to the switch: the own pages' connection, which lies in this process's memory, and the listener for other servers of pages.
+//! The two entry points to the switch: an in-memory connection for this server's own pages, and a TLS
+//! listener for other page servers.
 
 use crate::switch::Switch;
 use hyper_util::rt::TokioIo;
@@ -9,18 +10,21 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Endpoint, Server};
 
-/// Bytes that either side may be ahead: in the pipe, of a stream, and of all streams.
+/// The buffer size of the in-memory pipe, in bytes. The next two are the HTTP/2 windows of a stream and of
+/// the connection.
 const PIPE_BYTES: usize = 64 * 1024;
 const STREAM_BYTES: u32 = 256 * 1024;
 const WINDOW_BYTES: u32 = 16 * 1024 * 1024;
-/// A page rather says that the cluster does not answer than let somebody wait longer.
+/// The deadline of a page's calls. After it, the page reports that the cluster does not respond rather than
+/// keep the user waiting.
 const CALL_WITHIN: Duration = Duration::from_secs(12);
 const BOUNDS: ListenerBounds =
     ListenerBounds { connections_max: 128, handshakes_max: 16, handshake_timeout: Duration::from_secs(5) };
 const STREAMS_MAX: u32 = 256;
 const PING: Duration = Duration::from_secs(20);
 
-/// The client of the own pages. Its services end with `stop`.
+/// Returns the in-process client for this server's own pages. The server behind it runs until `stop` is
+/// cancelled.
 pub fn for_pages(switch: Switch, stop: CancellationToken) -> okno_client::Client {
     let (opened, incoming) = mpsc::channel(4);
     let server = Server::builder()
@@ -49,7 +53,7 @@ pub fn for_pages(switch: Switch, stop: CancellationToken) -> okno_client::Client
     okno_client::Client::over(channel, settings)
 }
 
-/// Serves the clients' listener until `stop`; calls under way end first.
+/// Serves the client listener until `stop` is cancelled, and then lets calls in flight finish.
 pub async fn for_clients(switch: Switch, socket: TcpListener, side: Arc<Side>, stop: CancellationToken) {
     tokio::spawn(watch(vec![side.clone()], Arc::default(), stop.clone()));
     let incoming = tls::accept(socket, side, BOUNDS, Arc::default(), stop.clone());

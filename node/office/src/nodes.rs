@@ -1,7 +1,9 @@
-//! Connections to the cluster's nodes, and which node is heard.
+//! The connections to the cluster's nodes, and the choice of the active node, which is the one that last
+//! answered a sync request.
 //!
-//! A line may drop packets without a word, so nothing here waits for TCP to notice. The exchange finds a node silent and cuts
-//! all connections to it; whatever was under way on them fails at once, and the next call connects anew.
+//! A link may drop packets silently, so nothing here waits for TCP to detect a failure. When the exchange
+//! finds a node silent, it aborts all connections to that node. Requests in flight then fail immediately, and
+//! the next call reconnects.
 
 use crate::settings::Settings;
 use hyper::{body::Incoming, client::conn::http2};
@@ -31,14 +33,15 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-/// Between pings, and for each answer: they find a connection that has died while the exchange's own lives.
+/// The interval and timeout of HTTP/2 pings. They detect a dead connection while the sync connection still
+/// works.
 const PING: Duration = Duration::from_secs(5);
-/// An exchange that has heard nothing for so long is late: files wait.
+/// The silence after which a sync response counts as late, and file transfers pause.
 const LATE_AFTER: Duration = Duration::from_millis(700);
-/// Of the headers of a response, in bytes.
+/// The size limit of response headers, in bytes.
 const HEADERS_MAX: u32 = 64 * 1024;
 
-/// What a connection carries. Each has its own, so that none waits behind another's bytes.
+/// A class of traffic. Each class has its own connection, so that it does not queue behind the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lane {
     Exchange,
@@ -47,8 +50,8 @@ pub enum Lane {
 }
 
 impl Lane {
-    /// Bytes that a node may send ahead, for a stream and for all. They may all stand in the line's queue before the next answer
-    /// of the exchange: 16 KiB are half a second at 256 kbit/s.
+    /// Returns the HTTP/2 receive windows of a stream and of the connection, in bytes. A full window may be
+    /// queued on the link ahead of the next sync response: 16 KiB takes half a second at 256 kbit/s.
     const fn windows(self) -> (u32, u32) {
         match self {
             Self::Exchange => (128 * 1024, 256 * 1024),
@@ -58,10 +61,10 @@ impl Lane {
     }
 }
 
-/// Why a request has no response.
+/// The reason why a request got no response.
 #[derive(Debug)]
 pub struct Broken {
-    /// The node may have it.
+    /// True if the node may have received the request.
     pub sent: bool,
     pub why: String,
 }
@@ -77,18 +80,18 @@ impl Connection {
     }
 }
 
-/// One address of the settings.
+/// One configured node address, with its connections.
 pub struct Node {
     connector: Connector,
-    /// As it said last; 0: not yet.
+    /// The id that the node last reported, or 0 if it is not known.
     pub id: AtomicU64,
-    /// Ends the connections made so far.
+    /// Cancelling this token aborts all connections opened so far.
     cut: Mutex<CancellationToken>,
     lanes: [tokio::sync::Mutex<Option<Connection>>; 3],
     bytes: Arc<Traffic>,
 }
 
-/// Bytes of HTTP/2 that have crossed the line.
+/// Counters of the HTTP/2 bytes sent and received over the link.
 #[derive(Debug, Default)]
 pub struct Traffic {
     pub sent: AtomicU64,
@@ -100,12 +103,12 @@ impl Node {
         self.connector.address()
     }
 
-    /// Ends all connections to it.
+    /// Aborts all connections to this node.
     pub fn cut(&self) {
         std::mem::take(&mut *self.cut.lock()).cancel();
     }
 
-    /// A request would leave without a handshake.
+    /// Returns true if the lane has an open connection, so that a request needs no handshake.
     pub fn is_connected(&self, lane: Lane) -> bool {
         let held = self.lanes[lane as usize].try_lock();
         held.is_ok_and(|connection| connection.as_ref().is_some_and(Connection::is_open))
@@ -118,7 +121,7 @@ impl Node {
         Ok((wire, cut))
     }
 
-    /// Connects unless it is connected. That takes 1.5 s at most.
+    /// Returns the lane's connection, opening it if necessary. Connecting takes at most 1.5 s.
     pub async fn open(&self, lane: Lane) -> io::Result<http2::SendRequest<Body>> {
         let mut held = self.lanes[lane as usize].lock().await;
         if let Some(connection) = held.as_ref().filter(|connection| connection.is_open()) {
@@ -136,13 +139,13 @@ impl Node {
             .keep_alive_timeout(PING)
             .keep_alive_while_idle(true);
         let (sender, running) = builder.handshake(TokioIo::new(wire)).await.map_err(io::Error::other)?;
-        // How it ends is told to whoever waits on it.
+        // Connection errors reach the requests that use the connection.
         tokio::spawn(running);
         *held = Some(Connection { sender: sender.clone(), cut });
         Ok(sender)
     }
 
-    /// Sends a gRPC request over an open connection, and waits for the head of its response.
+    /// Sends a gRPC request over an open connection, and waits for the response headers.
     pub async fn send(
         &self,
         mut sender: http2::SendRequest<Body>,
@@ -161,18 +164,19 @@ impl Node {
     }
 }
 
-/// All nodes, in the order of the settings.
+/// All configured nodes, in the order of the settings.
 pub struct Nodes {
     pub all: Vec<Node>,
-    /// The node that gave the last answer of the exchange; `None`: none answers. Calls go there.
+    /// The index of the node that answered the last sync request, or `None` if no node responds. Proxied
+    /// calls go to this node.
     pub heard: watch::Sender<Option<usize>>,
-    /// When the exchange last heard a byte.
+    /// The time at which the exchange last received data.
     heard_at: Mutex<Instant>,
     pub bytes: Arc<Traffic>,
 }
 
 impl Nodes {
-    /// Reads the certificates; connects to nothing yet.
+    /// Loads the certificates. No connection is opened yet.
     pub fn new(settings: &Settings) -> Result<Arc<Self>, SetupError> {
         let (files, bytes) = (Arc::new(settings.cluster.tls.files()), Arc::<Traffic>::default());
         let node = |address: &String| -> Result<Node, SetupError> {
@@ -197,26 +201,27 @@ impl Nodes {
         }))
     }
 
-    /// The node that is heard, as soon as one is.
+    /// Returns the node that answers sync requests, waiting until there is one.
     pub async fn answering(&self) -> &Node {
         let heard = self.heard.subscribe().wait_for(Option::is_some).await.map(|place| *place);
-        // The sender is ours, and so the wait does not fail.
+        // `self` owns the sender, so the wait cannot fail.
         &self.all[heard.ok().flatten().unwrap_or_default()]
     }
 
-    /// The exchange has heard bytes of an answer.
+    /// Records that the exchange has received part of a response.
     pub fn note_bytes(&self) {
         *self.heard_at.lock() = Instant::now();
     }
 
-    /// Returns when the exchange is not late: the line's queue is short enough for the next piece of a file.
+    /// Waits until sync responses are on time, which shows that the link's queue is short enough for the next
+    /// piece of a file.
     pub async fn room(&self) {
         while self.heard_at.lock().elapsed() > LATE_AFTER {
             tokio::time::sleep(Duration::from_millis(25)).await;
         }
     }
 
-    /// A channel that connects to the node that is heard, and again whenever that is cut.
+    /// Returns a gRPC channel to the active node. It reconnects whenever its connection is aborted.
     pub fn channel(self: &Arc<Self>) -> Channel {
         let nodes = self.clone();
         let connector = tower::service_fn(move |_: http::Uri| {
@@ -239,7 +244,7 @@ fn was_cut() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionAborted, "the node has fallen silent")
 }
 
-/// A connection that can be ended from outside.
+/// A TLS stream that can be aborted through a token, and that counts its traffic.
 struct Wire {
     stream: TlsStream<TcpStream>,
     cut: Pin<Box<WaitForCancellationFutureOwned>>,
@@ -249,7 +254,7 @@ struct Wire {
 impl Wire {
     fn open(&mut self, context: &mut Context<'_>) -> io::Result<Pin<&mut TlsStream<TcpStream>>> {
         if self.cut.as_mut().poll(context).is_ready() {
-            // What the kernel has not sent yet must not take the line when it is back.
+            // Discard unsent data, so that it does not occupy the link when the link recovers.
             #[allow(deprecated, reason = "a linger of zero never blocks")]
             let _ = self.stream.get_ref().0.set_linger(Some(Duration::ZERO));
             return Err(was_cut());

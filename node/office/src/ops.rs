@@ -1,4 +1,5 @@
-//! `/status`, `/metrics` and `/health` on a port of their own, plain HTTP; and `/unlock`, for `okno-office unlock`.
+//! The operations port, which serves `/status`, `/metrics` and `/health` over plain HTTP, and `/unlock` for
+//! `okno-office unlock`.
 
 use crate::{
     locked::Door,
@@ -23,12 +24,12 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Of a request's body, in bytes: a code, however it was typed.
+/// The size limit of a request body, in bytes. It fits a recovery code however it was typed.
 pub const TYPED_BYTES_MAX: usize = 1024;
-/// Opening a store that a power cut has left may take long.
+/// How long a command waits for the server's response. Opening the store after a power cut can be slow.
 const ANSWER_WITHIN: Duration = Duration::from_secs(300);
 
-/// What the port shows.
+/// The state that the handlers of the operations port share.
 pub struct Ops {
     pub listens: IpAddr,
     pub report: watch::Receiver<Report>,
@@ -101,7 +102,7 @@ async fn unlock(
     typed: String,
 ) -> (StatusCode, String) {
     let peer = peer.ip().to_canonical();
-    // A browser on this machine says where its page is from; the command does not.
+    // Reject browsers on this host: they send `Origin`, and the command does not.
     if !(peer.is_loopback() || peer == ops.listens) || headers.contains_key(header::ORIGIN) {
         return (
             StatusCode::FORBIDDEN,
@@ -114,7 +115,8 @@ async fn unlock(
     }
 }
 
-/// Asks the program that listens there: whether it said yes, and its text. With a body, the request is a POST.
+/// Sends a request to the operations port at `listen`: a POST if there is a body, otherwise a GET. Returns
+/// whether the status was 200, and the response text.
 pub fn ask(mut listen: SocketAddr, path: &str, body: Option<&str>) -> io::Result<(bool, String)> {
     if listen.ip().is_unspecified() {
         listen.set_ip(if listen.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });

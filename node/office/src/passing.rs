@@ -1,4 +1,4 @@
-//! A call's way to the node that is heard, under the machine's pass.
+//! Proxies calls to the active node, with the office server's pass (its credential) attached.
 
 use crate::{
     call::{Answer, Call, framed, unframed},
@@ -19,23 +19,24 @@ use tokio::{sync::Mutex, time::Instant};
 use tonic::body::Body;
 
 pub const FILE_CONTENT: &str = "/okno.v1.FileService/GetFileContent";
-/// Bytes of an upload that are on the line at a time. The slice is halved or doubled so that it takes about [`SLICE_TAKES`]:
-/// no ask or command stands behind it for longer.
+/// The minimum size of an upload slice, the part of an upload that is in flight at one time. The size is
+/// halved or doubled so that a slice takes about [`SLICE_TAKES`], which bounds how long it delays sync
+/// requests and commands.
 const SLICE_MIN: usize = 8 * 1024;
 const SLICE_MAX: usize = 256 * 1024;
 const SLICE_TAKES: Duration = Duration::from_millis(400);
 
-/// What a node has given.
+/// A node's response to a proxied call, either buffered or streaming.
 pub enum Passed {
     Whole(Answer),
     Stream(Response<Body>),
 }
 
-/// See the module.
+/// Forwards calls to the cluster, and paces uploads so that they do not saturate the link.
 pub struct Passing {
     pub nodes: Arc<Nodes>,
     pass: HeaderValue,
-    /// Size of the next slice. Who holds it sends one.
+    /// The size of the next upload slice. The lock is held while a slice is sent, so only one is in flight.
     slice: Mutex<usize>,
 }
 
@@ -44,7 +45,9 @@ impl Passing {
         Self { nodes, pass, slice: Mutex::new(SLICE_MIN) }
     }
 
-    /// One attempt; it waits until a node is heard. `sent` says whether a node may have the request, also to whoever drops this.
+    /// Makes one attempt at a call, first waiting for an active node. Returns `None` if the connection fails.
+    /// `sent` records whether a node may have received the request, and is valid even if the future is
+    /// dropped.
     pub async fn pass(&self, call: &Call, sent: &AtomicBool) -> Option<Passed> {
         if call.path == v1::UploadPieceRequest::PATH
             && let Some(piece) = unframed(&call.message)
@@ -85,7 +88,8 @@ impl Passing {
         }
     }
 
-    /// Sends a piece in slices, one at a time over all uploads. What the node has already is left out.
+    /// Uploads a piece in slices, with one slice in flight across all uploads. Data that the node already has
+    /// is skipped.
     async fn upload(&self, call: &Call, piece: v1::UploadPieceRequest, sent: &AtomicBool) -> Option<Answer> {
         let mut from = 0;
         loop {

@@ -1,4 +1,4 @@
-//! How the office gets on: for `/status`, the metrics and the pages.
+//! The status of the office server, as reported to `/status`, the metrics and the pages.
 
 use okno_runtime::office::{Route, Status};
 use okno_web::OfficeNews;
@@ -9,12 +9,12 @@ use std::time::{Duration, SystemTime};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
-    /// The disk is not open.
+    /// The encrypted store has not been unlocked yet.
     #[default]
     Locked,
     Linked,
     Alone,
-    /// Calls wait for the last round trips of a reunion.
+    /// The office is reconnecting, and calls wait for the last round trips of the sync.
     Waiting,
     Fenced,
     TooLong,
@@ -31,31 +31,33 @@ impl State {
     ];
 }
 
-/// What `/status` says. It holds nothing personal. Its counts mean nothing until the disk is open.
+/// The status that `/status` returns. It contains no personal data. The counts are meaningless until the
+/// store is unlocked.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Report {
     pub office: String,
     pub generation: u64,
     pub state: State,
-    /// The disk is open.
+    /// True once the encrypted store is unlocked.
     pub open: bool,
-    /// The copy is whole: the office could work alone.
+    /// True if the replica is complete, so that the office could work offline.
     pub ready: bool,
     pub line_up: bool,
-    /// The cluster's level is beyond this program, which only passes calls through.
+    /// True if the cluster's feature level is too new for this program, which then only proxies calls.
     pub outdated: bool,
-    /// Given up, and let in to tell what it did.
+    /// True if the server was retired, but is admitted to sync its remaining offline work.
     pub admitted: bool,
-    /// Entries that the cluster does not have, and those of them that are somebody's step.
+    /// The number of journal entries not yet synced to the cluster. `things` counts those that are a person's
+    /// action.
     pub untold: u64,
     pub things: u64,
-    /// Files that the cluster does not have.
+    /// The number of files not yet uploaded to the cluster.
     pub files: u64,
-    /// Case numbers at hand.
+    /// The number of case numbers available for offline use.
     pub numbers: u64,
     pub tasks: u64,
     pub alone_since_ms: Option<i64>,
-    /// Why the last ask had no answer; empty: it had one.
+    /// The error of the last sync request, or empty if it succeeded.
     pub trouble: String,
 }
 
@@ -75,7 +77,8 @@ impl Report {
         self.alone_since_ms = status.alone_since_ms;
     }
 
-    /// For `/status`, with [`Self::health`] as `says`. What a locked disk holds is not known: a 0 would invite wiping it.
+    /// Returns the JSON for `/status`, with the text of [`Self::health`] as `says`. While the store is
+    /// locked, the counts are null: they are unknown, and a 0 would suggest that the disk can be wiped.
     pub fn json(&self) -> Value {
         let mut json = json!(self);
         let (Ok(says) | Err(says)) = self.health();
@@ -88,7 +91,7 @@ impl Report {
         json
     }
 
-    /// `now_ms` is the office's time.
+    /// Returns the status for the pages. `now_ms` is the time on the office's clock.
     pub fn news(&self, now_ms: i64) -> OfficeNews {
         let time = |ms: i64| SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs());
         OfficeNews {
@@ -105,7 +108,8 @@ impl Report {
         }
     }
 
-    /// Does the office serve, and could it go on if the line broke? The error says what is amiss.
+    /// Returns `Ok` if the server is serving and can work without its link. Both variants hold a description
+    /// of the state.
     pub fn health(&self) -> Result<&'static str, &'static str> {
         match self.state {
             State::Locked => Err("locked: it waits for the cluster, or for its recovery code"),

@@ -1,4 +1,4 @@
-//! The program's life: locked, open, and its end.
+//! The lifecycle of the office server: it starts locked, serves once its store is unlocked, and shuts down.
 
 use crate::services::{Parts, Services};
 use crate::{
@@ -30,30 +30,33 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// Threads for the line, calls and pages, and those for files and passwords. The store has one more.
+/// The number of async threads, which serve the link, calls and pages. Files and password hashing use the
+/// blocking threads below, and the store has its own thread.
 const THREADS: usize = 2;
 const BLOCKING_THREADS: usize = 8;
-/// How long SIGTERM waits for requests under way.
+/// How long shutdown waits for requests in flight.
 const DRAIN: Duration = Duration::from_secs(3);
-/// How long a machine that has been alone for too long keeps a key that the cluster has just given, unless it hears it again.
+/// A grace period for a server that was offline for too long but has just received its key from the cluster.
+/// It drops the key unless it syncs within this time.
 const GRACE: Duration = Duration::from_secs(30);
-/// For open pages to show why the program ends.
+/// How long the exit is delayed, so that open pages can display its reason.
 const LAST_WORD: Duration = Duration::from_secs(2);
 
-/// Why the program has ended without an error.
+/// The reason for an exit without an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     Asked,
-    /// It has been alone for ten days. The key goes with the process.
+    /// The server has been offline for ten days. Exiting drops the key from memory.
     TooLong,
 }
 
-/// Runs the machine until it is told to stop.
+/// Runs the office server until it receives a stop signal or has been offline for too long.
 pub fn run(settings: &Settings) -> Result<End> {
     let _logs = logs::install(&settings.log).map_err(|detail| anyhow!(detail))?;
     panics::install();
     for finding in settings.findings() {
-        // A certificate that has run out must not keep an office from working alone; files that are no good fail below.
+        // Only warn: an expired certificate must not prevent offline work. Unusable files cause an error
+        // later.
         tracing::warn!(fault = finding.fault, "{finding}");
     }
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -64,12 +67,13 @@ pub fn run(settings: &Settings) -> Result<End> {
         .build()
         .context("starting the network threads")?;
     let outcome = runtime.block_on(serve(settings));
-    // What was answered is on the disk: nothing is left to close.
+    // Everything acknowledged is already on disk, so nothing needs to be closed.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
 }
 
-/// Bound before the disk is opened, and kept while the notice gives way to the pages.
+/// Binds a listening socket. Sockets are bound before the store is unlocked, and stay open while the lock
+/// notice is replaced by the real pages. `key` names the setting in the error.
 fn bind(key: &str, address: SocketAddr) -> Result<std::net::TcpListener> {
     let socket =
         std::net::TcpListener::bind(address).with_context(|| format!("{key}: cannot listen at {address}"))?;
@@ -77,7 +81,7 @@ fn bind(key: &str, address: SocketAddr) -> Result<std::net::TcpListener> {
     Ok(socket)
 }
 
-/// What is there from the start.
+/// The parts of the server that exist from startup, before the store is unlocked.
 struct Program<'a> {
     settings: &'a Settings,
     nodes: Arc<Nodes>,
@@ -85,14 +89,14 @@ struct Program<'a> {
     registry: Registry,
     web: Option<std::net::TcpListener>,
     clients: Option<(std::net::TcpListener, Arc<Side>)>,
-    /// No new requests; then, when those under way have ended, no services.
+    /// Stops accepting new requests. Once requests in flight have finished, `stop` ends the services.
     stop_listeners: CancellationToken,
     stop: CancellationToken,
     listeners: TaskTracker,
 }
 
 async fn serve(settings: &Settings) -> Result<End> {
-    // Before anything that takes time: a signal during the start must not be lost.
+    // Install the handlers first, so that a signal during startup is not lost.
     let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
     let _hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
@@ -143,7 +147,8 @@ async fn serve(settings: &Settings) -> Result<End> {
         systemd::notify(&[NotifyState::Stopping]);
         program.stop_listeners.cancel();
         program.listeners.close();
-        // The link goes on meanwhile: answers wait for it. Streams would never end by themselves.
+        // Syncing continues meanwhile, because responses wait for it. The timeout is needed because streams
+        // never end by themselves.
         let _ = timeout(DRAIN, program.listeners.wait()).await;
     };
     let end = tokio::select! {
@@ -152,7 +157,7 @@ async fn serve(settings: &Settings) -> Result<End> {
     };
     program.stop.cancel();
     if end.is_err() {
-        // Whoever has just typed a code is told of the failure when the report's sender goes.
+        // Dropping the status sender reports the failure to anyone who has just submitted a recovery code.
         let Program { report, stop_listeners, listeners, .. } = program;
         drop(report);
         stop_listeners.cancel();
@@ -174,7 +179,7 @@ impl Program<'_> {
             bytes: self.nodes.bytes.clone(),
             door,
         });
-        // As pages are served, for their bound on connections.
+        // Use the page server's listener, because it limits the number of connections.
         Ok(tokio::spawn(okno_web::listen(None, router, socket, self.stop.clone().cancelled_owned())?))
     }
 
@@ -182,7 +187,7 @@ impl Program<'_> {
         Ok(self.web.as_ref().map(|socket| TcpListener::from_std(socket.try_clone()?)).transpose()?)
     }
 
-    /// Shows the notice until the disk is open.
+    /// Serves the lock notice until the store is unlocked.
     async fn locked(
         &self,
         machine: &mut Machine,
@@ -212,7 +217,7 @@ impl Program<'_> {
 
     async fn open(&self, opened: Opened, machine: &mut Machine, exchange: Exchange) -> Result<End> {
         let Opened { mut office, keys, by_cluster } = opened;
-        // Opening has taken its time, which is no silence of the line.
+        // Time spent opening the store must not count as silence on the link.
         office.hears(Shared::now());
         let (shared, pass) = (Shared::new(office), locked::pass_of(machine));
         let services = Services::start(Parts {
@@ -239,7 +244,8 @@ impl Program<'_> {
         let (failed, mut failure) = mpsc::channel(1);
         let serving = async {
             let mut report = self.report.subscribe();
-            // A machine that the cluster has opened may have been given up: it hears that before it takes a call.
+            // A server that the cluster unlocked may have been retired. Wait for a sync response before
+            // accepting calls.
             let heard = report.wait_for(|report| report.open && (report.line_up || !by_cluster));
             drop(timeout(Duration::from_millis(SILENT_MS), heard).await);
             self.serve_calls(switch, news.subscribe(), failed)?;
@@ -262,7 +268,8 @@ impl Program<'_> {
         };
         tokio::select! {
             end = serving => end,
-            // Nobody could work, and nothing would show it: better to be started again.
+            // Without pages nobody can work, and nothing would report it. Exit so that the server is
+            // restarted.
             Some(error) = failure.recv() => Err(error).context("pages are not served any more"),
             failed = link::ask(&shared, exchange, machine, &self.report) => failed.map(|never| match never {}),
             never = link::tick(&shared, &services, &arriving, &self.report, &news) => match never {},

@@ -1,4 +1,5 @@
-//! What an office's machine is told: a TOML file, and flags over it. Sections and errors are those of a node.
+//! The settings of an office server, read from a TOML file and overridden by flags. Sections and errors work
+//! as they do for a node.
 
 use okno_api::web::settings::WebSection;
 use okno_client::TlsFiles;
@@ -12,12 +13,12 @@ use okno_pki::files;
 use okno_settings::{Wrong, section};
 use std::{net::SocketAddr, path::PathBuf};
 
-/// Where settings stand on an installed machine.
+/// The default path of the settings file on an installed server.
 pub const SETTINGS_PATH: &str = "/etc/okno-office/office.toml";
 const NODES_MAX: usize = 9;
 
 section! {
-    /// All settings of an office's machine, by the sections of the file.
+    /// All settings of an office server, grouped by the sections of the file.
     pub struct Settings {
         cluster: ClusterSection = ClusterSection::default();
         office: OfficeSection = OfficeSection::default();
@@ -31,9 +32,9 @@ section! {
 section! {
     /// The cluster that this office belongs to.
     pub struct ClusterSection {
-        /// Required. The name in certificates: `okno://<name>/office/<code>`.
+        /// Required. The cluster's name as it appears in certificates: `okno://<name>/office/<code>`.
         name: String = String::new();
-        /// Required. host:port at which each node serves clients; name all of them, at most 9.
+        /// Required. The client address (host:port) of each node. List all nodes, at most 9.
         nodes: Vec<String> = Vec::new();
         tls: OwnSection = OwnSection::default();
     }
@@ -55,13 +56,14 @@ fn reachable(cluster: &ClusterSection) -> Result<(), Wrong> {
 }
 
 section! {
-    /// By what the machine and the nodes know each other, PEM. The files are read again for every new connection.
+    /// The PEM files with which the office server and the nodes authenticate each other. They are reread for
+    /// every new connection.
     pub struct OwnSection {
-        /// Required. The authority of the cluster's clients.
+        /// Required. The certificate of the authority that signs the cluster's client certificates.
         ca: PathBuf = PathBuf::new();
         /// Required. This office's certificate, of kind `office`.
         certificate: PathBuf = PathBuf::new();
-        /// Required. Its key.
+        /// Required. The private key of that certificate.
         key: PathBuf = PathBuf::new();
     }
     check = all_files;
@@ -78,11 +80,11 @@ fn missing(paths: [&PathBuf; 3]) -> Option<Wrong> {
 }
 
 section! {
-    /// This office.
+    /// The office that this server serves.
     pub struct OfficeSection {
-        /// Required. Its code in the directory, as its certificate has it.
+        /// Required. The office's code in the directory. It must match the certificate.
         code: String = String::new();
-        /// Where its sealed data lie.
+        /// The directory for the office's encrypted data.
         data_dir: PathBuf = PathBuf::from("/var/lib/okno-office");
     }
     check = some_office;
@@ -96,9 +98,10 @@ fn some_office(office: &OfficeSection) -> Result<(), Wrong> {
 }
 
 section! {
-    /// A listener for another server of pages in the office: gRPC for certificates of kind `web`, as the own pages get it.
+    /// An optional gRPC listener for another page server in the office. It accepts certificates of kind
+    /// `web`, and serves the same API that this server's own pages use.
     pub struct ClientsSection {
-        /// Where it listens. Empty: nowhere.
+        /// The address to listen on. If empty, the listener is off.
         listen: Option<SocketAddr> = None;
         tls: ListenerSection = ListenerSection::default();
     }
@@ -112,23 +115,24 @@ fn no_plain_text(clients: &ClientsSection) -> Result<(), Wrong> {
 }
 
 section! {
-    /// Certificates of that listener, PEM; required with it. A change is taken over without a restart.
+    /// The PEM files of the client listener, required if it is on. Changes take effect without a restart.
     pub struct ListenerSection {
-        /// Authorities whose certificates are accepted.
+        /// The authorities whose certificates are accepted.
         ca: PathBuf = PathBuf::new();
-        /// A server's certificate for the name at which the machine is dialled.
+        /// The server certificate, issued for the host name by which clients reach this server.
         certificate: PathBuf = PathBuf::new();
-        /// Its key.
+        /// The private key of that certificate.
         key: PathBuf = PathBuf::new();
-        /// Revocation lists, as a node reads them.
+        /// Certificate revocation lists, in the same format as for a node.
         revocation_lists: Vec<PathBuf> = Vec::new();
     }
 }
 
 section! {
-    /// Status, metrics and health, and the way of `okno-office unlock`.
+    /// The operations port, which serves status, metrics, health and `okno-office unlock`.
     pub struct OpsSection {
-        /// Where they are served: plain HTTP without personal data. A recovery code is taken from this machine only.
+        /// The address to listen on. It serves plain HTTP without personal data, and accepts a recovery code
+        /// only from this host.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 7412));
     }
 }
@@ -147,7 +151,8 @@ impl ListenerSection {
 }
 
 impl Settings {
-    /// What is wrong with the files that the settings name, or soon will be.
+    /// Checks the files that the settings refer to, and returns current problems and warnings of upcoming
+    /// ones.
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let mut found = okno_api::web::check_files(&self.web);
         if self.web.listen.is_none() && self.clients.listen.is_none() {
@@ -172,7 +177,8 @@ impl Settings {
         found
     }
 
-    /// With another office's certificate the machine would be given that office's share.
+    /// Checks that the certificate belongs to the configured office. With another office's certificate, the
+    /// server would receive that office's data.
     pub(crate) fn is_own_certificate(&self) -> Result<(), String> {
         let path = &self.cluster.tls.certificate;
         let told = |detail: String| format!("{}: {detail}", path.display());

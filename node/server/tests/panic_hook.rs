@@ -1,5 +1,5 @@
-//! What a panic leaves behind, seen from outside of the process: hook, logs and environment belong to a process as a
-//! whole, so this program runs itself and is no test harness.
+//! Tests what a panic logs, observed from outside the process. The panic hook, logger and environment are
+//! process-wide, so this test runs itself as a child process instead of using the test harness.
 
 use okno_infra::{
     logs::{self, LogSection},
@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// In the environment of the process that panics.
+/// The environment variable that makes this program act as the panicking child.
 const CHILD: &str = "OKNO_TEST_PANICS";
 
 fn main() {
@@ -41,7 +41,7 @@ fn main() {
     println!("a panic holds its thread for {took:?}, with a backtrace for {with:?}");
 }
 
-/// The one line the child logs, and how long its panic took.
+/// Runs the child with the given environment. Returns its single log line and the duration of its panic.
 fn outcome(environment: &[(&str, &str)]) -> (serde_json::Value, Duration) {
     let output = Command::new(std::env::current_exe().expect("a running program has a file"))
         .env_remove("RUST_BACKTRACE")

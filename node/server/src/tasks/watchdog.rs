@@ -1,8 +1,10 @@
-//! Whether the node's threads make progress: fed to systemd's watchdog and shown by `/livez`.
+//! Checks that the node's threads make progress, and reports the result to systemd's watchdog and to
+//! `/livez`.
 //!
-//! systemd must end a process that hangs, and a timer of its own would tell it nothing. What counts is that the raft thread
-//! makes turns, that apply progresses while there is something to apply, and that every shard answers; that this
-//! task runs at all shows that the network threads work. A quarantined node has none of these threads and counts as alive.
+//! systemd must kill a hung process, and a plain timer would not detect one. The node is alive if the Raft
+//! thread iterates, the applied index advances while entries are pending, and every shard responds. That this
+//! task runs at all shows that the network threads work. A quarantined node has no Raft, apply or shard
+//! threads, and counts as alive.
 
 use okno_cluster::{
     ClusterHandle, NodePhase,
@@ -19,22 +21,24 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// The raft thread ticks twenty times a second.
+/// How long the Raft thread may go without an iteration. It normally ticks twenty times a second.
 const RAFT_WITHIN: Duration = Duration::from_secs(1);
-/// A slice is a few megabytes; a store that slows writes down holds one for seconds.
+/// How long the applied index may stall while entries are pending. An apply batch is a few megabytes, and can
+/// take seconds when the store throttles writes.
 const APPLY_WITHIN: Duration = Duration::from_secs(10);
-/// Shards are woken every second.
+/// How long a shard may go without an iteration. Shards are woken every second.
 const SHARDS_WITHIN: Duration = Duration::from_secs(5);
-/// After this long without progress `/livez` fails: longer than an append may take before the disk counts as hung.
+/// How long a stall must last before `/livez` fails. It exceeds the time after which a slow append marks the
+/// disk as hung.
 const DEAD_AFTER: Duration = Duration::from_secs(15);
-/// Pause between two looks, unless systemd asks for more.
+/// The interval between checks, unless systemd's watchdog needs a shorter one.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// A start may take longer than systemd waits, because a large log is replayed. The node asks for this much more time
-/// at once, and for no more than the maximum in all.
+/// The amount by which the node extends systemd's start timeout at a time, because replaying a large log can
+/// exceed it. The extensions stop after `START_MAX`.
 const START_STEP: Duration = Duration::from_secs(30);
 const START_MAX: Duration = Duration::from_secs(30 * 60);
 
-/// The value seen last, and since when it has not changed.
+/// The last observed value of a counter, and the time at which it last changed.
 #[derive(Debug)]
 struct Seen<T> {
     value: T,
@@ -42,7 +46,7 @@ struct Seen<T> {
 }
 
 impl<T: PartialEq> Seen<T> {
-    /// For how long the value has been the same.
+    /// Records an observation, and returns how long the value has been unchanged.
     fn same_for(&mut self, value: T, now: Instant) -> Duration {
         if value != self.value {
             *self = Self { value, since: now };
@@ -51,7 +55,7 @@ impl<T: PartialEq> Seen<T> {
     }
 }
 
-/// Compares the threads' counters with those of the last look. Invariant: a thread that has nothing to do counts as
+/// Detects stalled threads by comparing their counters with the previous check. An idle thread counts as
 /// making progress.
 #[derive(Debug)]
 struct Pulse {
@@ -66,7 +70,7 @@ impl Pulse {
         Self { turns: seen(), applied: seen(), shards: Vec::new() }
     }
 
-    /// `Err` says what stands still.
+    /// Checks the current counters. The error describes each stalled thread.
     fn beat(&mut self, cluster: Progress, shards: &[u64], now: Instant) -> Result<(), String> {
         if !cluster.runs {
             *self = Self::new(now);
@@ -100,12 +104,13 @@ impl Pulse {
     }
 }
 
-/// Whether the node made progress at the last look.
+/// The node's liveness: the start time and description of the current stall, if there is one.
 #[derive(Debug, Default)]
 pub struct Life(Mutex<Option<(Instant, String)>>);
 
 impl Life {
-    /// What `/livez` says. A short stall is forgiven, because ending the process costs more.
+    /// Returns the result for `/livez`. A short stall is tolerated, because restarting the process would cost
+    /// more.
     pub fn check(&self) -> Result<(), String> {
         match &*self.0.lock() {
             Some((since, why)) if since.elapsed() >= DEAD_AFTER => Err(why.clone()),
@@ -126,12 +131,12 @@ impl Life {
     }
 }
 
-/// Looks at the threads, feeds systemd's watchdog while all of them make progress, and tells systemd the state in a
-/// line.
+/// Checks the threads until `stop` is cancelled. Feeds systemd's watchdog while all of them make progress,
+/// and updates the service's status line.
 pub async fn keep(cluster: Arc<ClusterHandle>, gateway: Gateway, life: Arc<Life>, stop: CancellationToken) {
     let mut interval_us = 0;
     let fed = sd_notify::watchdog_enabled(false, &mut interval_us);
-    // Four looks within the watchdog's time, so that a late one does not end the process.
+    // Check four times per watchdog period, so that one late check does not get the process killed.
     let every = if fed {
         (Duration::from_micros(interval_us) / 4).clamp(Duration::from_millis(50), LOOK_EVERY)
     } else {
@@ -159,7 +164,7 @@ pub async fn keep(cluster: Arc<ClusterHandle>, gateway: Gateway, life: Arc<Life>
     }
 }
 
-/// What `systemctl status` shows.
+/// Returns the status line that `systemctl status` displays.
 fn line(cluster: &ClusterHandle, outcome: &Result<(), String>) -> String {
     if let Err(why) = outcome {
         return format!("standing still: {why}");
@@ -175,7 +180,7 @@ fn line(cluster: &ClusterHandle, outcome: &Result<(), String>) -> String {
     }
 }
 
-/// Asks systemd for more time until dropped: a start is under way.
+/// A guard that keeps extending systemd's start timeout until it is dropped.
 pub struct Starting(tokio::task::JoinHandle<()>);
 
 impl Starting {
@@ -196,7 +201,7 @@ impl Drop for Starting {
     }
 }
 
-/// Asks for one more step of time.
+/// Extends systemd's start timeout by `START_STEP`.
 pub fn extend() {
     let micros = u32::try_from(START_STEP.as_micros()).unwrap_or(u32::MAX);
     systemd::notify(&[NotifyState::ExtendTimeoutUsec(micros)]);
@@ -214,7 +219,7 @@ mod tests {
         let progress = |turns, committed, applied| Progress { runs: true, turns, committed, applied };
         assert_eq!(pulse.beat(progress(1, 5, 5), &[1, 1], at(0)), Ok(()));
         assert_eq!(pulse.beat(progress(9, 5, 5), &[2, 1], at(900)), Ok(()), "a shard may be late");
-        // Idle: having nothing to apply is no stall.
+        // Having nothing to apply is not a stall.
         for second in 1..30 {
             let beat = pulse.beat(progress(10 + second, 5, 5), &[2 + second, 1 + second], at(second * 1_000));
             assert_eq!(beat, Ok(()));
