@@ -1,4 +1,4 @@
-//! Made-up registers and guides, so that whoever tries the pages of a development cluster finds something there.
+//! Sample registers and guides, so that the pages of a development cluster have content to show.
 
 use anyhow::Result;
 use okno_client::{
@@ -8,7 +8,7 @@ use okno_client::{
 
 const SERVICE: &str = "rosreestr.rights";
 
-/// Service and text.
+/// The sample guides, as pairs of service code and text. An empty code denotes the general guide.
 const GUIDES: [(&str, &str); 3] = [
     (
         "",
@@ -45,7 +45,7 @@ fn column(code: &str, name: &str, kind: ColumnKind, source: ColumnSource) -> v1:
     v1::RegisterColumn { code, name, kind: kind.into(), source: source.into(), ..Default::default() }
 }
 
-/// Puts in what is not there yet: what somebody has changed in an earlier run stays.
+/// Adds the samples that are missing. Changes that a user made in an earlier run are preserved.
 pub async fn fill(admin: &Client) -> Result<()> {
     for (service, text) in GUIDES {
         let present =

@@ -1,8 +1,9 @@
-//! Development certificates: two authorities (clients and peers) and the identities they sign.
+//! The certificates of a development cluster: two authorities (for clients and for peers) and the identities
+//! that they sign.
 //!
-//! The keys of both authorities are kept beside the certificates, so that a developer — or a test — can issue, revoke
-//! and rotate identities while the cluster runs. That is the whole difference from a production set-up
-//! (`okno certificates`), and the reason why these files must never leave a developer's machine.
+//! The authorities' keys are stored next to the certificates, so that a developer or a test can issue, revoke
+//! and rotate identities while the cluster runs. This is the only difference from a production setup (`okno
+//! certificates`), and the reason why these files must never leave the developer's machine.
 
 use anyhow::{Context, Result};
 use okno_pki::{Usage, Wanted, files};
@@ -11,14 +12,15 @@ use std::{
     time::Duration,
 };
 
-/// Longer than any development session, and too short for anybody to depend on.
+/// The lifetime of a leaf certificate. It outlasts any development session, but is too short to depend on.
 const LEAF_VALID: Duration = Duration::from_secs(90 * 24 * 3600);
 const AUTHORITY_VALID: Duration = Duration::from_secs(365 * 24 * 3600);
-/// As long as the leaves: an expired revocation list would keep a saved directory from starting.
+/// The lifetime of a revocation list. It matches the leaves, because an expired list would prevent a saved
+/// cluster from starting.
 const REVOCATION_LIST_VALID: Duration = LEAF_VALID;
 const ORGANISATION: &str = "Okno development";
 
-/// Which of the two authorities signs.
+/// Identifies one of the two authorities: the one for clients or the one for peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Realm {
     Clients,
@@ -40,14 +42,14 @@ pub struct Authority {
     authority: okno_pki::Authority,
 }
 
-/// Where a certificate and its key were written.
+/// The paths of a certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct CertificateFiles {
     pub certificate: PathBuf,
     pub key: PathBuf,
 }
 
-/// Where an authority was written.
+/// The paths of an authority's certificate, key and revocation list.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct AuthorityFiles {
     pub certificate: PathBuf,
@@ -56,7 +58,7 @@ pub struct AuthorityFiles {
 }
 
 impl Authority {
-    /// Makes a new authority with a key of its own.
+    /// Creates an authority with a new key.
     pub fn create(realm: Realm) -> Result<Self> {
         let name = format!("Okno development CA for {}", realm.name());
         let authority = okno_pki::Authority::create(ORGANISATION, &name, AUTHORITY_VALID)
@@ -75,7 +77,8 @@ impl Authority {
         Ok(AuthorityFiles { certificate, key, revocation_list })
     }
 
-    /// Issues a leaf for `okno://<cluster>/<kind>/<id>`, dialled by `hosts`, and writes `<stem>.pem` and `<stem>.key`.
+    /// Issues a leaf certificate for the identity `uri` (`okno://<cluster>/<kind>/<id>`) and the host names
+    /// `hosts`. Writes it to `<stem>.pem` and `<stem>.key`.
     pub fn issue(
         &self,
         directory: &Path,

@@ -1,5 +1,6 @@
-//! A channel and its connector (R-I1, R-I2, R-I4), told while it happens: a case asks, the connector that a node looks after
-//! fails once, the channel hands the request out again, and the answer comes back to the case, byte for byte.
+//! The demo of an integration channel and its connector (R-I1, R-I2, R-I4). A case sends a request, and the
+//! connector, which a node supervises, fails once. The channel dispatches the request again, and the response
+//! reaches the case byte for byte.
 
 use crate::{
     cluster::DevCluster,
@@ -19,19 +20,22 @@ use std::time::{Duration, Instant};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// The channel, and the connector whose certificate a development cluster has.
+/// The code of the demo channel. `CONNECTOR` below is the id in the development cluster's connector
+/// certificate.
 pub const CHANNEL: &str = "register";
 const CONNECTOR: &str = "smev";
 const ASK: &str = "register-extract";
 const REQUEST: &str = "<Запрос><Предмет>сведения из реестра</Предмет></Запрос>";
 const ANSWER: &str = "<Ответ><Сведения>подтверждены</Сведения></Ответ>";
-/// What the connector says of its first try.
+/// The error that the connector reports for its first attempt.
 const FAILURE: &str = "сервис ведомства не отвечает";
-/// Acknowledgement, failure, pause and answer; a connector that was refused waits up to 10 s.
+/// The time allowed for the acknowledgement, failure, retry delay and response. A connector that was refused
+/// waits up to 10 s.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(50);
 
-/// The module's file: the channel's settings, and what cases of a service may ask it.
+/// Returns the text of the demo module, which configures the channel and the request that cases of `service`
+/// may send to it.
 fn module(service: &str) -> String {
     format!(
         r#"format = 1
@@ -57,7 +61,7 @@ requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
     )
 }
 
-/// Installs the module.
+/// Installs the module that defines the demo channel.
 pub async fn install(admin: &Desk, service: &str, terminal: &Terminal) -> Result<()> {
     let version =
         admin.install_module("register.toml", module(service)).await.context("installing a module")?;
@@ -65,12 +69,12 @@ pub async fn install(admin: &Desk, service: &str, terminal: &Terminal) -> Result
     Ok(())
 }
 
-/// The node that looks after the story's connector.
+/// Returns the node that supervises the demo connector.
 fn host(file: &DevFile) -> Result<&NodeEntry> {
     file.nodes.first().context("a cluster has nodes")
 }
 
-/// Names the connector in its node's settings, with this program's file as it is now.
+/// Adds the demo connector to its node's settings, using the current path of this executable.
 pub fn name_connector(file: &DevFile) -> Result<()> {
     let node = host(file)?;
     let text = std::fs::read_to_string(&node.settings)
@@ -105,7 +109,7 @@ fn named_in(text: &str, program: &Path, directory: &Path) -> Result<String> {
     Ok(heading + &toml::to_string(&table).context("writing a node's settings")?)
 }
 
-/// The connector itself: what `okno dev --connector` is, started by a node. Works until SIGTERM.
+/// Runs the demo connector until SIGTERM. A node starts it as `okno dev --connector`.
 pub async fn work(directory: &Path) -> Result<()> {
     let file = DevFile::read(directory)?;
     let client = Desk::anywhere(&file, "connector", CONNECTOR)?.into_client();
@@ -120,7 +124,7 @@ pub async fn work(directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Fails at the first try of every message.
+/// A connector handler that fails the first attempt of every message.
 struct Moody;
 
 impl Handler for Moody {
@@ -137,7 +141,8 @@ pub struct Channel<'a> {
     pub officer: &'a Desk,
     pub ledger: &'a Ledger,
     pub service: &'a proto::Service,
-    /// Tells this run's references from those of earlier runs in the same directory.
+    /// A prefix that distinguishes this run's document references from those of earlier runs in the same
+    /// directory.
     pub run: &'a str,
 }
 
@@ -175,7 +180,8 @@ impl Channel<'_> {
         self.enter(&case).await
     }
 
-    /// Opens a case and has its documents accepted: before that it may ask nobody.
+    /// Opens a case and accepts its documents, which is required before it can send requests. Returns the
+    /// case id.
     pub(super) async fn accepted_case(&self, purpose: &str) -> Result<String> {
         let (office, service) = (fixtures::STORY_OFFICE, &self.service.code);
         let case = self
@@ -203,7 +209,7 @@ impl Channel<'_> {
         Ok(case)
     }
 
-    /// The case's one exchange, once it is answered.
+    /// Returns the case's only exchange, or `None` while it has no response.
     async fn answer(&self, case: &str) -> Result<Option<proto::CaseExchange>> {
         let mut exchanges = self.officer.exchanges(case).await.context("reading the case's exchanges")?;
         if exchanges.len() != 1 {
@@ -217,7 +223,7 @@ impl Channel<'_> {
         }
     }
 
-    /// Reads both bodies back; returns the beginning of the answer's hash.
+    /// Verifies the stored request and response bodies, and returns a prefix of the response's hash.
     async fn prove(&self, case: &str, exchange: &proto::CaseExchange) -> Result<String> {
         let mut hash = String::new();
         for (reference, expected) in [(&exchange.sent, REQUEST), (&exchange.received, ANSWER)] {
@@ -232,7 +238,8 @@ impl Channel<'_> {
         Ok(hash.get(..16).unwrap_or(&hash).to_owned())
     }
 
-    /// Enters what the channel did to the case: the officer saw it, so it must be there in the end.
+    /// Adds the case's steps, including those that the channel caused, to the ledger. The officer has seen
+    /// them, so the final check must find them.
     pub(super) async fn enter(&self, case: &str) -> Result<()> {
         let read = self.officer.get_case(case).await.context("reading the case")?;
         if read.state() != proto::CaseState::Accepted {
@@ -244,7 +251,8 @@ impl Channel<'_> {
         Ok(())
     }
 
-    /// Asks until it is there.
+    /// Polls until the closure returns a value, or fails after a timeout. `what` names the value in the
+    /// error.
     pub(super) async fn until<T, F>(&self, what: &str, mut ask: impl FnMut() -> F) -> Result<T>
     where
         F: Future<Output = Result<Option<T>>>,
@@ -277,7 +285,7 @@ mod tests {
         assert_eq!(command.len(), 5);
         assert_eq!(command[0].as_str(), Some("/usr/bin/okno"));
         assert_eq!(named_in(&named, Path::new("/usr/bin/okno"), Path::new("/tmp/a")).unwrap(), named);
-        // As if the program had been moved: the node must use the present file.
+        // If the executable has moved, the settings must get its new path.
         let moved = named_in(&named, Path::new("/opt/okno"), Path::new("/tmp/a")).unwrap();
         assert!(moved.contains("/opt/okno") && !moved.contains("/usr/bin/okno"), "{moved}");
     }

@@ -1,6 +1,8 @@
-//! The nodes of a development cluster together: start, readiness, who leads, and the end of all of them.
+//! Manages the nodes of a development cluster as a group: starts them, waits for readiness, finds the leader
+//! and stops them.
 //!
-//! Every wait polls a condition and has an end; a node that ends by itself is reported with the tail of its log.
+//! Every wait polls a condition and has a timeout. A node that exits unexpectedly is reported with the tail
+//! of its log.
 
 use crate::{
     desk::Desk,
@@ -14,23 +16,23 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// First start of three nodes on a busy machine, pinning and election included.
+/// The time allowed for the first start of three nodes on a busy host, including pinning and the election.
 const READY_WITHIN: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(25);
-/// A node asked for its status answers from memory.
+/// The timeout of a status call. It is short because a node answers from memory.
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
 const LOG_LINES_SHOWN: usize = 15;
 
 pub struct DevCluster {
     pub file: DevFile,
     nodes: BTreeMap<u64, NodeProcess>,
-    /// An administrator's calls to any node, and to each by itself.
+    /// An administrator's client for any node. `admin_at` has one client per node.
     admin: Desk,
     admin_at: BTreeMap<u64, Desk>,
 }
 
 impl DevCluster {
-    /// Opens a directory that holds a development cluster, or makes one. Nothing is started yet.
+    /// Opens the development cluster in `directory`, or creates one. No node is started yet.
     pub fn open(directory: &Path, nodes: u64) -> Result<Self> {
         let file = if prepare::is_prepared(directory) {
             DevFile::read(directory)?
@@ -60,12 +62,12 @@ impl DevCluster {
         &self.admin
     }
 
-    /// A caller that may call any node.
+    /// Returns a client with the given identity that may call any node.
     pub fn desk(&self, kind: &str, id: &str) -> Result<Desk> {
         Desk::anywhere(&self.file, kind, id)
     }
 
-    /// A caller that calls one node only.
+    /// Returns a client with the given identity that calls only `node`.
     pub fn desk_at(&self, node: u64, kind: &str, id: &str) -> Result<Desk> {
         Desk::at(&self.file, node, kind, id)
     }
@@ -82,13 +84,14 @@ impl DevCluster {
         self.write_file()
     }
 
-    /// SIGKILL.
+    /// Kills a node with SIGKILL.
     pub async fn kill(&mut self, node: u64) -> Result<()> {
         self.process(node)?.kill().await?;
         self.write_file()
     }
 
-    /// SIGTERM to all at once; returns those that had to be killed or ended badly.
+    /// Sends SIGTERM to all nodes at once. Returns the ids of those that had to be killed or exited with an
+    /// error.
     pub async fn stop_all(&mut self) -> Vec<u64> {
         let stops = self.nodes.values_mut().filter(|node| node.is_started()).map(|node| async move {
             let id = node.id;
@@ -110,7 +113,7 @@ impl DevCluster {
         self.nodes.get(&node).and_then(NodeProcess::pid)
     }
 
-    /// Fails when a node that was started has ended by itself.
+    /// Fails if a started node has exited unexpectedly.
     pub fn check_running(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             if let Some(status) = node.ended()? {
@@ -125,7 +128,7 @@ impl DevCluster {
         Ok(())
     }
 
-    /// Brings the process ids in `dev.json` up to date.
+    /// Updates the process ids in `dev.json`.
     fn write_file(&mut self) -> Result<()> {
         let pids: BTreeMap<u64, Option<u32>> =
             self.nodes.iter().map(|(id, node)| (*id, node.pid())).collect();
@@ -137,7 +140,7 @@ impl DevCluster {
         self.file.write()
     }
 
-    /// A node's own view of itself.
+    /// Returns the status that a node reports about itself.
     pub async fn status(&self, node: u64) -> Result<proto::GetStatusResponse, CallError> {
         let desk = &self.admin_at[&node];
         desk.status(STATUS_WITHIN).await
@@ -147,7 +150,7 @@ impl DevCluster {
         self.admin_at[&node].digests().await
     }
 
-    /// Waits until every started node serves and one of them leads, as all of them say; returns its id and term.
+    /// Waits until all started nodes are serving and agree on the leader. Returns the leader's id and term.
     pub async fn wait_ready(&mut self) -> Result<(u64, u64)> {
         let until = Instant::now() + READY_WITHIN;
         loop {
@@ -188,8 +191,8 @@ impl DevCluster {
         }
     }
 
-    /// Waits for the feature level, which a new cluster raises by itself. One of an older release is raised by a
-    /// person.
+    /// Waits until all started nodes are at the current feature level. A new cluster raises its level
+    /// automatically, but one created by an older release needs an operator to do so.
     pub async fn wait_level(&self) -> Result<()> {
         let until = Instant::now() + READY_WITHIN;
         loop {
@@ -213,7 +216,7 @@ impl DevCluster {
         self.nodes.values().filter(|node| node.is_started()).map(|node| node.id).collect()
     }
 
-    /// The node that leads now, as the nodes that answer say: the view of the highest term counts.
+    /// Waits for a leader and returns its id. If the nodes disagree, the report with the highest term wins.
     pub async fn leader(&self) -> Result<u64> {
         let until = Instant::now() + READY_WITHIN;
         loop {
@@ -235,7 +238,7 @@ impl DevCluster {
         }
     }
 
-    /// Waits until a node has applied everything up to `index`; returns how far it is then.
+    /// Waits until a node has applied `index`, and returns its applied index.
     pub async fn wait_applied(&self, node: u64, index: u64, within: Duration) -> Result<u64> {
         let until = Instant::now() + within;
         loop {

@@ -1,14 +1,14 @@
-//! What somebody needs to try the pages of a development cluster: three people who can sign in, and devices to enrol.
+//! Sets up manual use of a development cluster's pages: three user accounts, and devices to enrol.
 
 use crate::{cluster::DevCluster, fixtures, terminal::Terminal};
 use anyhow::{Context, Result};
 use okno_client::{Client, OnBehalf, v1 as proto};
 use proto::AccountKind;
 
-/// Of all three. A development cluster listens on this machine only.
+/// The password of all three demo accounts. A development cluster listens only on the loopback address.
 const PASSWORD: &str = "okno-okno-okno";
 
-/// Opens the accounts, and tells how to get in.
+/// Creates the accounts and sample content, and prints how to sign in.
 pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     let admin = cluster.desk("admin", "dev")?.into_client();
     let pages = cluster.desk("web", "pages")?.into_client();
@@ -53,7 +53,7 @@ async fn put(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Res
     Ok(())
 }
 
-/// Gives a person an account whose password is no longer the administrator's.
+/// Creates a person's account, and replaces the initial password that the administrator set with `PASSWORD`.
 async fn ready(admin: &Client, pages: &Client, id: &str) -> Result<()> {
     let first = uuid::Uuid::new_v4().simple().to_string();
     put(admin, AccountKind::Operator, id, &first).await?;

@@ -1,27 +1,8 @@
-//! `okno dev`: a cluster of real processes on this machine, and a story told while its leader is killed.
+//! `okno dev` runs a demo cluster of real processes on the local host. It narrates a visitor's case (the
+//! "story") while background clients write and the leader is killed. It then verifies that every node has
+//! every acknowledged write. `scene` holds the overall sequence.
 //!
-//! | module | does |
-//! |---|---|
-//! | `certificates` | two authorities and the identities they sign |
-//! | `ports` | free ports of the loopback address |
-//! | `prepare` | the directory: settings, data directories, `dev.json`, `oknoctl.toml` |
-//! | `processes` | the nodes as child processes, none ever left behind |
-//! | `cluster` | the nodes together: start, readiness, who leads |
-//! | `fixtures` | offices, officers and visitors, all made up |
-//! | `desk` | one caller's calls to the public interface |
-//! | `ledger` | every acknowledged step, to be asked for at the end |
-//! | `story` | the visitor's way through the centre |
-//! | `station` | the workstation at the story's window |
-//! | `demo` | accounts and devices for whoever wants to try the pages |
-//! | `books` | examples of registers and guides |
-//! | `hall` | the hall board, and a workstation that dies |
-//! | `channel` | a channel, and the connector that a node looks after |
-//! | `state` | signer, emulator of the state and connector to it, and a request that travels there |
-//! | `writers` | the clients that work beside it |
-//! | `verdict` | every acknowledged step read back from every node's own store |
-//! | `picture` | the day's figures, from the reports |
-//!
-//! Everything goes through the public interface, as any client's calls would; the one liberty taken is SIGKILL.
+//! The demo uses only the public API, like any other client. Its only other intervention is SIGKILL.
 
 mod books;
 mod certificates;
@@ -50,36 +31,37 @@ use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Fewer than three nodes survive no failure, more than seven nobody runs on one machine.
+/// The allowed cluster sizes. Fewer than three nodes tolerate no failure, and more than seven are impractical
+/// on one host.
 const NODES: std::ops::RangeInclusive<u64> = 1..=7;
 
 /// Runs a development cluster on this machine and shows that it survives the loss of its leader.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DevArgs {
-    /// Tell the story once, verify, stop everything and exit.
+    /// Run the demo once, verify the data, stop the cluster and exit.
     #[arg(long)]
     pub once: bool,
-    /// Where certificates, settings, data and logs go; a temporary directory if absent. A directory that holds a
-    /// development cluster already is started again.
+    /// The directory for certificates, settings, data and logs; temporary by default. If it already holds a
+    /// development cluster, that cluster is started again.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
     /// Number of nodes.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=7))]
     pub nodes: u64,
-    /// Make the directory with everything in it, and start nothing.
+    /// Create the cluster's directory and files, but start nothing.
     #[arg(long, requires = "dir", conflicts_with = "once")]
     pub prepare: bool,
-    /// Be the connector of the story in this directory: what a node of it starts.
+    /// Run as the demo's connector for this directory. A node of the cluster starts this mode.
     #[arg(long, requires = "dir", conflicts_with_all = ["once", "prepare"], hide = true)]
     pub connector: bool,
-    /// Repeats the random choices of an earlier run, which printed it.
+    /// Repeat the random choices of an earlier run, using the seed that it printed.
     #[arg(long, value_name = "NUMBER")]
     pub seed: Option<u64>,
 }
 
-/// Exit code 0: everything that was acknowledged is there, once, on every node. 1: it is not, or the cluster could
-/// not be run. Must be called outside of any runtime: children die with the thread that starts them, which has to be
-/// the main one.
+/// Runs `okno dev`. The exit code is 0 if every node has every acknowledged write exactly once, and 1 if not
+/// or if the cluster could not run. Call it on the main thread, outside any runtime, because child processes
+/// die with the thread that spawned them.
 pub fn run(arguments: &DevArgs) -> ExitCode {
     let terminal = Terminal::new();
     let outcome = (|| {
@@ -102,7 +84,7 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
         };
         let runtime = runtime()?;
         let outcome = runtime.block_on(scene::run(arguments, &directory, &terminal));
-        // Whatever still runs in the background must not outlive the children it talks to.
+        // Background tasks must not outlive the child processes that they call.
         runtime.shutdown_background();
         if temporary {
             match &outcome {
@@ -133,7 +115,7 @@ fn temporary_directory() -> Result<PathBuf> {
     Ok(std::env::temp_dir().join(name))
 }
 
-/// The receipt outlives the directory, for whoever wants to open it.
+/// Removes the temporary directory, after moving the receipt out of it so that the user can still open it.
 fn remove(directory: &Path, terminal: &Terminal) {
     let kept = directory.with_extension(receipt::FILE);
     if std::fs::rename(directory.join(receipt::FILE), &kept).is_ok() {

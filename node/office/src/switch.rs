@@ -1,8 +1,8 @@
-//! Where a call goes: to the cluster, or to the office's own services, as the office's route says.
+//! Routes each gRPC call to the cluster or to the local services, according to the office's current route.
 //!
-//! A caller does not see the line break. A call that is under way or held when the office goes alone is made again here, and
-//! one that finds the office's services closed goes to the cluster. Only streams end, as "not applied": their callers open them
-//! again.
+//! Callers do not notice a link failure. A call that is in flight or waiting when the office goes offline is
+//! retried locally, and a call that the local services no longer accept goes to the cluster. Only streams are
+//! ended, as "not applied", and their callers reopen them.
 
 use crate::services::{Passage, Services, not_here, reads_the_world};
 use crate::{
@@ -44,13 +44,15 @@ use tokio::{
 use tonic::{Code, Status, body::Body};
 use tower::ServiceExt;
 
-/// Calls under way at a time, and the bytes of the requests that they hold. An open stream is none.
+/// The maximum number of calls in flight, not counting open streams. The next constant limits their buffered
+/// request bytes.
 const CALLS_MAX: usize = 256;
 const HELD_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Before a call is made again whose way has failed.
+/// The delay before retrying a call whose route failed.
 const AGAIN_AFTER: Duration = Duration::from_millis(50);
 
-/// The service that pages and the clients' listener call.
+/// The gRPC service behind the pages and the client listener. It routes each call to the cluster or to the
+/// local services.
 #[derive(Clone)]
 pub struct Switch(Arc<Ways>);
 
@@ -61,14 +63,14 @@ struct Ways {
     report: watch::Receiver<Report>,
     room: Semaphore,
     bytes: Semaphore,
-    /// By the way that they went.
+    /// Counts calls by what answered them: the cluster, the replica while online, or the offline services.
     calls: IntCounterVec,
 }
 
-/// How an attempt at the cluster ended.
+/// The outcome of one attempt to send a call to the cluster.
 enum Outcome {
     Answered(Response<Body>),
-    /// The cluster has done it, and the office went alone before the copy had that.
+    /// The cluster applied the call, but the office went offline before the change reached the replica.
     Uncopied(Answer),
     Failed,
 }
@@ -159,7 +161,7 @@ impl Ways {
             if call.is_spent() || call.deadline <= tokio::time::Instant::now() + AGAIN_AFTER {
                 return call.fail(&not_now("the cluster does not answer"));
             }
-            // Not for longer than the route stays.
+            // Retry early if the route changes.
             let _ = tokio::time::timeout(AGAIN_AFTER, until(&self.shared, |now| now != route)).await;
         }
     }
@@ -176,7 +178,8 @@ impl Ways {
         }
     }
 
-    /// What need not cross the line although it is up. Whatever is no result here, the cluster is asked for.
+    /// Answers a catalogue or directory read from the replica while the link is up, to save bandwidth.
+    /// Returns `None` if the call must go to the cluster, which includes any local error.
     async fn of_the_copy(&self, call: &Call) -> Option<Response<Body>> {
         let fresh = |report: &Report| report.state == State::Linked && report.ready && report.line_up;
         if !reads_the_world(&call.path) || !fresh(&self.report.borrow()) {
@@ -238,7 +241,8 @@ impl Ways {
         }
     }
 
-    /// Waits until the copy has what the cluster did at this index; false: the office has gone alone before.
+    /// Waits until the replica has the cluster's changes up to `index`. Returns false if the office goes
+    /// offline first.
     async fn copied(&self, index: u64) -> bool {
         let mut changes = self.shared.changes();
         loop {
@@ -252,20 +256,21 @@ impl Ways {
     }
 }
 
-/// The first route that is wanted.
+/// Waits until the route satisfies `wanted`, and returns it.
 async fn until(shared: &Shared, wanted: impl Fn(Route) -> bool) -> Route {
     let found = shared.changes().wait_for(|route| wanted(*route)).await.map(|route| *route);
     // The sender lives as long as `shared`.
     found.unwrap_or(Route::Wait)
 }
 
-/// Calls do not go to the cluster, and that is no matter of a moment.
+/// Returns true if the route keeps calls from the cluster for more than a brief wait.
 const fn is_apart(route: Route) -> bool {
     !matches!(route, Route::Cluster | Route::Wait)
 }
 
-/// A stream of the cluster, which ends when its connection does or the office goes alone. With `yields`, it is read only while the
-/// exchange has room: the node then stops at the stream's window.
+/// Relays a response stream from the cluster, ending it when its connection fails or the office goes offline.
+/// If `yields` is set, reading pauses while sync responses are late, and flow control then stops the node
+/// from sending.
 fn while_linked(body: Body, shared: Arc<Shared>, yields: Option<Arc<Nodes>>, language: Language) -> Body {
     let frames = futures::stream::unfold(Some(body), move |body| {
         let (shared, yields) = (shared.clone(), yields.clone());
@@ -284,7 +289,7 @@ fn while_linked(body: Body, shared: Arc<Shared>, yields: Option<Arc<Nodes>>, lan
             };
             let frame = frame.unwrap_or_else(|| {
                 let mut trailers = HeaderMap::new();
-                // The texts are ours: they make valid headers.
+                // The status texts are our own, so they form valid headers.
                 let _ =
                     not_now("the way to the cluster has changed").status(language).add_header(&mut trailers);
                 Frame::trailers(trailers)
@@ -296,7 +301,8 @@ fn while_linked(body: Body, shared: Arc<Shared>, yields: Option<Arc<Nodes>>, lan
     Body::new(StreamBody::new(frames))
 }
 
-/// After an attempt that may have taken effect, "not applied" and a denial at the door say nothing of the call.
+/// Turns a "not applied" or unauthenticated response into "unknown" if an earlier attempt may have taken
+/// effect. Such a response says nothing about that attempt.
 fn honest(call: &Call, answer: Response<Body>) -> Response<Body> {
     let unjudged = [Code::Unavailable, Code::ResourceExhausted, Code::Unauthenticated];
     let problem = call.is_doubtful().then(|| problem_of(answer.headers())).flatten();
@@ -306,7 +312,8 @@ fn honest(call: &Call, answer: Response<Body>) -> Response<Body> {
     }
 }
 
-/// The office's own answer, unless the call is none that an office decides and the cluster may have done it.
+/// Chooses the final response after a local attempt. If a retried call cannot be decided offline, the cluster
+/// may already have applied it: the result is then the cluster's response if there is one, or else "unknown".
 fn settled(call: &Call, answer: Response<Body>, uncopied: Option<Answer>) -> Response<Body> {
     let problem = call.is_repeated().then(|| problem_of(answer.headers())).flatten();
     match (problem, uncopied) {
@@ -322,7 +329,8 @@ fn settled(call: &Call, answer: Response<Body>, uncopied: Option<Answer>) -> Res
     }
 }
 
-/// Why the caller of the clients' listener is not served. The own pages have no connection of that kind.
+/// Returns the failure for a caller of the client listener that lacks a valid `web` certificate. The server's
+/// own pages connect in memory and are always accepted.
 fn stranger(request: &Request<Body>) -> Option<Failure> {
     match &request.extensions().get::<Arc<ConnectionInfo>>()?.caller {
         Ok(caller) if caller.kind == Kind::Web => None,

@@ -1,6 +1,8 @@
-//! The time before the disk is open. The cluster gives the secret, or a person the recovery code, whichever comes first.
+//! Unlocking the encrypted store at startup. The secret comes from the cluster or from a recovery code that a
+//! person enters, whichever is first.
 //!
-//! The code does not open a machine that the cluster has just called fenced, or one that has been alone for ten days.
+//! A recovery code does not unlock a server that the cluster has just reported as fenced, or one that has
+//! been offline for ten days.
 
 pub mod page;
 
@@ -22,14 +24,15 @@ use std::{
 };
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// Between asks that nobody answered, and between those that were refused.
+/// The delay before retrying a request for the secret. The next constant applies after a refusal.
 const AGAIN_AFTER: Duration = Duration::from_millis(250);
 const REFUSED_FOR: Duration = Duration::from_secs(3);
-/// Wrong codes within [`TRIES_FOR`], at each door. Nobody guesses a code; this keeps the log and the machine calm.
+/// The maximum number of attempts per entry point within [`TRIES_FOR`]. Codes are too long to guess, so this
+/// only limits log noise and load.
 const TRIES_MAX: usize = 5;
 const TRIES_FOR: Duration = Duration::from_secs(60);
 
-/// Why a code did not open the disk.
+/// The reason why a recovery code did not unlock the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shut {
     Mistyped,
@@ -37,7 +40,7 @@ pub enum Shut {
     TooOften,
     Fenced,
     TooLong,
-    /// The program ends without having opened it.
+    /// The store could not be opened, and the program is exiting.
     Failed,
 }
 
@@ -58,10 +61,11 @@ impl Shut {
     }
 }
 
-/// A code as it was typed, and where its outcome goes.
+/// An unlock request: the code as typed, and the channel for the result.
 pub type Knock = (String, oneshot::Sender<Result<(), Shut>>);
 
-/// A way by which codes come, with its own count of tries: whoever reaches the page cannot keep the command out.
+/// An entry point for recovery codes. Each has its own rate limit, so that users of the web page cannot lock
+/// out the `unlock` command.
 pub struct Door {
     knocks: mpsc::Sender<Knock>,
     report: watch::Receiver<Report>,
@@ -73,18 +77,18 @@ impl Door {
         Self { knocks, report, tries: Mutex::default() }
     }
 
-    /// `Ok`: the disk is open, by this code or before it.
+    /// Submits a recovery code. Returns `Ok` if the store is unlocked, whether by this code or earlier.
     pub async fn knock(&self, typed: String) -> Result<(), Shut> {
         if !self.knocks.is_closed() && !self.may_try(Instant::now()) {
             return Err(Shut::TooOften);
         }
         let (outcome, told) = oneshot::channel();
-        // Nobody listens once the disk is open.
+        // The receiver is gone once the store is unlocked.
         let _ = self.knocks.send((typed, outcome)).await;
         if let Ok(Err(shut)) = told.await {
             return Err(shut);
         }
-        // No answer comes from a program that fails, either: only its report shows that the disk is open.
+        // A failing program sends no reply either, so only the status proves that the store is unlocked.
         self.report.clone().wait_for(|report| report.open).await.map(drop).map_err(|_| Shut::Failed)
     }
 
@@ -97,11 +101,11 @@ impl Door {
     }
 }
 
-/// An office whose disk is open.
+/// An office whose store has been unlocked, with its keys.
 pub struct Opened {
     pub office: Office,
     pub keys: Keys,
-    /// The cluster has just been heard.
+    /// True if the cluster provided the secret, and false if a recovery code did.
     pub by_cluster: bool,
 }
 
@@ -114,7 +118,8 @@ pub fn pass_of(machine: &Machine) -> Pass {
     }
 }
 
-/// Waits until the disk can be opened, and opens it. An error is final.
+/// Waits for the secret from the cluster or for a valid recovery code, and opens the store. Any error is
+/// fatal.
 pub async fn open(
     machine: &mut Machine,
     directory: &Path,
@@ -153,12 +158,13 @@ pub async fn open(
             Err(error) => return Err(error.into()),
         };
         tracing::warn!(why = ?shut, "a recovery code did not open the disk");
-        // Whoever typed it may have left.
+        // The requester may have disconnected.
         let _ = outcome.send(Err(shut));
     }
 }
 
-/// Asks until a node gives the secret. A fenced machine goes on asking: it may be admitted.
+/// Requests the secret until a node provides it. A fenced server keeps trying, because an administrator may
+/// admit it.
 async fn secret(
     exchange: &mut Exchange,
     pass: Pass,

@@ -1,7 +1,7 @@
-//! What browsers see while the disk is locked: why, and a form for the recovery code.
+//! The pages served while the store is locked: a notice with the reason, and a form for the recovery code.
 //!
-//! Every address shows the notice, which loads itself again until the real page is there: nobody stands at a board. The form has
-//! an address of its own, so that no reload takes away what was typed.
+//! Every path shows the notice, which reloads until the real page is available, because hall boards are
+//! unattended. The form has its own path and does not reload, so that typed input is not lost.
 
 use super::{Door, Shut};
 use crate::{

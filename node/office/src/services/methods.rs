@@ -1,6 +1,7 @@
 //! The reads that an office server answers itself even while its link is up.
 
-/// Reads of one file. They are served with the line up, too, for a file that the cluster does not have yet.
+/// The methods that read one file. If the cluster does not have the file yet, they are served locally even
+/// while the link is up.
 const OF_A_FILE: [&str; 4] = [
     "/okno.v1.FileService/GetFile",
     "/okno.v1.FileService/GetFileContent",
@@ -8,7 +9,8 @@ const OF_A_FILE: [&str; 4] = [
     "/okno.v1.PictureService/GetPicture",
 ];
 
-/// Reads of catalogue and directory. A whole copy answers them with the line up, too: they are most of a page's bytes (R-R9).
+/// The methods that read the catalogue or directory. A complete replica serves them even while the link is
+/// up, because they make up most of a page's bytes (R-R9).
 const OF_THE_WORLD: [&str; 5] = [
     "/okno.v1.CatalogueService/GetService",
     "/okno.v1.CatalogueService/ListServices",
@@ -17,8 +19,8 @@ const OF_THE_WORLD: [&str; 5] = [
     "/okno.v1.DirectoryService/ListWindows",
 ];
 
-/// Is it a read of catalogue or directory? The copy has all of both and is a round trip behind at most; what was changed through
-/// this office is in it already.
+/// Returns true if the method reads the catalogue or directory. The replica has both in full and lags by at
+/// most a round trip. It already includes changes made through this office.
 pub fn reads_the_world(path: &str) -> bool {
     OF_THE_WORLD.contains(&path)
 }

@@ -1,4 +1,5 @@
-//! What the office's files have to do with calls that pass through to the cluster: a reception goes on whichever side has its scans.
+//! Coordinates locally stored files with calls that are proxied to the cluster, so that a clerk can continue
+//! a reception whether its scans are here or in the cluster.
 
 use super::{Services, methods};
 use http::{HeaderMap, HeaderValue, Response};
@@ -13,7 +14,7 @@ use prost::Message;
 use std::time::Duration;
 use tonic::body::Body;
 
-/// Methods whose commands name files that the cluster must have.
+/// The methods whose commands refer to files that the cluster must already have.
 const NAME_FILES: [&str; 8] = [
     "/okno.v1.FormService/AttachSignedSheet",
     "/okno.v1.HandoverService/AttachTransferScan",
@@ -24,32 +25,34 @@ const NAME_FILES: [&str; 8] = [
     "/okno.v1.SignatureService/AskSigned",
     "/okno.v1.SignatureService/SignStatement",
 ];
-/// How long such a call waits for them: within what a page gives it.
+/// How long a call waits for its files to be uploaded. It is shorter than a page's deadline.
 const CARRIED_WITHIN: Duration = Duration::from_secs(8);
-/// Bytes before a message in gRPC: whether it is packed, and its length.
+/// The size of the gRPC message prefix: a compression flag and the length.
 const FRAME_HEAD: usize = 5;
 const ID_DIGITS: usize = 64;
 
-/// What becomes of a call while the route is [`Route::Cluster`].
+/// The decision on how to handle a call while the route is [`Route::Cluster`].
 pub enum Passage {
-    /// It passes through.
+    /// Proxy the call to the cluster.
     Cluster,
-    /// It reads a file that lies here alone: [`Services`] answers, or says [`super::not_here`].
+    /// The call reads a file that exists only here, or the route has changed. [`Services`] serves it, or
+    /// declines it (see [`super::not_here`]).
     Here,
-    /// This is its answer.
+    /// Return this response to the caller.
     Answered(Response<Body>),
 }
 
-/// The ids of files in an encoded message: strings of 64 hexadecimal digits, in whatever field.
+/// Finds the file ids in an encoded message. Any string of 64 hexadecimal digits, in any field, counts as
+/// one.
 fn named(message: &[u8]) -> impl Iterator<Item = FileId> {
     let strings = message.windows(1 + ID_DIGITS).filter(|string| usize::from(string[0]) == ID_DIGITS);
     strings.filter_map(|string| FileId::parse(std::str::from_utf8(&string[1..]).ok()?))
 }
 
 impl Services {
-    /// Ask it before a call passes through; `body` is its request. A command that names a file which waits here has that file
-    /// carried first, and is refused as `FILE_ON_ITS_WAY` if that takes longer than 8 s. If the route has changed meanwhile, the
-    /// answer is [`Passage::Here`].
+    /// Decides how to handle a call before it is proxied. `body` is the encoded request. If a command refers
+    /// to a file that is pending here, the file is uploaded first, and the call is refused with
+    /// `FILE_ON_ITS_WAY` if that takes over 8 s. Returns [`Passage::Here`] if the route changes meanwhile.
     pub async fn passage(&self, path: &str, headers: &HeaderMap, body: &[u8]) -> Passage {
         if methods::reads_a_file(path) && named(body).any(|id| self.papers.waits(id)) {
             return Passage::Here;
@@ -71,13 +74,14 @@ impl Services {
         }
     }
 
-    /// Tell it the body of the cluster's answer to `FinishUpload` before the caller gets it: the file can then be named alone.
+    /// Records a file that was uploaded to the cluster, so that commands can refer to it offline. Call it
+    /// with the body of the `FinishUpload` response before returning that to the caller.
     pub async fn uploaded(&self, body: &[u8]) {
         let answer =
             body.get(FRAME_HEAD..).and_then(|message| v1::FinishUploadResponse::decode(message).ok());
         let Some(file) = answer.and_then(|answer| file_of(answer.file?)) else { return };
         let (papers, now_ms) = (self.papers.clone(), self.shared.time_ms());
-        // A panic is in the log, and the file is in the cluster all the same.
+        // A panic has been logged, and the cluster has the file regardless.
         let _: Result<(), Failure> =
             self.backend.files.blocking(move || papers.in_cluster(&file, now_ms)).await;
     }

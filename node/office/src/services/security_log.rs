@@ -1,4 +1,5 @@
-//! The security log of an office (R-S3): its events wait in the sealed store until a node's log has them.
+//! The security log of an office server (R-S3). Events are buffered in the encrypted store until a node has
+//! added them to its own log.
 
 use okno_api::offline::handle::{Shared, sure};
 use okno_infra::security_log::{Event, EventKind, SecurityLog, Taken};
@@ -14,28 +15,28 @@ use std::{
     time::Duration,
 };
 
-/// Space of notes; each is some events, under a number that counts up.
+/// The key space of the notes that hold events. Each note is a batch of events, keyed by a sequence number.
 const RECORDS: u8 = 3;
-/// Events in a note.
+/// The maximum number of events in one note.
 const NOTED_AT_ONCE: usize = 32;
-/// Bytes at which a call to the cluster ends: a quarter of a second at 256 kbit/s.
+/// The target size of one upload to the cluster, in bytes. It takes a quarter of a second at 256 kbit/s.
 const CARRIED_BYTES: usize = 8 * 1024;
-/// Bytes that may wait: over a million events. Beyond it nothing that must be recorded is served. Denials, which anybody
-/// can cause, get half of it.
+/// The limit on buffered bytes, enough for over a million events. Beyond it, calls that must be audited are
+/// not served. Denials, which anyone can cause, are dropped once half of it is used.
 const BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// What gathers in this time is synced together, as at a node.
+/// The group commit interval: events that arrive within it share one fsync, as on a node.
 const SYNC_EVERY: Duration = Duration::from_millis(200);
-/// Events in a call: the bound of the contract.
+/// The maximum number of events in one call, as the gRPC contract specifies.
 const EVENTS_MAX: usize = 256;
 const PAGE: usize = 256;
 
-/// See the module. Its methods block.
+/// The durable buffer of security events that await upload to the cluster. Its methods block.
 pub(super) struct Records {
     notes: Notes,
     bytes: AtomicU64,
 }
 
-/// Events that wait, and their notes' keys and sizes.
+/// A batch of the oldest buffered events, with the keys and sizes of the notes that hold them.
 #[derive(Default)]
 pub(super) struct Oldest {
     pub events: Vec<v1::OfficeEvent>,
@@ -43,7 +44,8 @@ pub(super) struct Oldest {
 }
 
 impl Records {
-    /// Starts the thread that writes; it ends with the last clone of the log.
+    /// Opens the buffer and starts its writer thread, which exits when the last clone of the returned log is
+    /// dropped.
     pub fn open(shared: &Arc<Shared>) -> std::io::Result<(Arc<Self>, SecurityLog)> {
         let (notes, mut next, mut bytes) = (shared.notes(), 0_u64, 0);
         loop {
@@ -83,7 +85,7 @@ impl Records {
         self.bytes.load(Relaxed) == 0
     }
 
-    /// What one call carries.
+    /// Returns the oldest events, as many as fit into one upload.
     pub fn oldest(&self) -> Oldest {
         let (mut oldest, mut bytes) = (Oldest::default(), 0);
         for (key, note) in sure(self.notes.list(RECORDS, &[], PAGE / 4)) {
@@ -102,7 +104,8 @@ impl Records {
         oldest
     }
 
-    /// A node's log has them. After a crash they may be told twice, never not at all.
+    /// Deletes notes whose events a node has logged. The deletion is not synced, so a crash may cause events
+    /// to be uploaded twice, but never loses them.
     pub fn carried(&self, notes: &[(Vec<u8>, u64)]) {
         for (key, bytes) in notes {
             sure(self.notes.put(RECORDS, key, None, Sync::No));

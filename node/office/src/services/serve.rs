@@ -1,4 +1,4 @@
-//! The node's services, front and sessions over an office's copy.
+//! Runs the handlers, middleware and sessions of `okno-api` over an office's replica.
 
 use super::{methods, security_log::Records, upload::STATUS_ADDRESS};
 use anyhow::Context as _;
@@ -52,35 +52,38 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, body::Body};
 use tower::{Layer, Service};
 
-/// Streams of boards and queues, and workstations: many times what one office has.
+/// The limit on board and queue streams. Like the limit on workstations below, it is many times what one
+/// office needs.
 const WATCHES_MAX: usize = 256;
 const WORKSTATIONS_MAX: usize = 256;
-/// What an office answers as: no node has this id.
+/// The node id that an office server reports in its responses. No real node has it.
 const NO_NODE: u64 = 0;
 const NOT_HERE: &str = "NO_LEADER";
-/// How often notes of files that the cluster has are looked through.
+/// The interval between purges of old notes about files that the cluster already has.
 const FORGET_EVERY: Duration = Duration::from_secs(3_600);
 
-/// What [`Services::start`] needs.
+/// The arguments of [`Services::start`].
 pub struct Parts {
     pub shared: Arc<Shared>,
     /// The cluster's name.
     pub cluster: String,
-    /// Files lie in a folder of it.
+    /// The data directory. Files are stored in a subdirectory.
     pub data_dir: PathBuf,
-    /// Seals them. It is written nowhere.
+    /// The key that encrypts stored files. It is never written to disk.
     pub files_key: Key,
     pub web: WebSection,
-    /// Gets the figures of calls.
+    /// The registry that receives the call metrics.
     pub registry: prometheus::Registry,
-    /// Ends streams and tasks.
+    /// Cancelling this token ends all streams and background tasks.
     pub stop: CancellationToken,
 }
 
-/// gRPC as the pages of a node get it, for the caller `web/office.<code>`. Unless the route is [`Route::Here`], it answers so that
-/// [`not_here`] holds, and its streams end that way; only files that wait, and catalogue and directory, are given
-/// out on the route to the cluster, too.
-/// Cheap to clone.
+/// The local gRPC services. They offer the API that a node's pages use, and treat every call as coming from
+/// `web/office.<code>`.
+///
+/// Unless the route is [`Route::Here`], calls are declined with a response that [`not_here`] recognizes, and
+/// open streams end with the same error. The exceptions are reads of pending files, the catalogue and the
+/// directory, which are also served while online. Cloning is cheap.
 #[derive(Clone)]
 pub struct Services {
     pub(super) shared: Arc<Shared>,
@@ -92,7 +95,8 @@ pub struct Services {
     caller: Caller,
 }
 
-/// Whether an answer of [`Services`] says that nothing was done, because the office does not decide now.
+/// Returns true if [`Services`] declined the call without any effect, because the office is not working
+/// offline.
 pub fn not_here(response: &Response<Body>) -> bool {
     Status::from_header_map(response.headers()).is_some_and(|status| {
         status.code() == tonic::Code::Unavailable && okno_client::read_error(&status).reason() == NOT_HERE
@@ -104,7 +108,7 @@ fn elsewhere() -> Failure {
 }
 
 impl Services {
-    /// Call it within a runtime of several threads. It blocks for as long as reading the notes takes.
+    /// Starts the services. It needs a multi-threaded runtime, and blocks while it reads the stored notes.
     pub fn start(parts: Parts) -> anyhow::Result<Self> {
         let Parts { shared, cluster, data_dir, files_key, web, registry, stop } = parts;
         let clients = ClientsSection::default();
@@ -113,14 +117,15 @@ impl Services {
         let store = Files::open(&data_dir, files_key).context("opening the folder of files")?;
         let shelf =
             Shelf::in_office(data_dir, store, papers.clone()).context("starting the threads of files")?;
-        // Receipts name the cluster's pages, not this machine's.
+        // Receipts print the address of the cluster's pages, not of this server's.
         let press = Press::new(&[]);
         let address = sure(shared.notes().get(STATUS_ADDRESS.0, STATUS_ADDRESS.1)).unwrap_or_default();
         press.set_status_address(String::from_utf8_lossy(&address).into_owned());
         let backend = Arc::new(Backend {
             node_id: NO_NODE,
             started_at: std::time::SystemTime::now(),
-            // Places in this copy mean nothing in the cluster, nor the cluster's here: each side's tokens are stale at the other.
+            // Positions in the replica and in the cluster are unrelated. A random id makes each side reject
+            // the other's tokens as stale.
             tokens: Tokens::new(uuid::Uuid::new_v4()),
             platform: Platform::Office(shared.clone()),
             query: shared.query().clone(),
@@ -172,7 +177,7 @@ impl Services {
         Ok(services)
     }
 
-    /// Starts what runs beside the calls, until the program stops.
+    /// Spawns the background tasks, which run until the program stops.
     fn keep(&self) {
         let (backend, attendance) = (&self.backend, Arc::new(Attendance::default()));
         tokio::spawn(workstations::sweep(backend.clone()));
@@ -188,7 +193,7 @@ impl Services {
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(async move {
             loop {
                 shared.spell_over(shared.spell()).await;
-                // They follow a journal that is gone.
+                // The cached boards follow the journal of the offline period, which no longer exists.
                 own.boards.forget();
             }
         }));
@@ -196,14 +201,14 @@ impl Services {
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(async move {
             loop {
                 let (papers, now_ms) = (papers.clone(), own.platform.now_ms());
-                // A panic is in the log.
+                // A panic has already been logged.
                 let _ = own.files.blocking(move || papers.forget_old(now_ms)).await;
                 tokio::time::sleep(FORGET_EVERY).await;
             }
         }));
     }
 
-    /// Files that the cluster does not have yet.
+    /// Returns the number of files not yet uploaded to the cluster.
     pub fn files_waiting(&self) -> u64 {
         self.papers.count() as u64
     }
@@ -224,13 +229,13 @@ impl Service<Request<Body>> for Services {
         );
         let refused = move |failure: Failure| Ok(failure.status(language).into_http());
         let (shared, path) = (self.shared.clone(), request.uri().path());
-        // In this order: a spell that ends in between is noticed.
+        // Read the offline period before the route, so that a period that ends in between is detected.
         let (spell, route) = (shared.spell(), shared.route());
         let near = methods::reads_a_file(path) || (methods::reads_the_world(path) && shared.is_ready());
         if route != Route::Here && !(near && route == Route::Cluster) {
             return std::future::ready(refused(elsewhere())).boxed();
         }
-        // What no node knows either, the front refuses.
+        // A method that nodes do not know either is left for the middleware to reject.
         let rule = access::find(path).map(|place| &access::RULES[place]);
         if rule.is_some() && !self.router.serves(path) {
             return std::future::ready(refused(line_needed())).boxed();
@@ -244,11 +249,11 @@ impl Service<Request<Body>> for Services {
             let failed = response.headers().contains_key("grpc-status");
             let Some(rule) = rule else { return Ok(response) };
             if near {
-                // The cluster knows better: the file was carried a moment ago, or the copy lags.
+                // Defer to the cluster: the file may have just been uploaded, or the replica may lag.
                 let gone = failed && shared.route() == Route::Cluster;
                 return if gone { refused(elsewhere()) } else { Ok(response) };
             }
-            // At a reunion the copy is rewritten, and a read may have seen half of that.
+            // Reconnecting rewrites the replica, and the read may have seen a partial rewrite.
             if rule.class.is_none() && (shared.route() != Route::Here || shared.spell() != spell) {
                 return refused(elsewhere());
             }

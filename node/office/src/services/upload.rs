@@ -1,8 +1,8 @@
-//! Carries what an office has made alone and its journal does not hold: the bytes of files, and the security log.
+//! Uploads the offline data that is not in the office's journal: file contents and the security log.
 //!
-//! It works only when the cluster has every entry. One small piece is under way at a time, so that
-//! whatever clerks send meanwhile waits behind a quarter of a second at most. The cluster says how far an upload is; nothing
-//! of that is kept here.
+//! Uploading starts only once the cluster has every journal entry. One small piece is in flight at a time, so
+//! that clerks' calls are delayed by at most a quarter of a second. The cluster reports the progress of an
+//! upload, so none is stored here.
 
 use super::Services;
 use bytes::Bytes;
@@ -29,40 +29,44 @@ use std::{
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Request, Status, metadata::MetadataMap, transport::Channel};
 
-/// Space and key of the note of where applicants ask about their cases.
+/// The key space and key of the note that stores the address at which applicants check the status of their
+/// cases.
 pub(super) const STATUS_ADDRESS: (u8, &[u8]) = (4, b"status");
-/// Bytes of a piece.
+/// The minimum size of an uploaded piece, in bytes.
 const PIECE_MIN: u64 = 4 * 1024;
 const PIECE_MAX: u64 = 256 * 1024;
-/// What a piece may take beyond a round trip.
+/// The target transfer time of a piece, in addition to the round trip.
 const PIECE_TIME: Duration = Duration::from_millis(250);
 const CALL_WITHIN: Duration = Duration::from_secs(15);
-/// Pause when there is nothing to do, or the cluster does not answer.
+/// The pause when there is nothing to upload, or when the cluster does not respond.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// The same while the machine is fenced: each try is a denial in a node's log.
+/// The pause between attempts while the server is fenced. It is long because each attempt logs a denial on a
+/// node.
 const FENCED_EVERY: Duration = Duration::from_secs(10);
-/// Pause of a file that the cluster has refused or that cannot be read.
+/// The delay before retrying a file that the cluster refused or that cannot be read.
 const REFUSED_FOR: Duration = Duration::from_secs(600);
-/// How often the cluster is asked what it prints, if no events are carried.
+/// The interval at which the status address for receipts is refreshed from the cluster when there are no
+/// events to upload.
 const ASK_EVERY: Duration = Duration::from_secs(600);
 
-/// The office decides nothing.
+/// Returns true if the office is not deciding commands locally on this route, so that uploading may proceed.
 const fn is_told(route: Route) -> bool {
     matches!(route, Route::Cluster | Route::Fenced)
 }
 
-/// Why a step brought nothing.
+/// The reason why an upload step failed.
 enum Halt {
-    /// Of the line or the cluster: the same is tried again.
+    /// The link or the cluster failed temporarily, and the same step is retried.
     Later(String),
-    /// Of this file.
+    /// The cluster refused this file, or it cannot be read.
     Refused(String),
 }
 
 impl From<Status> for Halt {
     fn from(status: Status) -> Self {
         let error = okno_client::read_error(&status);
-        // Another node has none of the pieces; a fenced machine may be admitted.
+        // These refusals are temporary: a different node lacks the earlier pieces, and a fenced server may be
+        // admitted.
         let passes = matches!(error.reason(), "UPLOAD_INCOMPLETE" | "OFFICE_MACHINE_FENCED");
         if error.class() == Class::Refused && !passes {
             Self::Refused(error.to_string())
@@ -78,11 +82,11 @@ impl From<Failure> for Halt {
     }
 }
 
-/// Finds the size of piece that the line takes in [`PIECE_TIME`].
+/// Adapts the piece size to the amount that the link transfers in [`PIECE_TIME`].
 #[derive(Debug)]
 struct Pace {
     bytes: u64,
-    /// The quickest answer so far.
+    /// The shortest response time so far, used as the estimate of the round trip.
     round_trip: Duration,
 }
 
@@ -107,14 +111,15 @@ struct Carrier<'a> {
     channel: Channel,
     headers: MetadataMap,
     pace: Pace,
-    /// The file under way, and the bytes of it that the cluster has.
+    /// The file being uploaded, and the number of its bytes that the cluster has.
     under_way: Option<(FileRef, u64)>,
     asked: Option<Instant>,
 }
 
 impl Services {
-    /// Carries files and the security log until the program stops; see the module. `channel` goes to a node, with the
-    /// office's certificate. The future may be dropped and begun anew at any point; only one may run at a time.
+    /// Uploads pending files and security events until the program stops. `channel` must connect to a node
+    /// with the office's certificate. The future can be dropped and restarted at any point, but only one may
+    /// run at a time.
     pub async fn carry(&self, channel: Channel, pass: Pass) {
         let mut headers = http::HeaderMap::new();
         headers.insert(metadata::PASS, pass_header(&pass));
@@ -147,18 +152,19 @@ impl Carrier<'_> {
         }
     }
 
-    /// A machine that was given up may be admitted to tell what it has: its journal first.
+    /// Returns true if files or events are pending and the journal is fully synced. A retired server may be
+    /// admitted to deliver its data, and must sync its journal first.
     async fn is_left_to_carry(&self) -> bool {
         let Services { shared, papers, records, .. } = self.services;
         (papers.count() > 0 || !records.is_empty())
             && shared.look(|office, now| Ok(office.status(now)?.untold == 0)).await
     }
 
-    /// One call; false: there was nothing to carry.
+    /// Performs one upload step. Returns false if there was nothing to upload.
     async fn step(&mut self) -> Result<bool, Halt> {
         let next = self.services.papers.next();
         let due = !self.services.records.is_empty() || self.asked.is_none_or(|at| at.elapsed() >= ASK_EVERY);
-        // A log that no node takes must not hold up the files.
+        // A failure to upload the log must not block the files.
         let recorded =
             if due && !next.is_some_and(|(_, wanted)| wanted) { self.record().await } else { Ok(false) };
         let Some((id, _)) = next else { return recorded };
@@ -202,7 +208,7 @@ impl Carrier<'_> {
         Ok(some)
     }
 
-    /// Sends the next piece of a file, or finishes it.
+    /// Uploads the next piece of a file, or finishes the upload if the cluster has all of it.
     async fn send(&mut self, id: FileId) -> Result<(), Halt> {
         let (shelf, mut client) =
             (&self.services.backend.files, FileServiceClient::new(self.channel.clone()));
@@ -223,7 +229,8 @@ impl Carrier<'_> {
         if received.is_some_and(|received| received >= file.size) {
             let meta = v1::RequestMeta { request_id: uuid::Uuid::now_v7().to_string(), ..Default::default() };
             let request = v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string() };
-            // A node that has the file whole has no pieces of it any more: after a lost answer it is asked this again.
+            // A node discards the pieces once the file is complete, so after a lost response only this call
+            // is repeated.
             self.under_way = Some((file.clone(), file.size));
             if let Err(status) = client.finish_upload(self.request(request)).await {
                 self.under_way.take_if(|_| okno_client::read_error(&status).reason() == "UPLOAD_INCOMPLETE");
@@ -232,7 +239,7 @@ impl Carrier<'_> {
             self.under_way = None;
             return Ok(self.forget(file).await?);
         }
-        // An empty piece asks how far the upload is.
+        // An empty piece queries the progress of the upload.
         let (offset, most) = received.map_or((0, 0), |received| (received, self.pace.bytes));
         let read = shelf.with_store(move |files| -> Result<Bytes, FileError> {
             let (mut reader, mut piece) = (files.read(&id.0)?, Vec::new());
@@ -249,7 +256,8 @@ impl Carrier<'_> {
         Ok(())
     }
 
-    /// The cluster has it. If the office has gone alone again meanwhile, it keeps the file and carries it once more.
+    /// Deletes the local file once the cluster has it. If the office has gone offline again, the file is
+    /// retained and uploaded again later.
     async fn forget(&self, file: FileRef) -> Result<(), Failure> {
         let (shared, papers, id) = (self.services.shared.clone(), self.services.papers.clone(), file.id);
         let forgotten = async move {
@@ -271,7 +279,8 @@ impl Carrier<'_> {
 mod tests {
     use super::*;
 
-    /// The sizes of the last of many pieces over a line of so many bytes a second.
+    /// Simulates an upload over a link of `rate` bytes per second, and returns the piece sizes after they
+    /// have stabilized.
     fn settled(rate: u64) -> Vec<u64> {
         let (mut pace, round_trip) = (Pace::new(), Duration::from_millis(120));
         pace.took(0, round_trip);
