@@ -1,7 +1,8 @@
-//! One caller at the public interface: an identity's certificate, and the calls the scene makes with it.
+//! A client of the public API with one identity's certificate, and the calls that the demo makes with it.
 //!
-//! Invariant: what changes something is entered in the ledger exactly when success was answered. Failures are not
-//! handled here: the client library has repeated, under the same request id, whatever can be repeated.
+//! Invariant: a write to a case or ticket is recorded in the ledger exactly when it was acknowledged.
+//! Failures are not handled here, because the client library has already retried whatever it can under the
+//! same request id.
 
 use crate::{
     fixtures,
@@ -15,7 +16,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-/// Longer than any interruption that the scene causes. A call that takes longer ends the scene with an error.
+/// The deadline of a call. It exceeds any outage that the demo causes, and a call that misses it fails the
+/// demo.
 const CALL_WITHIN: Duration = Duration::from_secs(40);
 const PAGE: u32 = 500;
 const SERVICES_PAGE: u32 = 200;
@@ -25,12 +27,12 @@ pub struct Desk {
 }
 
 impl Desk {
-    /// Calls any node of the cluster, and another when one does not answer.
+    /// Creates a client that calls any node, and fails over to another if it does not respond.
     pub fn anywhere(file: &DevFile, kind: &str, id: &str) -> Result<Self> {
         Self::connect(file, kind, id, |_| true)
     }
 
-    /// Calls one node only.
+    /// Creates a client that calls only `node`.
     pub fn at(file: &DevFile, node: u64, kind: &str, id: &str) -> Result<Self> {
         Self::connect(file, kind, id, |entry| entry == node)
     }
@@ -47,13 +49,13 @@ impl Desk {
         let mut settings = Settings::new(endpoints, tls);
         settings.cluster.clone_from(&file.cluster);
         settings.deadline = CALL_WITHIN;
-        // Callers spread over the nodes by their names, the same in every run.
+        // Choose the first node from the caller's id, which spreads callers over the nodes deterministically.
         settings.start = id.bytes().map(usize::from).sum();
         let client = Client::new(settings).with_context(|| format!("setting up the calls of {kind}/{id}"))?;
         Ok(Self { client })
     }
 
-    /// The client itself, for those who need more than single calls.
+    /// Returns the underlying client, for uses that these helpers do not cover.
     pub fn into_client(self) -> Client {
         self.client
     }
@@ -62,7 +64,7 @@ impl Desk {
         Ok(self.client.call(request).await?.response)
     }
 
-    /// A call that changes something: entered as acknowledged, with the index it took effect at.
+    /// Makes a mutating call, and records its acknowledgement and applied index in the ledger.
     async fn write<C: Call>(&self, ledger: &Ledger, request: C) -> Result<C::Response, CallError> {
         let begun = Instant::now();
         let response = self.client.call(request).await?.response;
@@ -134,7 +136,7 @@ impl Desk {
         Ok(response.case.unwrap_or_default())
     }
 
-    /// From the called node's own store.
+    /// Reads a case from the called node's local store.
     pub async fn get_case_local(&self, case: &str) -> Result<(proto::ReadMeta, proto::Case), CallError> {
         let response = self.read(proto::GetCaseRequest { read: local(), case_id: case.into() }).await?;
         Ok((response.meta.unwrap_or_default(), response.case.unwrap_or_default()))
@@ -209,7 +211,8 @@ impl Desk {
         Ok(())
     }
 
-    /// Finishes what an earlier run in the same directory left at a window: it holds one called ticket at a time.
+    /// Finishes any ticket that an earlier run in the same directory left at a window. A window can hold only
+    /// one called ticket.
     pub async fn clear_window(&self, office: &str, window: &str, ledger: &Ledger) -> Result<(), CallError> {
         let states = [proto::TicketState::Called, proto::TicketState::InService];
         let mut page_token = String::new();
@@ -235,7 +238,7 @@ impl Desk {
         }
     }
 
-    /// All tickets of an office from the called node's own store, each with where it was read.
+    /// Lists all tickets of an office from the called node's local store, each with the metadata of its read.
     pub async fn list_tickets_local(
         &self,
         office: &str,
@@ -268,7 +271,7 @@ impl Desk {
         BoardWatch::new(self.client.clone(), request)
     }
 
-    /// A window as it is.
+    /// Returns the current state of a window.
     pub async fn window(&self, office: &str, window: &str) -> Result<Option<proto::Desk>, CallError> {
         let request = proto::ListDesksRequest { read: None, office: office.into(), window: window.into() };
         Ok(self.read(request).await?.desks.into_iter().next())
@@ -279,7 +282,7 @@ impl Desk {
         Ok(())
     }
 
-    /// Attaches a workstation and keeps its lease up, until the stream ends or whoever waits for it gives up.
+    /// Attaches a workstation and renews its lease, until the stream ends or the future is dropped.
     pub async fn attach(&self, workstation: &str) -> Result<()> {
         let (up, outbound) = mpsc::channel(4);
         let message = |message| proto::AttachRequest { message: Some(message) };
@@ -300,7 +303,7 @@ impl Desk {
 
     // ---- Channels ----
 
-    /// Returns the version of the channel's settings.
+    /// Installs a module, and returns the version of the channel's settings.
     pub async fn install_module(&self, path: &str, text: String) -> Result<u32, CallError> {
         let request = proto::InstallModuleRequest { meta: None, path: path.into(), text, dry_run: false };
         Ok(self.read(request).await?.version)
@@ -335,7 +338,7 @@ impl Desk {
         Ok(self.read(request).await?.exchanges)
     }
 
-    /// A message as it was sent or received.
+    /// Returns the body of a message exactly as it was sent or received.
     pub async fn message_body(&self, case: &str, body: proto::BodyReference) -> Result<Vec<u8>, CallError> {
         let request = proto::GetMessageBodyRequest { case_id: case.into(), body: Some(body), read: None };
         Ok(self.read(request).await?.body.to_vec())
@@ -354,7 +357,7 @@ impl Desk {
         Ok(self.read(request).await?.services)
     }
 
-    /// Offices, windows and people of a development cluster.
+    /// Loads the sample offices, windows and staff into the directory.
     pub async fn load_directory(&self) -> Result<(), CallError> {
         for office in fixtures::offices() {
             self.read(proto::PutOfficeRequest { meta: None, office: Some(office) }).await?;
@@ -375,7 +378,7 @@ impl Desk {
         Ok(self.client.call_with(proto::GetStatusRequest {}, options).await?.response)
     }
 
-    /// Returns the index at which every member digests its rows.
+    /// Places a digest marker, and returns the index at which every member computes the digest of its rows.
     pub async fn place_marker(&self) -> Result<u64, CallError> {
         Ok(self.read(proto::PlaceMarkerRequest { meta: None }).await?.marker_index)
     }
@@ -393,7 +396,7 @@ fn reference(ticket: &proto::Ticket) -> proto::TicketRef {
     proto::TicketRef { day: ticket.day.clone(), number: ticket.number.clone() }
 }
 
-/// A step's stable name, as the case records it.
+/// Returns a step's stable name, as the case records it.
 fn step_name(step: &Step) -> &'static str {
     match step {
         Step::Accept(_) => "accept",

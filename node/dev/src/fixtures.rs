@@ -1,35 +1,35 @@
-//! What a development cluster is filled with: two offices, their windows, officers and visitors. Every person is
-//! plainly made up; every number carries the check digit it must carry, so that nothing here needs an exception.
+//! The sample data of a development cluster: two offices with their windows, officers and visitors. Every
+//! person is obviously fictional. Every number has valid check digits, so validation needs no exceptions.
 
 use okno_client::v1 as proto;
 
-/// Name of every development cluster, as its certificates say it.
+/// The name of every development cluster, as it appears in certificates.
 pub const CLUSTER: &str = "dev";
 
-/// The office of the story.
+/// The office where the narrated visit takes place.
 pub const STORY_OFFICE: &str = "tikhaya";
-/// The office where the other clients work, so that they do not take the visitor's turn.
+/// The office where the background clients work, so that they do not take the narrated visitor's turn.
 pub const BUSY_OFFICE: &str = "rechnaya";
-/// Clients that work beside the story.
+/// The number of background clients.
 pub const WRITERS: usize = 16;
-/// The officer of the story.
+/// The officer who serves the narrated visitor.
 pub const STORY_OFFICER: &str = "lipova";
 pub const STORY_WINDOW: &str = "3";
-/// Heads the office of the story.
+/// The head of `STORY_OFFICE`.
 pub const HEAD: &str = "sosnin";
-/// Keeps people, offices and devices.
+/// The administrator who manages staff, offices and devices.
 pub const ADMINISTRATOR: &str = "berezina";
-/// The workstation that stands at that window.
+/// The workstation at `STORY_WINDOW`.
 pub const STORY_WORKSTATION: &str = "ws-tikhaya-3";
 pub const STORY_KIOSK: &str = "hall-tikhaya";
 pub const BUSY_KIOSK: &str = "hall-rechnaya";
 
-/// Id of the officer that is the `n`-th working client, from 0.
+/// Returns the officer id of background client `n`, counting from 0.
 pub fn writer_officer(n: usize) -> String {
     format!("officer-{:02}", n + 1)
 }
 
-/// Identities a development cluster has certificates for: kind and id.
+/// Returns the kind and id of every identity that a development cluster has a certificate for.
 pub fn identities() -> Vec<(&'static str, String)> {
     let mut all: Vec<(&'static str, String)> = vec![
         ("admin", "dev".into()),
@@ -71,11 +71,12 @@ pub fn windows() -> Vec<proto::Window> {
         office: office.into(),
         number: number.to_string(),
         ticket_groups: Vec::new(),
-        // A window for each of the browsers that somebody may open, beside that of the story.
+        // Each window of this office has a workstation, so that users can try the pages beside the narrated
+        // visit.
         workstation: if office == STORY_OFFICE { format!("ws-{office}-{number}") } else { String::new() },
     };
     let story = (1..=3).map(|number| window(STORY_OFFICE, number));
-    // One for each client at work: a window holds one called ticket at a time.
+    // Each background client needs its own window, because a window holds one called ticket at a time.
     let busy = (1..=WRITERS).map(|number| window(BUSY_OFFICE, number));
     story.chain(busy).collect()
 }
@@ -85,7 +86,7 @@ pub fn people() -> Vec<proto::OfficePerson> {
         person_id: STORY_OFFICER.into(),
         name: "Липова Вера Примеровна".into(),
         role: "officer".into(),
-        // Both, so that whoever uses her certificate with oknoctl can work anywhere.
+        // She works in both offices, so that her certificate can be used with oknoctl anywhere.
         offices: vec![STORY_OFFICE.into(), BUSY_OFFICE.into()],
     }];
     all.push(proto::OfficePerson {
@@ -109,12 +110,12 @@ pub fn people() -> Vec<proto::OfficePerson> {
     all
 }
 
-/// The visitor of the story.
+/// Returns the applicant of the narrated visit.
 pub fn visitor() -> proto::Applicant {
     person("Образцова", "Анна", "Вымысловна", 1)
 }
 
-/// One of any number of visitors, each with numbers of their own.
+/// Returns generated applicant `n`, with a СНИЛС and passport number derived from `n`.
 pub fn applicant(n: u32) -> proto::Applicant {
     person("Посетителев", "Пример", "Вымыслович", n.saturating_add(1_000))
 }
@@ -146,7 +147,8 @@ fn person(last_name: &str, first_name: &str, middle_name: &str, n: u32) -> proto
     }
 }
 
-/// A СНИЛС with its check digits; numbers from 999-000-000 on are far beyond any that was ever given out.
+/// Returns a СНИЛС (personal insurance number) with valid check digits. The numbers start at 999-000-000, far
+/// above any that has been issued.
 pub fn snils(n: u32) -> String {
     let number = 999_000_000 + n % 1_000_000;
     let digits = format!("{number:09}");

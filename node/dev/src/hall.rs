@@ -1,5 +1,6 @@
-//! The hall board, and a workstation that dies (R-Q3, R-R1), told while it happens: its window is left to others, its
-//! visitor goes back to the head of the queue, and when it returns it takes up where it was.
+//! The demo of the hall board and of a workstation failure (R-Q3, R-R1). The workstation's window is marked
+//! unattended, and its visitor returns to the head of the queue. When the workstation reconnects, the window
+//! resumes work.
 
 use crate::{
     cluster::DevCluster,
@@ -13,9 +14,9 @@ use anyhow::{Context, Result, bail};
 use okno_client::{Board, v1 as proto};
 use std::time::Instant;
 
-/// How long a called visitor stays before an unattended window. Short, because the story is.
+/// How long a called visitor stays assigned to an unattended window. It is short to keep the demo brief.
 const GRACE_SECONDS: u32 = 3;
-/// The window that calls the visitor instead.
+/// The window that calls the visitor after the workstation fails.
 const OTHER_WINDOW: &str = "1";
 const BOARD: &str = "board-tikhaya";
 
@@ -28,7 +29,7 @@ pub struct Hall<'a> {
 }
 
 impl Hall<'_> {
-    /// `station` is the workstation at the story's window.
+    /// Runs the hall demo. `station` is the workstation at the story's window, which the demo disconnects.
     pub async fn tell(&self, cluster: &DevCluster, station: Station) -> Result<()> {
         let (office, window) = (fixtures::STORY_OFFICE, fixtures::STORY_WINDOW);
         let say = |text: String| self.terminal.say(&text);

@@ -1,14 +1,18 @@
-//! Every step that was acknowledged to a client of `okno dev`: what must be found on every node at the end.
+//! Records every write that was acknowledged to a client of `okno dev`. The final check must find all of them
+//! on every node.
 //!
-//! Invariants: an entry is made only after success was answered; a reference is given to one document only, so that a
-//! document found twice was recorded twice; what was never acknowledged may be there once, or not at all.
+//! Invariants:
+//!
+//! - An entry is added only after a successful response.
+//! - Each document has a unique reference, so a reference that is found twice means a duplicate write.
+//! - An unacknowledged write may be present once or not at all.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-/// Shared by the clients of one runtime thread.
+/// The record of acknowledged writes. Clones share one state, and must stay on one thread.
 #[derive(Clone, Default)]
 pub struct Ledger(Rc<RefCell<State>>);
 
@@ -16,22 +20,22 @@ pub struct Ledger(Rc<RefCell<State>>);
 struct State {
     cases: BTreeMap<String, CaseEntry>,
     tickets: BTreeMap<(String, String, String), TicketEntry>,
-    /// When each acknowledged write was begun and when it was answered.
+    /// The start and response times of each acknowledged write.
     writes: Vec<(Instant, Instant)>,
     index_highest: u64,
 }
 
-/// What is known of a case.
+/// The acknowledged writes of one case.
 #[derive(Debug, Clone, Default)]
 pub struct CaseEntry {
     pub office: String,
-    /// Reference → the number that was answered.
+    /// The acknowledged document numbers, by document reference.
     pub documents: BTreeMap<String, u32>,
-    /// Number within the case → name of the acknowledged step.
+    /// The names of the acknowledged steps, by step number.
     pub steps: BTreeMap<u32, String>,
 }
 
-/// What is known of a ticket: how far it was acknowledged to have come.
+/// The furthest state of a ticket that was acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TicketEntry {
     Taken,
@@ -40,11 +44,11 @@ pub enum TicketEntry {
     Finished,
 }
 
-/// Names a ticket: office, day and number.
+/// Identifies a ticket by office, day and number.
 pub type TicketKey = (String, String, String);
 
 impl Ledger {
-    /// Records an acknowledged write by when it was begun and the index it took effect at.
+    /// Records an acknowledged write, given its start time and the index at which it was applied.
     pub fn acknowledged(&self, begun: Instant, index: u64) {
         let mut state = self.0.borrow_mut();
         state.writes.push((begun, Instant::now()));
@@ -96,8 +100,8 @@ impl Ledger {
         self.0.borrow().tickets.keys().map(|(office, _, _)| office.clone()).collect()
     }
 
-    /// How long after `moment` the first write was acknowledged that was begun after it. Writes already on their way
-    /// at that moment do not count: their answers may have been on the wire.
+    /// Returns the time from `moment` to the first acknowledgement of a write that started after it. Earlier
+    /// writes do not count, because their responses may already have been in transit.
     pub fn first_write_after(&self, moment: Instant) -> Option<Duration> {
         let state = self.0.borrow();
         let answered =

@@ -1,4 +1,5 @@
-//! The picture of the day with which the story ends: today's reports and signs of trouble, as the cluster gives them to a head.
+//! The summary that ends the demo: today's reports and early warnings, as the head of an office would see
+//! them.
 
 use crate::{
     cluster::DevCluster,
@@ -8,15 +9,15 @@ use crate::{
 use anyhow::{Context, Result};
 use okno_client::v1::{self as proto, ReportUnit};
 
-/// Characters of the longest bar, and of what stands before it.
+/// The width of the longest bar, in characters. `NAME` is the width of the label before it.
 const BAR: f64 = 32.0;
 const NAME: usize = 28;
-/// Reports, and the columns of each that are drawn.
+/// The reports to fetch, each with the columns that are drawn as bar charts.
 const DRAWN: [(&str, &[&str]); 2] = [("cases", &["accepted", "issued"]), ("waits", &["served"])];
-/// Of the report of waits, for all offices together.
+/// The columns of the `waits` report that are printed only as totals over all offices.
 const TOLD: [&str; 2] = ["wait_average", "wait_in_norm_share"];
 
-/// Asks as the region does, for all offices.
+/// Fetches and prints today's summary for all offices, as the regional administrator.
 pub async fn show(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     let region = cluster.desk("admin", "dev")?;
     let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
@@ -81,7 +82,8 @@ fn figure(column: &proto::ReportColumn, value: Option<f64>) -> String {
     )
 }
 
-/// `share` is 0 to 1. In eighths of a character, so that one case beside hundreds is still seen.
+/// Draws a bar for `share`, from 0 to 1. Its resolution is an eighth of a character, so that one case among
+/// hundreds is still visible.
 fn bar(share: f64) -> String {
     let eighths = (share * BAR * 8.0).ceil() as usize;
     "█".repeat(eighths / 8) + ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]

@@ -1,24 +1,25 @@
-//! Free ports of the loopback address.
+//! Finds free ports on the loopback address.
 //!
-//! A port handed out by the system on request lies in the range from which it also serves outgoing connections, so that
-//! a node that is killed and started again may find its port taken by some client of another node. Ports are therefore
-//! chosen below that range; that they are free is still for the system to say.
+//! Ports that the OS assigns come from the ephemeral range, which outgoing connections also use. A node that
+//! is killed and restarted could then find its port taken by a client. Ports are therefore chosen below that
+//! range, and tested by binding them.
 
 use anyhow::{Result, bail};
 use rand::Rng;
 use std::net::{Ipv4Addr, TcpListener};
 
-/// Below are ports of well-known services; developers run some of them.
+/// The lowest port to use. Lower ports belong to well-known services that developers may run.
 const LOWEST: u16 = 20_000;
-/// Where the range of outgoing connections begins when the system does not say (Linux: 32,768).
+/// The start of the ephemeral port range if the OS does not report it. This is the Linux default.
 const OUTGOING_BEGINS: u16 = 32_768;
-/// With thousands of ports to choose from, this many misses mean something else is wrong.
+/// The maximum number of ports to try. With thousands to choose from, this many failures indicate another
+/// problem.
 const TRIES: usize = 1_000;
 
-/// `count` distinct ports, free on 127.0.0.1 at the time of the call.
+/// Returns `count` distinct ports that are free on 127.0.0.1 at the time of the call.
 pub fn free_ports(count: usize) -> Result<Vec<u16>> {
     let end = outgoing_begins().max(LOWEST + 1_000);
-    // All are held until the last is found: no port comes twice.
+    // Hold every listener until the end, so that no port is chosen twice.
     let mut held: Vec<(u16, TcpListener)> = Vec::with_capacity(count);
     for _ in 0..TRIES {
         if held.len() == count {

@@ -1,8 +1,12 @@
-//! The directory of a development cluster: authorities, certificates, one settings file and data directory per node,
-//! and the two files that tell others about it — `dev.json` for programs, `oknoctl.toml` for `oknoctl --config`.
+//! Creates the directory of a development cluster. It holds the authorities, certificates, and a settings
+//! file and data directory for each node. Two files describe the cluster: `dev.json` for programs, and
+//! `oknoctl.toml` for `oknoctl --config`.
 //!
-//! Invariants: all paths in both files are absolute; a directory that holds anything but a development cluster is
-//! never written to; a node's data directory is made by `okno init` alone.
+//! Invariants:
+//!
+//! - All paths in both files are absolute.
+//! - A directory that holds anything other than a development cluster is never written to.
+//! - A node's data directory is created only by `okno init`.
 
 use crate::{
     certificates::{Authority, AuthorityFiles, CertificateFiles, Realm},
@@ -21,28 +25,28 @@ use std::path::{Path, PathBuf};
 pub const DEV_FILE: &str = "dev.json";
 pub const CONTEXT_FILE: &str = "oknoctl.toml";
 
-/// Every node's pages have a host name of their own, as in earnest: browsers keep cookies by name and not by port. They take all names
-/// under `localhost` for this machine.
+/// The parent domain of the nodes' pages. Each node has its own host name, as in production, because browsers
+/// scope cookies by name and not by port. Browsers resolve all names under `localhost` to the local host.
 const PAGES_DOMAIN: &str = "okno.localhost";
 
 fn loopback(port: u16) -> SocketAddr {
     SocketAddr::from((Ipv4Addr::LOCALHOST, port))
 }
 
-/// What `dev.json` says.
+/// The contents of `dev.json`, which describes a development cluster to other programs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DevFile {
-    /// Name of the cluster in certificates.
+    /// The cluster's name in certificates.
     pub cluster: String,
     pub cluster_id: uuid::Uuid,
     pub directory: PathBuf,
-    /// The process that runs the nodes; absent while they are only prepared.
+    /// The id of the `okno dev` process that runs the nodes, or `None` while no node runs.
     pub pid: Option<u32>,
     pub nodes: Vec<NodeEntry>,
-    /// The clients' addresses of all nodes, as URLs.
+    /// The client addresses of all nodes, as URLs.
     pub endpoints: Vec<String>,
     pub authorities: BTreeMap<String, AuthorityFiles>,
-    /// `<kind>/<id>` → certificate and key.
+    /// The certificate and key of each identity, keyed by `<kind>/<id>`.
     pub identities: BTreeMap<String, CertificateFiles>,
     /// The context file for `oknoctl --config`.
     pub context: PathBuf,
@@ -55,7 +59,7 @@ pub struct NodeEntry {
     pub clients: SocketAddr,
     pub peers: SocketAddr,
     pub health: SocketAddr,
-    /// Address of its pages for browsers. Directories of older versions have none.
+    /// The URL of the node's pages. It is empty in directories created by older versions.
     #[serde(default)]
     pub pages: String,
     pub settings: PathBuf,
@@ -63,7 +67,7 @@ pub struct NodeEntry {
     pub log: PathBuf,
     pub server: CertificateFiles,
     pub peer: CertificateFiles,
-    /// While it runs.
+    /// The node's process id while it runs.
     pub pid: Option<u32>,
 }
 
@@ -79,7 +83,7 @@ impl DevFile {
             .with_context(|| format!("{} is not what okno dev wrote", path.display()))
     }
 
-    /// Written beside and renamed, so that a reader never meets half a file.
+    /// Writes `dev.json` through a temporary file and a rename, so that readers never see a partial file.
     pub fn write(&self) -> Result<()> {
         let path = Self::path(&self.directory);
         let beside = self.directory.join(".dev.json.new");
@@ -98,12 +102,12 @@ impl DevFile {
     }
 }
 
-/// Is there a development cluster in this directory already?
+/// Returns true if the directory already holds a development cluster.
 pub fn is_prepared(directory: &Path) -> bool {
     DevFile::path(directory).is_file()
 }
 
-/// Fills an empty or absent directory with everything `nodes` nodes need, and starts nothing.
+/// Creates a cluster of `nodes` nodes in an empty or missing directory, without starting it.
 pub fn prepare(directory: &Path, nodes: u64) -> Result<DevFile> {
     let contents = volume::contents(directory);
     if !contents.with_context(|| format!("reading {}", directory.display()))?.is_empty() {
@@ -201,7 +205,7 @@ fn settings(
     let pages_port = node.pages.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
     json!({
         "cluster": { "name": fixtures::CLUSTER, "id": cluster_id, "client_addresses": addresses },
-        // Three nodes and their clients share one machine.
+        // All nodes and their clients share one host.
         "node": { "id": node.id, "data_dir": node.data, "worker_threads": 1 },
         "clients": { "listen": node.clients, "tls": tls(clients, &node.server) },
         "peers": { "listen": node.peers, "tls": tls(peers, &node.peer) },
@@ -218,7 +222,8 @@ fn settings(
     })
 }
 
-/// Writes a node's settings file with all settings, which `okno check-config` completes from `own` and the defaults.
+/// Writes a node's complete settings file. `okno check-config` produces it from the overrides in `own` and
+/// the defaults.
 fn write_settings(node: &NodeEntry, own: &serde_json::Value) -> Result<()> {
     let write = |text: String| {
         std::fs::write(&node.settings, text).with_context(|| format!("writing {}", node.settings.display()))
@@ -231,7 +236,8 @@ fn write_settings(node: &NodeEntry, own: &serde_json::Value) -> Result<()> {
     ))
 }
 
-/// Makes a node's data directory the way an administrator does: by `okno init` with the full list of members.
+/// Creates a node's data directory as an administrator would, by running `okno init` with the full list of
+/// members.
 fn init(node: &NodeEntry, all: &[NodeEntry]) -> Result<()> {
     let members: Vec<String> = all.iter().map(|entry| format!("{}={}", entry.id, entry.peers)).collect();
     run_okno(node, "init", &["--members", &members.join(",")]).map(drop)
@@ -262,7 +268,8 @@ fn make_directory(parent: &Path, name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Keys of authorities lie in it: for its owner only.
+/// Creates a directory, or restricts an existing one, so that only its owner has access. It will hold the
+/// authorities' keys.
 fn make_private_directory(path: &Path) -> Result<()> {
     use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
     if path.is_dir() {
@@ -274,7 +281,7 @@ fn make_private_directory(path: &Path) -> Result<()> {
     builder.recursive(true).mode(0o700).create(path).with_context(|| format!("making {}", path.display()))
 }
 
-/// The context for `oknoctl`.
+/// Writes the context file for `oknoctl --config`.
 fn write_context(file: &DevFile) -> Result<()> {
     let authority = file.clients_authority()?;
     let admin = file.identity("admin", "dev")?;
@@ -286,7 +293,7 @@ fn write_context(file: &DevFile) -> Result<()> {
     table.insert("ca".into(), text(&authority.certificate));
     table.insert("cert".into(), text(&admin.certificate));
     table.insert("key".into(), text(&admin.key));
-    // An administrator opens no cases: those calls are an officer's, the kiosk's tickets included.
+    // An administrator cannot open cases. Add an officer's identity for those calls, and for taking tickets.
     let officer = file.identity("operator", fixtures::STORY_OFFICER)?;
     let mut files = toml::Table::new();
     files.insert("cert".into(), text(&officer.certificate));

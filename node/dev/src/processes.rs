@@ -1,8 +1,11 @@
-//! Child processes of `okno dev`: the nodes, their logs, and the certainty that none is left behind.
+//! The child processes of `okno dev` and their logs.
 //!
-//! Invariants: a node runs at most once at a time; every child dies with this process, however that ends (killed on
-//! drop, and by the kernel's parent-death signal should this process be killed itself); children are ended by their
-//! own process id only.
+//! Invariants:
+//!
+//! - A node has at most one running process.
+//! - Every child dies with this process, however it exits. A child is killed on drop, or by the kernel's
+//!   parent-death signal if this process is killed.
+//! - Children are signalled only by their own process id.
 
 use anyhow::{Context, Result, bail};
 use std::ffi::OsString;
@@ -29,12 +32,12 @@ impl NodeProcess {
         Self { id, ..Self::program(binary, vec!["serve".into(), "--config".into(), settings.into()], log) }
     }
 
-    /// Another program that lives and ends as a node does. Its `id` is 0.
+    /// Creates a handle for a helper program that is managed like a node. Its `id` is 0.
     pub fn program(binary: &Path, arguments: Vec<OsString>, log: &Path) -> Self {
         Self { id: 0, binary: binary.to_owned(), arguments, log: log.to_owned(), child: None }
     }
 
-    /// Starts it; what it says goes to the end of its log.
+    /// Starts the process, appending its output to its log file.
     pub fn start(&mut self) -> Result<()> {
         if self.child.is_some() {
             bail!("node {} is running already", self.id);
@@ -46,7 +49,7 @@ impl NodeProcess {
             .with_context(|| format!("opening the log {}", self.log.display()))?;
         let errors = log.try_clone().context("sharing a log file")?;
         let mut command = Command::new(&self.binary);
-        // A setting in a developer's environment would hold for all nodes at once, over each one's own file.
+        // A setting in the developer's environment would override the settings file of every node.
         for name in foreign_settings() {
             command.env_remove(name);
         }
@@ -57,7 +60,7 @@ impl NodeProcess {
         Ok(())
     }
 
-    /// The process id while it runs.
+    /// Returns the process id while the process runs.
     pub fn pid(&self) -> Option<u32> {
         self.child.as_ref().and_then(Child::id)
     }
@@ -66,7 +69,7 @@ impl NodeProcess {
         self.child.is_some()
     }
 
-    /// How the process ended, if it has ended by itself since its start.
+    /// Returns the exit status if the process has exited by itself since it was started.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         match &mut self.child {
             None => Ok(None),
@@ -74,13 +77,14 @@ impl NodeProcess {
         }
     }
 
-    /// SIGKILL: no chance to say goodbye. Returns once the process is gone.
+    /// Kills the process with SIGKILL, and waits until it is gone.
     pub async fn kill(&mut self) -> Result<()> {
         let Some(mut child) = self.child.take() else { return Ok(()) };
         child.kill().await.with_context(|| format!("killing node {}", self.id))
     }
 
-    /// SIGTERM, and after [`STOP_WITHIN`] SIGKILL. `Ok(None)`: it had to be killed.
+    /// Sends SIGTERM, followed by SIGKILL after [`STOP_WITHIN`]. Returns the exit status, or `None` if the
+    /// process had to be killed or was not running.
     pub async fn stop(&mut self) -> Result<Option<ExitStatus>> {
         let Some(mut child) = self.child.take() else { return Ok(None) };
         if let Some(pid) = child.id() {
@@ -95,7 +99,7 @@ impl NodeProcess {
         }
     }
 
-    /// The last lines of its log: what a person wants to see when it did not start.
+    /// Returns the last lines of the log, which help to diagnose a failed start.
     pub fn log_tail(&self, lines: usize) -> String {
         let text = std::fs::read(&self.log).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let text = text.unwrap_or_default();
@@ -108,14 +112,14 @@ impl NodeProcess {
     }
 }
 
-/// Environment variables that a node would take for settings.
+/// Returns the names of the environment variables that a node would read as settings.
 pub fn foreign_settings() -> Vec<OsString> {
     let names = std::env::vars_os().map(|(name, _)| name);
     names.filter(|name| name.to_string_lossy().starts_with(okno_settings::ENV_PREFIX)).collect()
 }
 
-/// Asks the kernel to kill the child when the thread that starts it ends. `okno dev` starts all children from its
-/// main thread (its runtime has no other), so that the thread ends only with the process.
+/// Makes the kernel kill the child when the spawning thread exits. `okno dev` spawns all children from its
+/// main thread (its runtime is single-threaded), which exits only with the process.
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code)]
 fn die_with_parent(command: &mut Command) -> &mut Command {
@@ -144,8 +148,8 @@ fn die_with_parent(command: &mut Command) -> &mut Command {
 #[allow(unsafe_code)]
 fn terminate(pid: u32) {
     let Ok(pid) = libc::pid_t::try_from(pid) else { return };
-    // SAFETY: kill(2) touches no memory of ours. The process is our unreaped child (its handle is held by the
-    // caller), so that the id can not have passed to another process.
+    // SAFETY: kill(2) does not access our memory. The caller holds the handle of this unreaped child, so its
+    // id cannot have been reused.
     unsafe {
         libc::kill(pid, libc::SIGTERM);
     }
@@ -155,8 +159,9 @@ fn terminate(pid: u32) {
 mod tests {
     use super::*;
 
-    /// A stand-in for `okno serve`: a shell script that writes its arguments and waits. Another process writes it: what a
-    /// neighbouring test forks just then would hold it open for writing, and it could not be run ("text file busy").
+    /// Creates a shell script that stands in for `okno serve`. A separate process writes the file. Otherwise
+    /// a child forked by a concurrent test could inherit it open for writing, and running it would fail with
+    /// "text file busy".
     fn script(directory: &Path, body: &str) -> PathBuf {
         let path = directory.join("node.sh");
         let written = std::process::Command::new("/bin/sh")

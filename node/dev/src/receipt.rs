@@ -1,4 +1,5 @@
-//! The story's receipt: printed from its template, kept with the case, shown, and left as a file for a browser.
+//! Prints the receipt of the demo case. It is rendered from its template, stored with the case, displayed,
+//! and saved as an HTML file.
 
 use crate::{desk::Desk, terminal::Terminal};
 use anyhow::{Context, Result, ensure};
@@ -9,7 +10,8 @@ use std::{
 };
 
 pub const FILE: &str = "receipt.html";
-/// The leader may just have been killed; until there is another, a receipt is given without being kept.
+/// How long to retry until the receipt is stored. If the leader was just killed, receipts are rendered but
+/// not stored until there is a new one.
 const KEPT_WITHIN: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(100);
 

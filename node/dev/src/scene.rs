@@ -1,5 +1,6 @@
-//! The course of one `okno dev`: prepare, start, fill, tell the story under load with the leader killed in the middle
-//! of it, reach the verdict, and then either stop or stay.
+//! The sequence of one `okno dev` run. It prepares and starts the cluster, loads sample data, and narrates a
+//! visit under load while the leader is killed. It then verifies the data, and either stops the cluster or
+//! leaves it running.
 
 use crate::{
     DevArgs,
@@ -26,18 +27,18 @@ use std::time::{Duration, Instant};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
-/// When the leader is killed, counted from the start of the story: always well within it.
+/// The range of delays from the start of the story to the kill of the leader. The story always lasts longer.
 const KILL_AFTER_MS: std::ops::Range<u64> = 1_200..4_200;
-/// How long work goes on without the killed node before it is started again.
+/// How long the cluster runs without the killed node before that node is restarted.
 const AWAY: Duration = Duration::from_millis(1_500);
-/// The next acknowledged write must come within this, or the cluster counts as stopped.
+/// The time within which a write must be acknowledged after the kill. Otherwise the demo fails.
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(30);
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(5);
-/// How often a cluster that stays up is looked after.
+/// The interval between checks for exited nodes while the cluster is left running.
 const WATCH: Duration = Duration::from_millis(500);
 
-/// Runs the whole scene; no child is left when it returns.
+/// Runs the whole demo. No child process remains when it returns.
 pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> Result<()> {
     let mut interrupt = signal(SignalKind::interrupt()).context("listening for Ctrl-C")?;
     let mut terminate = signal(SignalKind::terminate()).context("listening for SIGTERM")?;
@@ -136,7 +137,7 @@ async fn play(
         folder: &folder,
     };
     let work = async {
-        // Clients at work end only when told to, or with an error, which then ends the whole scene.
+        // Background clients run until they are stopped. An error in one of them fails the whole demo.
         let visitors = futures::future::try_join_all(writers.into_iter().map(|writer| async move {
             tokio::task::spawn_local(writer.work()).await.context("a client at work panicked")?
         }))
@@ -194,7 +195,8 @@ async fn play(
     crate::picture::show(cluster, terminal).await.context("the picture of the day")
 }
 
-/// The catalogue as shipped and a small directory, through the public interface.
+/// Loads the bundled catalogue and the sample directory through the public API. Returns the service that the
+/// story uses.
 async fn fill(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto::Service>> {
     let admin = cluster.admin();
     let loaded = admin.load_catalogue().await.context("loading the catalogue")?;
@@ -210,7 +212,8 @@ async fn fill(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto::Ser
         counted(fixtures::windows().len(), "окно", "окна", "окон"),
         counted(fixtures::people().len(), "сотрудник", "сотрудника", "сотрудников")
     ));
-    // The story pauses and resumes the term: it needs a service that names a reason for that, and takes citizens.
+    // The story suspends and resumes a case, so it needs a service that has a suspension reason and accepts
+    // individuals.
     let services = admin.list_services().await.context("listing services")?;
     let suited = |service: &&proto::Service| {
         let takes_citizens = service.receivers.is_empty()
@@ -315,7 +318,8 @@ fn how_to_talk(cluster: &DevCluster, terminal: &Terminal) {
     ));
 }
 
-/// Reports a node that ends by itself while the cluster stays up; the developer may have stopped it.
+/// Reports the first node that exits while the cluster is left running. This is not an error, since the
+/// developer may have stopped it.
 async fn report_losses(cluster: &mut DevCluster, terminal: &Terminal) {
     let mut reported = false;
     loop {

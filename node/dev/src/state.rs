@@ -1,5 +1,6 @@
-//! A state of its own for a development cluster (R-I3, R-I7): the signer with a trial authority, the emulator, and the connector to it.
-//! The story shows one request travel. Where a program or the GOST engine is missing, the cluster runs without them.
+//! Emulated government systems for a development cluster (R-I3, R-I7): the signer with a trial authority, the
+//! СМЭВ emulator, and the connector to it. The demo sends one request through them. If a program or the GOST
+//! engine is missing, the cluster runs without them.
 
 use crate::{
     channel::Channel,
@@ -14,29 +15,29 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// The channel of the shipped modules, and the id of its connector's certificate.
+/// The channel that the bundled modules use, which is also the id in its connector's certificate.
 const CHANNEL: &str = "smev";
-/// The emulator has an unpaid charge under it.
+/// A charge identifier (УИН) for which the emulator has an unpaid charge.
 const UIN: &str = "18810000000000000001";
-/// Where the modules are: in the source tree of this build, or as packaged.
+/// The directories to search for the modules: this build's source tree, then the installed location.
 const MODULES: [&str; 2] =
     [concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/modules"), "/usr/share/okno/modules"];
 const READY_WITHIN: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
 
 pub struct State {
-    /// Keys, settings and logs of all three.
+    /// The directory with the keys, settings and logs of the three programs.
     folder: PathBuf,
     modules: PathBuf,
-    /// Address of the emulator's SOAP, ESIA and control endpoint.
+    /// The address of the emulator's SOAP, ESIA and control endpoint.
     http: String,
-    /// Connector, emulator, signer.
+    /// The connector, the emulator and the signer, in the order in which they are stopped.
     programs: [NodeProcess; 3],
 }
 
 impl State {
-    /// Starts signer and emulator, and names the signer in the settings of the nodes, which must not run yet. The error tells a
-    /// newcomer what is missing.
+    /// Starts the signer and the emulator, and adds the signer to the nodes' settings. The nodes must not be
+    /// running yet. The error explains to the user what is missing.
     pub async fn start(file: &DevFile) -> Result<Self> {
         let own = std::env::current_exe().context("finding this program's own file")?;
         let folder = file.directory.join("state");
@@ -65,7 +66,7 @@ impl State {
         let made =
             trial.args(["trial", "--dir"]).arg(&folder).output().await.context("starting okno-signer")?;
         ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr).trim());
-        // That of an earlier run would be taken for this one's.
+        // Clear the readiness file, so that one from an earlier run is not mistaken for this run's.
         std::fs::write(&ready, "").with_context(|| format!("writing {}", ready.display()))?;
         started(&mut signer, || std::os::unix::net::UnixStream::connect(&socket).ok()).await?;
         let (http, ftp) = started(&mut emulator, || {
@@ -82,7 +83,7 @@ impl State {
         Ok(Self { folder, modules, http, programs: [connector, emulator, signer] })
     }
 
-    /// Installs the modules, starts the connector, and has a case ask for a charge.
+    /// Installs the modules, starts the connector, and makes a case request the details of a charge.
     pub async fn tell(&mut self, cluster: &DevCluster, story: &Channel<'_>) -> Result<()> {
         let say = |text: String| story.terminal.say(&text);
         let modules = self.install(cluster).await?;
@@ -122,7 +123,7 @@ impl State {
         story.enter(&case).await
     }
 
-    /// The channel, then every module; gives their names.
+    /// Installs the channel and then every module. Returns the modules' names.
     async fn install(&self, cluster: &DevCluster) -> Result<Vec<String>> {
         let entries = std::fs::read_dir(&self.modules).context("reading the modules")?.flatten();
         let folders = entries.filter(|entry| entry.path().join("module.toml").is_file());
@@ -150,16 +151,17 @@ impl State {
         terminal.plain(&format!("  её ключи и журналы: {}", self.folder.display()));
     }
 
-    /// The connector first: it settles what it has while the others are there.
+    /// Stops the programs. The connector stops first, so that it can settle its messages while the others
+    /// still run.
     pub async fn stop(&mut self) {
         for program in &mut self.programs {
-            // One that cannot be stopped is killed when it is dropped.
+            // A program that cannot be stopped is killed on drop.
             let _ended = program.stop().await;
         }
     }
 }
 
-/// Starts a program and waits for its sign of life.
+/// Starts a program, and polls `sign` until it returns a value, which shows that the program is ready.
 async fn started<T>(program: &mut NodeProcess, sign: impl Fn() -> Option<T>) -> Result<T> {
     program.start()?;
     let until = Instant::now() + READY_WITHIN;
@@ -184,7 +186,7 @@ fn name_signer(settings: &Path, socket: &Path) -> Result<()> {
     Ok(std::fs::write(settings, heading + &toml::to_string(&table)?)?)
 }
 
-/// The connector's file.
+/// Returns the text of the connector's settings file.
 fn settings(file: &DevFile, modules: &Path, http: &str, ftp: &str) -> Result<String> {
     let pair = file.identity("connector", CHANNEL)?;
     let endpoints: Vec<String> = file.nodes.iter().map(|node| node.clients.to_string()).collect();

@@ -1,5 +1,6 @@
-//! The workstation at the story's window. It is attached while the window works, as in an office: a window whose
-//! workstation was lost, perhaps at the end of an earlier run in the same directory, calls nobody until it is back.
+//! The simulated workstation at the story's window. It stays attached while the window works, as in a real
+//! office. A window that lost its workstation, perhaps at the end of an earlier run in the same directory,
+//! cannot call visitors until the workstation returns.
 
 use crate::{
     cluster::DevCluster,
@@ -11,15 +12,17 @@ use okno_client::v1 as proto;
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// Longer than the 30 s within which a window is marked.
+/// How long to wait for a window's state to change. It exceeds the 30 s within which a window is marked
+/// unattended.
 const MARKED_WITHIN: Duration = Duration::from_secs(45);
 const POLL: Duration = Duration::from_millis(100);
 
-/// An attached workstation. It dies when this is dropped, without a word to the cluster.
+/// An attached workstation. Dropping it simulates a crash: it disconnects without notifying the cluster.
 pub struct Station(JoinHandle<()>);
 
 impl Station {
-    /// Attaches it, again whenever its node is lost, and waits until its window may call.
+    /// Attaches the workstation, and waits until its window can call visitors. It reattaches whenever its
+    /// node is lost.
     pub async fn attach(cluster: &DevCluster, officer: &Desk) -> Result<Self> {
         let desk = cluster.desk("workstation", STORY_WORKSTATION)?;
         let station = Self(tokio::task::spawn_local(async move {
@@ -41,7 +44,7 @@ impl Drop for Station {
     }
 }
 
-/// Waits until the story's window is as wanted.
+/// Waits until the story's window satisfies `wanted`. `what` describes the wait in errors.
 pub async fn window_is(officer: &Desk, what: &str, wanted: impl Fn(&proto::Desk) -> bool) -> Result<()> {
     let until = Instant::now() + MARKED_WITHIN;
     loop {

@@ -1,5 +1,5 @@
-//! The visitor's way through the centre, from the ticket to the archive (R-Q1, R-Q4, R-Q6, R-C1, R-C2), told while
-//! it is walked.
+//! The story: one visitor's case from the ticket to the archive, narrated step by step (R-Q1, R-Q4, R-Q6,
+//! R-C1, R-C2).
 
 use crate::{
     desk::Desk,
@@ -12,9 +12,10 @@ use okno_client::v1 as proto;
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
 
-/// Between two steps: a person reads along.
+/// The pause between steps, which lets the user read along.
 const PAUSE: Duration = Duration::from_millis(350);
-/// A ticket and its case tell each other by messages: usually within one commit time, longer across a fail-over.
+/// How long to wait for a ticket and its case to be linked. They exchange messages, which usually takes one
+/// commit, but longer during a failover.
 const LINK_WITHIN: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -24,14 +25,15 @@ pub struct Story<'a> {
     pub officer: &'a Desk,
     pub ledger: &'a Ledger,
     pub service: &'a proto::Service,
-    /// Tells this run's references from those of earlier runs in the same directory.
+    /// A prefix that distinguishes this run's document references from those of earlier runs in the same
+    /// directory.
     pub run: &'a str,
-    /// Where the receipt is left.
+    /// The directory in which the receipt is saved.
     pub folder: &'a std::path::Path,
 }
 
 impl Story<'_> {
-    /// Walks the whole way; returns the case.
+    /// Performs and narrates all steps of the story. Returns the case id.
     pub async fn tell(&self) -> Result<String> {
         let (office, window) = (fixtures::STORY_OFFICE, fixtures::STORY_WINDOW);
         let say = |text: String| self.terminal.say(&text);
@@ -110,7 +112,8 @@ impl Story<'_> {
         Ok(case)
     }
 
-    /// Calls until it is the visitor's turn. Tickets an earlier run in this directory left waiting come first.
+    /// Calls tickets until it reaches the visitor's. Tickets left waiting by an earlier run in this directory
+    /// are served first.
     async fn call(&self, office: &str, window: &str, ticket: &proto::Ticket) -> Result<()> {
         loop {
             let called = self
@@ -126,7 +129,7 @@ impl Story<'_> {
         }
     }
 
-    /// Waits until ticket and case know each other.
+    /// Waits until the ticket and the case are linked to each other.
     async fn link(&self, case: &str, ticket: &proto::Ticket) -> Result<()> {
         let until = Instant::now() + LINK_WITHIN;
         loop {
@@ -208,7 +211,7 @@ impl Story<'_> {
         Ok(answered.interagency_number)
     }
 
-    /// Suspends and resumes the term, if the service has reasons for that.
+    /// Suspends and resumes the case, if its service defines a suspension reason.
     async fn suspension(&self, case: &str) -> Result<()> {
         let Some(reason) = self.service.suspension_reasons.first() else { return Ok(()) };
         let begun = Instant::now();
@@ -239,7 +242,8 @@ fn russian(text: Option<&proto::Text>) -> &str {
     text.map(|text| text.ru.as_str()).unwrap_or_default()
 }
 
-/// How long a call took, if a person would notice it.
+/// Formats the time since `begun` as a suffix for a line. Returns an empty string if the delay is too short
+/// to notice.
 fn took(begun: Instant) -> String {
     let seconds = begun.elapsed().as_secs_f64();
     if seconds < 0.2 { String::new() } else { format!(" — ждали {} с", decimal(seconds, 2)) }

@@ -1,9 +1,10 @@
-//! What `okno dev` says: one line a step, each with the time since the start. People read it in Russian.
+//! The console output of `okno dev`, in Russian. Each step is one line, prefixed with the time since the
+//! start.
 
 use std::io::Write;
 use std::time::Instant;
 
-/// Writes the story. Lines go out whole and at once, so that another program can follow them.
+/// Prints the demo's output. Each line is written whole and flushed, so that another program can follow it.
 #[derive(Clone)]
 pub struct Terminal {
     begun: Instant,
@@ -14,30 +15,31 @@ impl Terminal {
         Self { begun: Instant::now() }
     }
 
-    /// A line without a time: headings and instructions.
+    /// Prints a line without a timestamp, for headings and instructions.
     pub fn plain(&self, text: &str) {
         write_line(text);
     }
 
-    /// A step.
+    /// Prints a step, prefixed with the elapsed time.
     pub fn say(&self, text: &str) {
         write_line(&format!("{:>7} с  {text}", decimal(self.begun.elapsed().as_secs_f64(), 2)));
     }
 }
 
-/// A reader who went away (a closed pipe) is no reason to fail: the cluster is what matters.
+/// Writes and flushes a line. Errors such as a closed pipe are ignored, because they should not stop the
+/// cluster.
 fn write_line(text: &str) {
     let mut out = std::io::stdout().lock();
     let _ = writeln!(out, "{text}");
     let _ = out.flush();
 }
 
-/// A number with a decimal comma.
+/// Formats a number with a decimal comma.
 pub fn decimal(value: f64, places: usize) -> String {
     format!("{value:.places$}").replace('.', ",")
 }
 
-/// "1 узел", "3 узла", "16 узлов": the form of a noun that a count asks for.
+/// Formats a count with the matching Russian plural form: "1 узел", "3 узла", "16 узлов".
 pub fn counted(count: usize, one: &str, few: &str, many: &str) -> String {
     let form = match (count % 10, count % 100) {
         (_, 11..=14) => many,

@@ -1,7 +1,7 @@
-//! The end of the story: is everything that was acknowledged there, once, on every node?
+//! The final check of the demo: every node must have every acknowledged write exactly once.
 //!
-//! Each node is asked by itself and answers from its own store (`CONSISTENCY_LOCAL`, `served_by` checked). Only the
-//! wait for a node that still applies is bounded; nothing else is waited for or forgiven.
+//! Each node is queried separately and answers from its own store (`CONSISTENCY_LOCAL`, verified through
+//! `served_by`). A node gets a bounded time to finish applying. After that, any discrepancy is an error.
 
 use crate::{
     cluster::DevCluster,
@@ -15,31 +15,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A node that was away catches up thousands of commits a second; this is far more than it may need.
+/// How long a node may take to catch up. This is generous, since a node applies thousands of commits per
+/// second.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(60);
-/// Digests of all rows are computed beside the work.
+/// How long to wait for the digests of all rows, which nodes compute in the background.
 const DIGEST_WITHIN: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
-/// Reads under way at a time, per node.
+/// The number of concurrent reads per node.
 const READS: usize = 16;
-/// Faults listed before the rest is only counted.
+/// The maximum number of discrepancies listed in an error. The rest are only counted.
 const FAULTS_SHOWN: usize = 20;
 
-/// What was found; an error says what is missing, doubled or different.
+/// The summary of a successful check: the numbers of verified items, and the hashes on which all nodes agree.
 pub struct Verdict {
     pub cases: usize,
     pub documents: usize,
     pub steps: usize,
     pub tickets: usize,
-    /// Index of the marker whose digests agree, and the digest.
+    /// The index of the marker at which all nodes computed the same `digest`.
     pub marker_index: u64,
     pub digest: String,
-    /// An index at which all members had applied the same, and the hash chain there.
+    /// An applied index at which all nodes had the same hash chain value, `chain`.
     pub chain_index: u64,
     pub chain: String,
 }
 
-/// Asks every node for everything in the ledger, then compares hash chains and digests.
+/// Checks every node against the ledger, and then compares the nodes' digests and hash chains. The error
+/// lists what is missing, duplicated or different.
 pub async fn reach(cluster: &DevCluster, ledger: &Ledger) -> Result<Verdict> {
     let (cases, tickets) = (ledger.cases(), ledger.tickets());
     for node in cluster.node_ids() {
@@ -109,7 +111,7 @@ fn served_by(meta: &proto::ReadMeta, node: u64, from: u64) -> Vec<String> {
     faults
 }
 
-/// Compares a case with what was acknowledged about it; returns what is wrong.
+/// Compares a case with its acknowledged writes, and returns the discrepancies.
 fn compare_case(id: &str, entry: &CaseEntry, case: &proto::Case) -> Vec<String> {
     let mut faults = Vec::new();
     if case.office != entry.office {
@@ -149,8 +151,8 @@ fn compare_case(id: &str, entry: &CaseEntry, case: &proto::Case) -> Vec<String> 
             }
         }
     }
-    // Every client is the only one at its case and goes on only after an answer, so that no step is there that was
-    // never acknowledged, but for a last one whose answer nobody waited for.
+    // Each case has one client, which waits for each response. At most the last step can therefore be
+    // unacknowledged.
     if steps.len() > entry.steps.len() + 1 {
         faults.push(format!(
             "case {id}: {} steps are there, {} were acknowledged",
@@ -203,12 +205,13 @@ fn progress(state: proto::TicketState) -> Option<TicketEntry> {
     }
 }
 
-/// Places a marker and waits until every member has digested all its rows there.
+/// Places a marker, and checks that all nodes compute the same digest of their rows there. Returns the
+/// marker's index and the digest.
 async fn compare_digests(cluster: &DevCluster) -> Result<(u64, String)> {
     let marker = cluster.admin().place_marker().await.context("placing a marker")?;
     let until = Instant::now() + DIGEST_WITHIN;
     loop {
-        // Every node tells its own digest and the others' as it has heard them; its own is what counts.
+        // Each node also reports the digests that it received from the others. Use only its own.
         let mut own = BTreeMap::new();
         for node in cluster.node_ids() {
             let members =

@@ -1,5 +1,5 @@
-//! The clients that work beside the story: officers at sixteen windows of another office, each at its own visitors.
-//! What is acknowledged to them goes into the ledger.
+//! The background load of the demo: officers at sixteen windows of another office, each serving its own
+//! visitors. Their acknowledged writes are recorded in the ledger.
 
 use crate::{desk::Desk, fixtures, ledger::Ledger};
 use anyhow::{Context, Result};
@@ -11,14 +11,15 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Between two calls: people think, and the machine is shared with three nodes.
+/// The range of think times between calls. It limits the load, since the nodes share this host.
 const THINK_MS: std::ops::Range<u64> = 2..12;
-/// Visitors with a ticket: a letter has 999 numbers a day, and these clients serve hundreds of visitors in seconds.
+/// The share of visitors who take a ticket. A ticket prefix has only 999 numbers a day, and these clients
+/// serve hundreds of visitors in seconds.
 const TICKETS_SHARE: f64 = 0.2;
-/// Documents of one case.
+/// The range of the number of documents in a case.
 const DOCUMENTS: std::ops::Range<u32> = 3..9;
 
-/// One client at work.
+/// A background client that acts as one officer.
 pub struct Writer {
     pub number: usize,
     pub officer: Desk,
@@ -26,15 +27,17 @@ pub struct Writer {
     pub ledger: Ledger,
     pub service: Rc<proto::Service>,
     pub seed: u64,
-    /// Set when the work is to end; the call under way is finished first.
+    /// Set to stop the client. The call in flight finishes first.
     pub stop: Rc<Cell<bool>>,
-    /// Tells this run's references from those of earlier runs in the same directory.
+    /// A prefix that distinguishes this run's document references from those of earlier runs in the same
+    /// directory.
     pub run: Rc<str>,
 }
 
 impl Writer {
-    /// Serves visitors until it is told to stop. Every call must succeed: the client library repeats what was not
-    /// applied or is unknown under the same request id, and nothing a rule could refuse is asked for.
+    /// Serves visitors until stopped, and returns their number. Every call must succeed: the client library
+    /// retries "not applied" and unknown outcomes under the same request id, and no request breaks a business
+    /// rule.
     pub async fn work(self) -> Result<usize> {
         let mut random = StdRng::seed_from_u64(self.seed.wrapping_add(self.number as u64));
         let office = fixtures::BUSY_OFFICE;
@@ -96,7 +99,8 @@ impl Writer {
         Ok(())
     }
 
-    /// A visitor with a ticket, at the window; `None`: this one comes by appointment, or the day's numbers are used up.
+    /// Takes a ticket, calls the next visitor and begins serving them. Returns `None` if this visitor has no
+    /// ticket, or if the day's numbers are used up.
     async fn ticket(
         &self,
         random: &mut StdRng,
@@ -112,8 +116,8 @@ impl Writer {
             Err(error) => return Err(error),
         }
         self.think(random).await;
-        // Whoever is next, not necessarily the visitor who came just now: another window may have been quicker. But
-        // every client takes a ticket before it calls, so that somebody is always waiting.
+        // The next ticket may not be the one just taken, since another window may have been faster. Someone
+        // is always waiting, because every client takes a ticket before it calls one.
         let ticket = self.officer.call_next(&self.ledger, office, window).await?;
         self.officer.begin_service(&self.ledger, &ticket, window).await?;
         Ok(Some(ticket))
