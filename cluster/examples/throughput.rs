@@ -8,6 +8,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "it measures")]
 
+#[allow(dead_code, reason = "the example uses only a part of the harness")]
 #[path = "../tests/support/mod.rs"]
 mod support;
 

@@ -3,28 +3,25 @@
 
 use crate::{
     failure::Failure,
-    features::{
-        cluster::notices::Notices, connectors::dispatch::Traffic, queue::board::Boards, workstations::Leases,
-    },
+    features::{cluster::notices::Notices, queue::board::Boards, workstations::Leases},
     middleware::CallContext,
     platform::{Platform, line_needed_for},
     tokens::Tokens,
 };
-use okno_cluster::{ClusterHandle, api::ReadError};
+use okno_cluster::api::ReadError;
 use okno_domain::{
     entity::{EntityRef, Principal},
     level,
     refusal::FEATURE_LEVEL_LOW,
     registry::{AnyCommand, AnyReply, Registered},
 };
-use okno_infra::security_log::{Event, EventKind, SecurityLog};
+use okno_infra::security_log::SecurityLog;
 use okno_proto::v1;
 use okno_runtime::{
-    call::{Call, CallResult, Cause, SystemCall, SystemResult},
-    gateway::Gateway,
+    call::{Call, CallResult, Cause},
     query::Query,
 };
-use okno_storage::{commit::SystemOp, error::StorageError};
+use okno_storage::error::StorageError;
 use prost::Message;
 use sha2::{Digest, Sha256};
 use std::{
@@ -33,7 +30,6 @@ use std::{
 };
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
 /// The maximum time that a read with a resume token waits for this node to catch up.

@@ -1,21 +1,13 @@
 //! The platform on which handlers run: a node of the cluster, or an office server that works offline (ADR 0021). It provides the
 //! feature level, read barriers, the time and command execution on both.
 
-use crate::node_backend::Member;
-use crate::{
-    failure::Failure,
-    features::{connectors::dispatch::Traffic, reports::facts::Figures},
-    offline::handle::Shared,
-};
+use crate::{failure::Failure, node_backend::Member, offline::handle::Shared};
 use okno_cluster::{
-    ClusterHandle, REMEDY_REBUILD,
+    REMEDY_REBUILD,
     api::{Proposer, ReadError, Role},
 };
 use okno_domain::refusal::{LINE_NEEDED, refuse};
-use okno_runtime::{
-    call::{Call, CallResult},
-    gateway::Gateway,
-};
+use okno_runtime::call::{Call, CallResult};
 use std::{sync::Arc, time::Instant};
 
 #[derive(Clone)]

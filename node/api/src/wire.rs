@@ -3,9 +3,8 @@
 
 use crate::failure::Failure;
 use jiff::civil::Date;
-use okno_domain::catalogue::Deadline;
 use okno_domain::{
-    catalogue::{DayKind, Term},
+    catalogue::{DayKind, Deadline, Term},
     entity::Principal,
     typed,
 };

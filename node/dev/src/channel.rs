@@ -15,8 +15,10 @@ use okno_client::v1 as proto;
 use okno_connectors::{Handler, Message, Setup, Verdict, Work};
 use proto::advance_case_request::Step;
 use sha2::{Digest, Sha256};
-use std::path::Path;
-use std::time::{Duration, Instant};
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 

@@ -12,9 +12,11 @@ use crate::{
 use anyhow::{Context, Result, bail};
 use okno_client::{CallError, v1 as proto};
 use okno_storage::level::FEATURE_LEVEL;
-use std::collections::BTreeMap;
-use std::path::Path;
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeMap,
+    path::Path,
+    time::{Duration, Instant},
+};
 
 /// The time allowed for the first start of three nodes on a busy host, including pinning and the election.
 const READY_WITHIN: Duration = Duration::from_secs(60);

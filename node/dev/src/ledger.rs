@@ -7,10 +7,12 @@
 //! - Each document has a unique reference, so a reference that is found twice means a duplicate write.
 //! - An unacknowledged write may be present once or not at all.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+    time::{Duration, Instant},
+};
 
 /// The record of acknowledged writes. Clones share one state, and must stay on one thread.
 #[derive(Clone, Default)]

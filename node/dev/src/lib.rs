@@ -28,8 +28,10 @@ mod writers;
 
 use crate::terminal::Terminal;
 use anyhow::{Context, Result, bail};
-use std::path::{Path, PathBuf};
-use std::process::ExitCode;
+use std::{
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
 
 /// The allowed cluster sizes. Fewer than three nodes tolerate no failure, and more than seven are impractical
 /// on one host.

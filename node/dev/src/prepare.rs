@@ -13,14 +13,15 @@ use crate::{
     fixtures, ports,
 };
 use anyhow::{Context, Result, bail};
-use bytesize::ByteSize;
 use okno_ops::volume;
 use okno_pki::Usage;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    net::{Ipv4Addr, SocketAddr},
+    path::{Path, PathBuf},
+};
 
 pub const DEV_FILE: &str = "dev.json";
 pub const CONTEXT_FILE: &str = "oknoctl.toml";

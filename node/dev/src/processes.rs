@@ -8,11 +8,13 @@
 //! - Children are signalled only by their own process id.
 
 use anyhow::{Context, Result, bail};
-use std::ffi::OsString;
-use std::fs::File;
-use std::path::{Path, PathBuf};
-use std::process::{ExitStatus, Stdio};
-use std::time::Duration;
+use std::{
+    ffi::OsString,
+    fs::File,
+    path::{Path, PathBuf},
+    process::{ExitStatus, Stdio},
+    time::Duration,
+};
 use tokio::process::{Child, Command};
 
 /// How long a node may take to hand over leadership, drain and flush after SIGTERM before it is killed.

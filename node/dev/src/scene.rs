@@ -18,14 +18,17 @@ use crate::{
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
-use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
-use std::cell::Cell;
-use std::path::Path;
-use std::rc::Rc;
-use std::time::{Duration, Instant};
-use tokio::signal::unix::{SignalKind, signal};
-use tokio::task::LocalSet;
+use rand::{Rng, SeedableRng, rngs::StdRng};
+use std::{
+    cell::Cell,
+    path::Path,
+    rc::Rc,
+    time::{Duration, Instant},
+};
+use tokio::{
+    signal::unix::{SignalKind, signal},
+    task::LocalSet,
+};
 
 /// The range of delays from the start of the story to the kill of the leader. The story always lasts longer.
 const KILL_AFTER_MS: std::ops::Range<u64> = 1_200..4_200;

@@ -11,9 +11,11 @@ use crate::{
 };
 use anyhow::{Context, Result, bail, ensure};
 use okno_client::v1 as proto;
-use std::ffi::OsString;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
 
 /// The channel that the bundled modules use, which is also the id in its connector's certificate.
 const CHANNEL: &str = "smev";

@@ -1,8 +1,7 @@
 //! The console output of `okno dev`, in Russian. Each step is one line, prefixed with the time since the
 //! start.
 
-use std::io::Write;
-use std::time::Instant;
+use std::{io::Write, time::Instant};
 
 /// Prints the demo's output. Each line is written whole and flushed, so that another program can follow it.
 #[derive(Clone)]

@@ -11,8 +11,10 @@ use crate::{
 use anyhow::{Context, Result, bail};
 use futures::{StreamExt, TryStreamExt};
 use okno_client::v1 as proto;
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 use tokio::time::Instant;
 
 /// How long a node may take to catch up. This is generous, since a node applies thousands of commits per

@@ -5,11 +5,8 @@ use crate::{desk::Desk, fixtures, ledger::Ledger};
 use anyhow::{Context, Result};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
-use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
-use std::cell::Cell;
-use std::rc::Rc;
-use std::time::Duration;
+use rand::{Rng, SeedableRng, rngs::StdRng};
+use std::{cell::Cell, rc::Rc, time::Duration};
 
 /// The range of think times between calls. It limits the load, since the nodes share this host.
 const THINK_MS: std::ops::Range<u64> = 2..12;

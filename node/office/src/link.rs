@@ -1,10 +1,10 @@
 //! The two loops of an unlocked office server. One sends sync requests one after another, and the other
 //! advances the office's clock.
 
-use crate::services::Services;
 use crate::{
     exchange::Exchange,
     report::{Report, State},
+    services::Services,
 };
 use anyhow::Result;
 use okno_api::offline::handle::Shared;

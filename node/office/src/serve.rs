@@ -1,6 +1,5 @@
 //! The lifecycle of the office server: it starts locked, serves once its store is unlocked, and shuts down.
 
-use crate::services::{Parts, Services};
 use crate::{
     exchange::Exchange,
     link, listeners,
@@ -9,6 +8,7 @@ use crate::{
     ops::{self, Ops},
     passing::Passing,
     report::{Report, State},
+    services::{Parts, Services},
     settings::Settings,
     switch::Switch,
 };

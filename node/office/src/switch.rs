@@ -4,12 +4,12 @@
 //! retried locally, and a call that the local services no longer accept goes to the cluster. Only streams are
 //! ended, as "not applied", and their callers reopen them.
 
-use crate::services::{Passage, Services, not_here, reads_the_world};
 use crate::{
     call::{Answer, Call, language_of, not_now, problem_of},
     nodes::Nodes,
     passing::{FILE_CONTENT, Passed, Passing},
     report::{Report, State},
+    services::{Passage, Services, not_here, reads_the_world},
 };
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, Request, Response};

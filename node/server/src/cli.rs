@@ -165,7 +165,7 @@ fn load_from(path: &Path, set: &[String]) -> Result<Settings, Refusal> {
     for flag in set {
         overrides.push(Override::from_flag(flag).map_err(usage)?);
     }
-    okno_infra::settings(Some(path), &overrides).map_err(usage)
+    crate::settings::load(Some(path), &overrides).map_err(usage)
 }
 
 fn members(list: &str) -> Result<Vec<Member>, Refusal> {
@@ -277,7 +277,7 @@ fn verify(arguments: &VerifyArgs) -> Result<(), Refusal> {
         Some(directory) => directory.clone(),
         None => {
             let settings = load(&arguments.settings)?;
-            key = Some(settings::key_path(&settings));
+            key = Some(crate::settings::key_path(&settings));
             // The archive directory does not exist until the first file is archived.
             let usual = settings.security.archive_of(settings.node.id).filter(|folder| folder.is_dir());
             archive = archive.or(usual);

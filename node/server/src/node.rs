@@ -12,7 +12,7 @@ use crate::{
     features::operations::http::{Checks, Ops, router},
     metrics::population::Population,
     pages, quarantine,
-    settings::Settings,
+    settings::{Settings, doubts},
     stores::{Claim, Started},
     tasks::{
         backups, case_migration, connectors, disk, feeds, office_alarms, office_leases, power, power_notes,
@@ -20,16 +20,13 @@ use crate::{
     },
     wiring,
 };
-use anyhow::ensure;
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use arc_swap::ArcSwap;
 use http::HeaderValue;
-use okno_api::rpc::{self, Routes};
 use okno_api::{
     access::Listener,
     backend::Backend,
     features::{
-        self,
         cluster::notices,
         connectors::dispatch,
         files::{self, store::Shelf},
@@ -42,9 +39,8 @@ use okno_api::{
         },
     },
     middleware::{FrontLayer, FrontState, office_proxy::PassingLayer},
-    node_backend::Member,
-    node_backend::NodeBackend,
-    rpc,
+    node_backend::{Member, NodeBackend},
+    rpc::{self, Routes},
     sessions::Sessions,
     tokens::Tokens,
     web,

@@ -10,18 +10,16 @@
 use crate::settings::Settings;
 use anyhow::{Context as _, Result};
 use hyper_util::rt::TokioIo;
-use okno_api::web::{check_files, of_web};
 use okno_api::{
     middleware::{FrontLayer, FrontState},
     rpc::Router,
-    web::settings::WebSection,
+    web::{check_files, of_web, settings::WebSection},
 };
 use okno_infra::{
     alarms::{Alarms, kinds},
     identity::{Caller, Kind},
-    tls::{ConnectionInfo, Finding},
+    tls::ConnectionInfo,
 };
-use okno_pki::{Role, now, remarks};
 use std::{
     io,
     net::{Ipv4Addr, SocketAddr},

@@ -13,9 +13,8 @@
 pub(crate) mod bounded;
 pub mod office_proxy;
 
-use crate::access::audit::Audit;
 use crate::{
-    access::{self, Listener, Rule},
+    access::{self, Listener, Rule, audit::Audit},
     failure::{Failure, Language},
     sessions::{self, OpenSession, Sessions},
 };

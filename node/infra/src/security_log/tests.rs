@@ -139,8 +139,8 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
     let concern = bounded.tidy().expect("tidied").expect("told");
     assert!(concern.contains("security.archive"), "{concern}");
     assert_eq!(closed_files(directory).expect("listed"), before);
-    let warned = File::options().write(true).open(directory.join(closed::WARNED)).expect("noted");
-    warned.set_modified(SystemTime::now() - closed::WARNED_FOR).expect("set");
+    let warned = File::options().write(true).open(directory.join(archive::WARNED)).expect("noted");
+    warned.set_modified(SystemTime::now() - archive::WARNED_FOR).expect("set");
     assert!(bounded.tidy().expect("tidied").is_some());
     assert_eq!(closed_files(directory).expect("listed"), before[before.len() - 1..], "the newest stays");
     // If an archive is configured, nothing is deleted, however long it is unavailable.
@@ -149,7 +149,7 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
     assert!(keeper(Some(&away), Some(1)).tidy().expect("tidied").is_some());
     assert_eq!(closed_files(directory).expect("listed"), before);
     assert_eq!(keeper(None, Some(1 << 30)).tidy().expect("tidied"), None);
-    assert!(!directory.join(closed::WARNED).exists(), "the alarm is over");
+    assert!(!directory.join(archive::WARNED).exists(), "the alarm is over");
 }
 
 #[test]

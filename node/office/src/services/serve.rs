@@ -5,13 +5,11 @@ use anyhow::Context as _;
 use arc_swap::ArcSwap;
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderValue, Request, Response};
-use okno_api::rpc::Routes;
 use okno_api::{
     access::{self, Listener},
     backend::Backend,
     failure::{Failure, Language},
     features::{
-        self,
         files::{self, store::Shelf},
         forms::renderer::Press,
         workstations::{
@@ -25,7 +23,7 @@ use okno_api::{
         handle::{Shared, sure},
     },
     platform::{Platform, line_needed},
-    rpc::Router,
+    rpc::{Router, Routes},
     sessions::Sessions,
     settings::ClientsSection,
     tokens::Tokens,

@@ -6,10 +6,9 @@
 
 use super::Services;
 use bytes::Bytes;
-use okno_api::offline::{SHEET_NAME, STATUS_HEADER};
 use okno_api::{
     failure::Failure,
-    offline::{handle::sure, pass::pass_header},
+    offline::{SHEET_NAME, STATUS_HEADER, handle::sure, pass::pass_header},
 };
 use okno_client::Class;
 use okno_domain::{

@@ -4,9 +4,8 @@ use super::{
     APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, Home, Instant, ListenerFigures, Metrics, Mutex, Node,
     NodeBackend, NodePhase, Ops, Ordering, Population, Proposer, Role, wiring,
 };
-use crate::metrics::channels;
 use crate::{
-    metrics::{population, samples},
+    metrics::{channels, population, samples},
     tasks::backups,
 };
 use okno_domain::command::Class;

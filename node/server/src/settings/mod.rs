@@ -15,30 +15,32 @@ mod tests;
 pub mod warnings;
 
 use crate::tasks::{connectors::ConnectorSection, scrub::ScrubSection};
-use okno_api::features::accounts::esia::settings::EsiaSection;
-use okno_api::features::{
-    connectors::dispatch::ChannelsSection, files::store::FilesSection, reports::facts::ReportsSection,
-    signatures::signer::SignerSection,
+use okno_api::{
+    features::{
+        connectors::dispatch::ChannelsSection, files::store::FilesSection, reports::facts::ReportsSection,
+        signatures::signer::SignerSection,
+    },
+    settings::ClientsSection,
+    web::settings::WebSection,
 };
-use okno_api::settings::ClientsSection;
-use okno_api::web::settings::WebSection;
-use okno_infra::settings::{Override, SettingsError, load_as};
-use okno_infra::tls::TlsSection;
+use okno_cluster::RaftSection;
 use okno_infra::{
-    logs::{LogFormat, LogSection},
+    logs::LogSection,
     security_log::SecuritySection,
+    settings::{Override, SettingsError, load_as},
+    tls::TlsSection,
     traces::TracingSection,
 };
-use okno_storage::files::KEY_NAME;
-use std::path::Path;
-pub use warnings::doubts;
-
-use okno_cluster::RaftSection;
 use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection};
 use okno_runtime::ActorsSection;
-use okno_settings::{ByteSize, Wrong, at_least, between, section};
-use okno_storage::rocks::StorageSection;
-use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, time::Duration};
+use okno_settings::{Wrong, between, section};
+use okno_storage::{files::KEY_NAME, rocks::StorageSection};
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 /// The default path of the settings file on an installed host.
 pub const SETTINGS_PATH: &str = "/etc/okno/okno.toml";

@@ -72,7 +72,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("okno.toml");
         std::fs::write(&path, text).expect("written");
-        let settings = okno_infra::settings(Some(&path), &[]).expect("a node starts with it");
+        let settings = crate::settings::load(Some(&path), &[]).expect("a node starts with it");
         let found: Vec<String> = doubts(&settings).iter().map(|finding| finding.to_string()).collect();
         let keys: Vec<&str> = found.iter().filter_map(|text| Some(text.split_once(": ")?.0)).collect();
         let expected = [

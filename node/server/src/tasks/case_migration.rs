@@ -9,7 +9,7 @@
 //! A new leader restarts from the first case. Cases that were already migrated are only read.
 
 use futures::{StreamExt, stream};
-use okno_api::{backend::Backend, node_backend::NodeBackend};
+use okno_api::node_backend::NodeBackend;
 use okno_cluster::api::Proposer;
 use okno_domain::{
     case, catalogue, directory,

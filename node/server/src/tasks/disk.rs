@@ -20,10 +20,9 @@ use okno_ops::disk::{DiskSection, Gauge, Level, Room, Slowness, cluster_level, s
 use okno_runtime::intake::{self, Intake, Reason};
 use std::{
     collections::BTreeSet,
-    ffi::CString,
     fs::{File, OpenOptions},
     io,
-    os::{fd::AsRawFd, unix::ffi::OsStrExt},
+    os::fd::AsRawFd,
     path::{Path, PathBuf},
     sync::{
         Arc,

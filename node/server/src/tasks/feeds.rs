@@ -2,7 +2,7 @@
 //! reads the journal and sends the relevant entries to the feed entity. The task has no durable state: the
 //! cursor belongs to the feed, and a new leader continues from it.
 
-use okno_api::{backend::Backend, node_backend::NodeBackend};
+use okno_api::node_backend::NodeBackend;
 use okno_cluster::api::Proposer;
 use okno_domain::{
     feed::{Batch, Command, Reply, Root, Source},

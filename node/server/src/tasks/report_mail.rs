@@ -2,7 +2,7 @@
 //! `okno_domain::reporting`, which accepts each one only once, even across leader changes.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use okno_api::{backend::Backend, failure::Failure, features::reports::Asked, node_backend::NodeBackend};
+use okno_api::{failure::Failure, features::reports::Asked, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
 use okno_domain::{
     exchange::{BODY_BYTES_MAX, Content},

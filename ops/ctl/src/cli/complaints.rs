@@ -1,8 +1,8 @@
 //! `oknoctl complaint`: records, ends, lists and counts complaints (R-C16).
 
-use super::{Failure, Session, cases::by_id, output, registers::named};
+use super::{Failure, Session, output, registers::named};
 use clap::{Args, Subcommand};
-use okno_client::v1::{self, ComplaintGround, ComplaintOutcome, RequestMeans};
+use okno_client::v1::{self, ComplaintGround, ComplaintOutcome};
 
 #[derive(Debug, Subcommand)]
 pub enum ComplaintCommand {

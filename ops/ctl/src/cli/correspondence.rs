@@ -1,9 +1,8 @@
 //! `oknoctl request`: requests to authorities that staff send by letter, telephone or in person, and their answers (R-C19).
 
-use super::complaints::due;
-use super::{Failure, Session, cases::by_id, output, registers::named};
+use super::{Failure, Session, cases::by_id, complaints::due, output, registers::named};
 use clap::{Args, Subcommand};
-use okno_client::v1::{self, ComplaintGround, ComplaintOutcome, RequestMeans};
+use okno_client::v1::{self, RequestMeans};
 
 const MEANS: &str = "REQUEST_MEANS_";
 

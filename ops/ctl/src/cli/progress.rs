@@ -4,7 +4,10 @@
 use super::output::Format;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use okno_ops::backup::{Phase, Watch};
-use std::{io::IsTerminal, sync::Mutex, sync::PoisonError};
+use std::{
+    io::IsTerminal,
+    sync::{Mutex, PoisonError},
+};
 
 /// The name of the phase whose progress is counted in files.
 pub const FILES: &str = "files";

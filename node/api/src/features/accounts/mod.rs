@@ -6,7 +6,6 @@ pub(crate) mod credentials;
 pub mod esia;
 
 use self::credentials::{Factor, Proof, RECOVERY, SECRET};
-use crate::web::settings::WebSection;
 use crate::{
     attempts::Tries,
     backend::{Backend, WriteRequest},
@@ -16,6 +15,7 @@ use crate::{
     node_backend::NodeBackend,
     rpc::Routes,
     sessions::{Sessions, session_id},
+    web::settings::WebSection,
     wire::timestamp,
 };
 use okno_domain::{
@@ -34,7 +34,6 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (100, 500);
 const PASSWORD_CHARACTERS: std::ops::RangeInclusive<usize> = 10..=200;
@@ -334,7 +333,7 @@ async fn sign_out(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::SignOutRequest,
+    _: v1::SignOutRequest,
 ) -> Result<v1::SignOutResponse, Failure> {
     let (holder, id) = own(&context)?;
     let command = Command::SignOut { session: own_session(&context) };
@@ -495,7 +494,7 @@ async fn close_account(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::CloseAccountRequest,
+    message: v1::CloseAccountRequest,
 ) -> Result<v1::CloseAccountResponse, Failure> {
     let holder = holder_of(message.kind)?;
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;

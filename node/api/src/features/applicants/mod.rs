@@ -28,7 +28,6 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tonic::{Request, Response, Status};
 
 /// The maximum number of wrong codes per case number, per hour and node. With a million possible codes, a
 /// year of guessing succeeds with a chance of about one in twelve.

@@ -6,13 +6,13 @@ pub(crate) mod history;
 pub(crate) mod people;
 pub(crate) mod watch;
 
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, case_not_here, wrong_reply},
     failure::{Failure, Language},
     middleware::CallContext,
     node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{self, actor, date_opt, required},
 };
@@ -28,9 +28,9 @@ use okno_domain::{
     typed::{self, with_known},
 };
 use okno_proto::v1::{self};
-use okno_runtime::{CaseFilter, HistoryEntry, ListCursor, Read};
+use okno_runtime::{CaseFilter, HistoryEntry, Read};
 use std::{pin::Pin, sync::Arc};
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 const CASES_PAGE: (u32, u32) = (50, 200);
 /// The default and maximum number of commits on a history page. Each commit has a few events.
@@ -140,7 +140,7 @@ async fn add_document(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AddDocumentRequest,
+    message: v1::AddDocumentRequest,
 ) -> Result<v1::AddDocumentResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let command = convert::add_document_from(message)?;
@@ -159,7 +159,7 @@ async fn remove_document(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RemoveDocumentRequest,
+    message: v1::RemoveDocumentRequest,
 ) -> Result<v1::RemoveDocumentResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let command = Command::RemoveDocument { document: message.document_number };
@@ -173,7 +173,7 @@ async fn advance_case(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AdvanceCaseRequest,
+    message: v1::AdvanceCaseRequest,
 ) -> Result<v1::AdvanceCaseResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let command = Command::Advance { step: convert::step_from(message.step)? };
@@ -187,7 +187,7 @@ async fn take_over_case(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::TakeOverCaseRequest,
+    message: v1::TakeOverCaseRequest,
 ) -> Result<v1::TakeOverCaseResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     match backend.command_to::<Case>(&context, request, target, Command::TakeOver).await? {
@@ -202,7 +202,7 @@ async fn correct_applicants(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::CorrectApplicantsRequest,
+    message: v1::CorrectApplicantsRequest,
 ) -> Result<v1::CorrectApplicantsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let applicants = people::applicants_from(message.applicants)?;

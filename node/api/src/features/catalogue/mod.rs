@@ -21,7 +21,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
 
@@ -47,7 +46,7 @@ async fn load_catalogue(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::LoadCatalogueRequest,
+    message: v1::LoadCatalogueRequest,
 ) -> Result<v1::LoadCatalogueResponse, Failure> {
     let sources: Vec<SourceFile> =
         message.files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();

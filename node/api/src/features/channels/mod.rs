@@ -29,7 +29,6 @@ use okno_runtime::{
     channels::{Ask, LeaderAnswer},
 };
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
 /// The default and maximum page size for lists of dead letters and parked inbound messages.
@@ -286,7 +285,7 @@ async fn install_module(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::InstallModuleRequest,
+    message: v1::InstallModuleRequest,
 ) -> Result<v1::InstallModuleResponse, Failure> {
     let file = read_module(message.path, message.text)?;
     backend.install_file(&context, request, file, message.dry_run).await
@@ -342,7 +341,7 @@ async fn pause_channel(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PauseChannelRequest,
+    message: v1::PauseChannelRequest,
 ) -> Result<v1::PauseChannelResponse, Failure> {
     let how = (Mode::Paused, message.reason);
     let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
@@ -353,7 +352,7 @@ async fn resume_channel(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::ResumeChannelRequest,
+    message: v1::ResumeChannelRequest,
 ) -> Result<v1::ResumeChannelResponse, Failure> {
     let how = (Mode::Open, String::new());
     let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
@@ -364,7 +363,7 @@ async fn drain_channel(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::DrainChannelRequest,
+    message: v1::DrainChannelRequest,
 ) -> Result<v1::DrainChannelResponse, Failure> {
     let how = (Mode::Draining, message.reason);
     let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
@@ -411,7 +410,7 @@ async fn redrive_dead_letters(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RedriveDeadLettersRequest,
+    message: v1::RedriveDeadLettersRequest,
 ) -> Result<v1::RedriveDeadLettersResponse, Failure> {
     let which = convert::which_from(message.message_ids, message.oldest)?;
     let command = Command::Redrive { which };
@@ -423,7 +422,7 @@ async fn discard_dead_letters(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::DiscardDeadLettersRequest,
+    message: v1::DiscardDeadLettersRequest,
 ) -> Result<v1::DiscardDeadLettersResponse, Failure> {
     required("reason", &message.reason)?;
     let which = convert::which_from(message.message_ids, message.oldest)?;
@@ -520,7 +519,7 @@ async fn assign_letter(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AssignLetterRequest,
+    message: v1::AssignLetterRequest,
 ) -> Result<v1::AssignLetterResponse, Failure> {
     let case = crate::features::cases::case_ref(&message.case_id)?.id;
     let command = Command::AssignLetter { letter: message.number, case };
@@ -532,7 +531,7 @@ async fn drop_letter(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::DropLetterRequest,
+    message: v1::DropLetterRequest,
 ) -> Result<v1::DropLetterResponse, Failure> {
     required("reason", &message.reason)?;
     let command = Command::DropLetter { letter: message.number, reason: message.reason };

@@ -5,7 +5,7 @@
 //! Any node accepts the call. A follower forwards it to the leader on the caller's behalf and relays the
 //! result. The leader checks the caller's kind again and never forwards a change.
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use bytes::Bytes;
 use okno_cluster::{
     ChangeError, Changed, ClusterHandle, ForwardError, NodeId, QuorumPlan,

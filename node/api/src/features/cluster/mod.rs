@@ -6,7 +6,7 @@ pub mod notices;
 
 use self::leader_transfers::Transfers;
 use crate::{
-    backend::{Backend, WriteRequest},
+    backend::WriteRequest,
     failure::{Failure, Language},
     features::cases::{history::tell_own, watch::stopping},
     middleware::CallContext,
@@ -33,7 +33,7 @@ use std::{
 };
 use tokio::sync::{broadcast::error::RecvError, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 /// The default and maximum page size of the system event list.
 const EVENTS_PAGE: (u32, u32) = (50, 200);
@@ -150,9 +150,9 @@ async fn list_members(
 
 async fn transfer_leader(
     (backend, transfers): (Arc<NodeBackend>, Arc<Transfers>),
-    context: CallContext,
+    _: CallContext,
     request: WriteRequest,
-    mut message: v1::TransferLeaderRequest,
+    message: v1::TransferLeaderRequest,
 ) -> Result<v1::TransferLeaderResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     let to = Some(message.to).filter(|to| *to != 0);
@@ -177,7 +177,7 @@ async fn add_member(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AddMemberRequest,
+    message: v1::AddMemberRequest,
 ) -> Result<v1::AddMemberResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     let v1::AddMemberRequest { node_id, address, dry_run, .. } = message;
@@ -191,7 +191,7 @@ async fn move_member(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::MoveMemberRequest,
+    message: v1::MoveMemberRequest,
 ) -> Result<v1::MoveMemberResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     let addresses = [(message.node_id, members::address(&message.address)?)].into();
@@ -204,7 +204,7 @@ async fn promote_member(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PromoteMemberRequest,
+    message: v1::PromoteMemberRequest,
 ) -> Result<v1::PromoteMemberResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     let change = MemberChange::Promote { node_id: message.node_id };
@@ -216,7 +216,7 @@ async fn remove_member(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RemoveMemberRequest,
+    message: v1::RemoveMemberRequest,
 ) -> Result<v1::RemoveMemberResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     let change = MemberChange::Remove { node_id: message.node_id };
@@ -266,7 +266,7 @@ async fn release_entity(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::ReleaseEntityRequest,
+    message: v1::ReleaseEntityRequest,
 ) -> Result<v1::ReleaseEntityResponse, Failure> {
     let (_, entity) = entity_from(message.entity)?;
     let meta = backend.system(&context, request, SystemOp::Release { entity }).await?;
@@ -277,7 +277,7 @@ async fn place_marker(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PlaceMarkerRequest,
+    _: v1::PlaceMarkerRequest,
 ) -> Result<v1::PlaceMarkerResponse, Failure> {
     let meta = backend.system(&context, request, SystemOp::Marker).await?;
     let marker_index = meta.as_ref().map(|meta| meta.applied_index).unwrap_or_default();
@@ -288,7 +288,7 @@ async fn raise_level(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RaiseLevelRequest,
+    message: v1::RaiseLevelRequest,
 ) -> Result<v1::RaiseLevelResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     // Only the leader is sure to hear from every member, and only it would write in the new format.

@@ -2,19 +2,13 @@
 
 use crate::{
     failure::Failure,
-    wire::{Converted, actor, date_opt, date_text, deadline, from_wire, one_of, timestamp, to_wire},
+    wire::{Converted, actor, deadline, from_wire, one_of, timestamp, to_wire},
 };
 use okno_domain::{
-    case::ways::{Means, Way},
-    catalogue::Deadline,
     complaint::{Complaint, Ground, Outcome, Standing},
-    entry::{Entry, Value},
-    guide::{Article, ArticleKind, Guide},
-    register::{Column, Definition, Source, ValueKind},
     typed,
 };
 use okno_proto::v1;
-use std::collections::BTreeMap;
 
 const GROUNDS: [(v1::ComplaintGround, Ground); 11] = [
     (v1::ComplaintGround::RegistrationLate, Ground::RegistrationLate),

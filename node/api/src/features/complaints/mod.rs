@@ -2,16 +2,13 @@
 
 pub(crate) mod convert;
 
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::{
-        cases::{case_ref, case_unknown},
-        registers,
-    },
+    features::cases::{case_ref, case_unknown},
     middleware::CallContext,
     node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{date_opt, required},
 };
@@ -21,14 +18,12 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     ids,
     number::{CaseNumber, NotANumber},
-    refusal::{COMPLAINT_UNKNOWN, OFFICE_FOREIGN, refuse},
+    refusal::{COMPLAINT_UNKNOWN, refuse},
     typed,
-    validators::expect_code,
 };
 use okno_proto::v1::{self};
 use okno_runtime::{CaseFilter, books};
 use std::{collections::BTreeMap, sync::Arc};
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
 /// The maximum number of complaints that one call counts. This takes about a second, and is far more than an
@@ -118,7 +113,7 @@ async fn record_complaint(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RecordComplaintRequest,
+    message: v1::RecordComplaintRequest,
 ) -> Result<v1::RecordComplaintResponse, Failure> {
     let lodged = Lodged {
         office: backend.office_typed(required("office", &message.office)?),
@@ -145,7 +140,7 @@ async fn end_complaint(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::EndComplaintRequest,
+    message: v1::EndComplaintRequest,
 ) -> Result<v1::EndComplaintResponse, Failure> {
     let target = complaint_ref(&message.complaint_id)?;
     let command = Command::End {

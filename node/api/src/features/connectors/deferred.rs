@@ -2,7 +2,7 @@
 //! asynchronously.
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{WriteRequest, wrong_reply},
     failure::Failure,
     features::{
         channels::{

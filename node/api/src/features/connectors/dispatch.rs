@@ -11,13 +11,14 @@
 //!   attaches at most [`ATTACHES_MAX`] times per [`ATTACH_WINDOW`].
 //! - A channel's wait queue is dropped after its last caller has left.
 
-use okno_cluster::api::Proposer;
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
+    node_backend::NodeBackend,
+    platform::Platform,
 };
-use crate::{node_backend::NodeBackend, platform::Platform};
 use bytes::Bytes;
+use okno_cluster::api::Proposer;
 use okno_domain::{
     channel::{Command, Exchanged, Reply, Take, Verdict},
     entity::{EntityRef, Kind, Principal},

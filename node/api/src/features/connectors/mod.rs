@@ -8,7 +8,7 @@ pub(crate) mod streams;
 
 use self::dispatch::HandedOut;
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{WriteRequest, wrong_reply},
     failure::Failure,
     features::channels,
     middleware::CallContext,
@@ -32,7 +32,6 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tonic::{Request, Response, Status, Streaming};
 
 /// The maximum time that a pull waits for messages.
 const PULL_WAIT_MAX: Duration = Duration::from_secs(30);

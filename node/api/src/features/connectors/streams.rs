@@ -10,7 +10,7 @@
 
 use super::dispatch::{HandedOut, SessionSlot, now_ms};
 use crate::{
-    backend::{Backend, WriteRequest},
+    backend::WriteRequest,
     failure::{Failure, Language},
     features::{
         cases::watch::stopping,

@@ -1,20 +1,11 @@
 //! Converts requests to authorities that staff send by letter or telephone between protobuf and domain types.
 
-use crate::{
-    failure::Failure,
-    wire::{Converted, actor, date_opt, date_text, deadline, from_wire, one_of, timestamp, to_wire},
-};
+use crate::wire::{Converted, date_opt, date_text, from_wire, timestamp, to_wire};
 use okno_domain::{
     case::ways::{Means, Way},
-    catalogue::Deadline,
-    complaint::{Complaint, Ground, Outcome, Standing},
-    entry::{Entry, Value},
-    guide::{Article, ArticleKind, Guide},
-    register::{Column, Definition, Source, ValueKind},
     typed,
 };
 use okno_proto::v1;
-use std::collections::BTreeMap;
 
 const MEANS: [(v1::RequestMeans, Means); 5] = [
     (v1::RequestMeans::Letter, Means::Letter),

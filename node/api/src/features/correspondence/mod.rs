@@ -3,15 +3,12 @@
 
 pub(crate) mod convert;
 
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     backend::{Backend, WriteRequest, wrong_reply},
     failure::Failure,
-    features::{
-        cases::{case_ref, convert::state},
-        registers,
-    },
+    features::cases::{case_ref, convert::state},
     middleware::CallContext,
+    paging::{cursor_bytes, cursor_from},
     rpc::Routes,
 };
 use okno_domain::{
@@ -21,7 +18,6 @@ use okno_domain::{
 use okno_proto::v1::{self};
 use okno_runtime::CaseFilter;
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
 /// The states in which a case waits for the answer to a manual request. The first byte of a page position is
@@ -80,7 +76,7 @@ async fn record_request(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RecordRequestRequest,
+    message: v1::RecordRequestRequest,
 ) -> Result<v1::RecordRequestResponse, Failure> {
     let step = Step::RequestInteragency { authority: message.authority, subject: message.subject };
     let (done, meta) = backend.correspond(&context, request, &message.case_id, step, message.way).await?;
@@ -91,7 +87,7 @@ async fn record_answer(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RecordAnswerRequest,
+    message: v1::RecordAnswerRequest,
 ) -> Result<v1::RecordAnswerResponse, Failure> {
     let step = Step::InteragencyAnswered { request: message.number, answer: message.answer };
     let (done, meta) = backend.correspond(&context, request, &message.case_id, step, message.way).await?;

@@ -2,16 +2,15 @@
 //! value is left unchanged. It is refused later, by the entity that decides the command or by a list that
 //! finds nothing for it.
 
-use crate::wire::required;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{backend::Backend, failure::Failure, middleware::CallContext, wire::required};
 use okno_domain::{
     directory::Directory,
     entity::{Refusal, RefusalClass},
     queue::{Command, Destination, OutsideHappened, Queue, Share},
-    refusal::{OFFICE_UNKNOWN, refuse},
+    refusal::{OFFICE_FOREIGN, OFFICE_UNKNOWN, refuse},
     typed::with_known,
+    validators::expect_code,
 };
-use okno_domain::{refusal::OFFICE_FOREIGN, validators::expect_code};
 use okno_runtime::{CaseFilter, Read};
 
 impl Backend {

@@ -25,7 +25,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (100, 500);
 

@@ -15,7 +15,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// The maximum length of a draft's name, in characters.
 const NAME_MAX: usize = 64;
@@ -38,7 +37,7 @@ async fn put_draft(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PutDraftRequest,
+    message: v1::PutDraftRequest,
 ) -> Result<v1::PutDraftResponse, Failure> {
     let target = target(&backend.office_typed(&message.office), &message.name)?;
     let command = Command::Put { text: Content(message.text.to_vec()), revision: message.revision };
@@ -83,7 +82,7 @@ async fn remove_draft(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::RemoveDraftRequest,
+    message: v1::RemoveDraftRequest,
 ) -> Result<v1::RemoveDraftResponse, Failure> {
     let target = target(&backend.office_typed(&message.office), &message.name)?;
     let (_, meta) = backend.command_to::<Draft>(&context, request, target, Command::Remove).await?;

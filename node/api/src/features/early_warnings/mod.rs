@@ -31,7 +31,6 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::Mutex;
-use tonic::{Request, Response, Status};
 
 /// A result is cached for this multiple of its computation time, within the bounds of [`KEPT`]. This limits
 /// the cost to about 1% of a core.

@@ -20,7 +20,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// The maximum number of bodies in one `AskChannels` call, which equals the maximum number of requests in a
 /// process.
@@ -110,7 +109,7 @@ async fn ask_channels(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AskChannelsRequest,
+    message: v1::AskChannelsRequest,
 ) -> Result<v1::AskChannelsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     required("code", &message.code)?;
@@ -123,7 +122,7 @@ async fn give_up_ask(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::GiveUpAskRequest,
+    message: v1::GiveUpAskRequest,
 ) -> Result<v1::GiveUpAskResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let command = Command::GiveUpAsk { asking: message.asking };

@@ -17,7 +17,7 @@ use okno_proto::v1::{self};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 /// The interval of keep-alive messages to a caller whose file is still being fetched from another node.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(5);

@@ -28,7 +28,6 @@ use okno_infra::identity::Kind;
 use okno_proto::v1::{self};
 use okno_templates::{Form, data};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// Returns a stamp with the caller and the current time, for use on the printed sheet only. The stored record
 /// gets the leader's stamp.
@@ -214,7 +213,7 @@ async fn put_form(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PutFormRequest,
+    message: v1::PutFormRequest,
 ) -> Result<v1::PutFormResponse, Failure> {
     // Catch up before refusing, because this node may not have applied the service or the administrator yet.
     backend.read_point(&context, None).await?;
@@ -229,7 +228,7 @@ async fn reset_form(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::ResetFormRequest,
+    message: v1::ResetFormRequest,
 ) -> Result<v1::ResetFormResponse, Failure> {
     backend.read_point(&context, None).await?;
     let template = backend.template_named(&message.form, &message.service)?;

@@ -10,16 +10,15 @@ use super::{
     now, sheets,
 };
 use crate::{
-    access::scope::Scope,
     backend::{Backend, WriteRequest, wrong_reply},
     failure::Failure,
     features::{cases::case_ref, files::store::ON_ITS_WAY, scans::convert::file_id},
     middleware::CallContext,
 };
-use okno_domain::case::printable::{Confirms, not_due};
 use okno_domain::{
     case::{
         Case, Command, Reply,
+        printable::{Confirms, not_due},
         prints::{Print, Sheet},
         scans::PAGES_MAX,
     },
@@ -27,7 +26,7 @@ use okno_domain::{
     exchange::{BodyRef, LINE_MAX, TEXT_MAX, hex, sha256},
     file::{FileId, FileRef, Media},
     level,
-    refusal::{ACCESS_DENIED, CASE_LIMIT, FORM_NOT_DUE, LINE_NEEDED, PRINT_UNKNOWN, SCAN_MISSING, refuse},
+    refusal::{CASE_LIMIT, LINE_NEEDED, PRINT_UNKNOWN, SCAN_MISSING, refuse},
     validators::expect_len,
 };
 use okno_proto::v1::{self, copy_original::Of};
@@ -178,7 +177,7 @@ pub(crate) async fn print(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PrintCaseFormRequest,
+    message: v1::PrintCaseFormRequest,
 ) -> Result<v1::PrintCaseFormResponse, Failure> {
     let (target, form) = (case_ref(&message.case_id)?, form_from(&message.form)?);
     if !form.is_of_case() {
@@ -310,7 +309,7 @@ pub(crate) async fn attach_signed(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AttachSignedSheetRequest,
+    message: v1::AttachSignedSheetRequest,
 ) -> Result<v1::AttachSignedSheetResponse, Failure> {
     let (target, named) = (case_ref(&message.case_id)?, message.file.unwrap_or_default());
     let scan = Box::new(backend.file_named(&context, &named.id, &named.name).await?);

@@ -3,7 +3,7 @@
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use okno_domain::{
-    case::{Case, Document, DocumentForm, Stamp, State, Step, StepKind},
+    case::{Case, Document, DocumentForm, Stamp, Step, StepKind},
     catalogue::{self, Catalogue, DayKind, DocumentNeed, Term},
     directory::{Directory, Role},
     ids::receipt_code,

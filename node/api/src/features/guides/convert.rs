@@ -1,20 +1,8 @@
 //! Converts guides between protobuf and domain types.
 
-use crate::{
-    failure::Failure,
-    wire::{Converted, actor, date_opt, date_text, deadline, from_wire, one_of, timestamp, to_wire},
-};
-use okno_domain::{
-    case::ways::{Means, Way},
-    catalogue::Deadline,
-    complaint::{Complaint, Ground, Outcome, Standing},
-    entry::{Entry, Value},
-    guide::{Article, ArticleKind, Guide},
-    register::{Column, Definition, Source, ValueKind},
-    typed,
-};
+use crate::wire::timestamp;
+use okno_domain::guide::{Article, ArticleKind, Guide};
 use okno_proto::v1;
-use std::collections::BTreeMap;
 
 /// Converts a guide with the given articles, omitting its source text.
 pub fn guide(guide: &Guide, articles: Vec<Article<'_>>) -> v1::Guide {

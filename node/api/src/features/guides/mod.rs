@@ -3,13 +3,12 @@
 
 pub(crate) mod convert;
 
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
-    features::registers,
     middleware::CallContext,
     node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
     rpc::Routes,
 };
 use okno_domain::{
@@ -22,7 +21,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// The default and maximum page sizes. They are small because a guide can be 64 KiB.
 const PAGE: (u32, u32) = (20, 50);
@@ -57,7 +55,7 @@ async fn put_guide(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PutGuideRequest,
+    message: v1::PutGuideRequest,
 ) -> Result<v1::PutGuideResponse, Failure> {
     // Catch up before refusing an unknown service, because this node may lag.
     backend.read_point(&context, None).await?;

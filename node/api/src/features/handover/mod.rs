@@ -7,10 +7,7 @@ pub(crate) mod registers;
 pub(crate) mod sets;
 pub(crate) mod sheet;
 
-use crate::{backend::Backend, rpc::Routes};
-use okno_proto::v1::{self};
-use std::sync::Arc;
-use tonic::{Request, Response, Status};
+use crate::rpc::Routes;
 
 /// Registers the handlers of `okno.v1.HandoverService`.
 pub fn routes(routes: &mut Routes) {

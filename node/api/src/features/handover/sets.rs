@@ -1,7 +1,6 @@
 //! Handlers for the hand-over of single cases: the list of cases ready to send, document sets, and the inbox.
 
 use super::convert;
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     backend::{Backend, WriteRequest, wrong_reply},
     failure::Failure,
@@ -10,6 +9,7 @@ use crate::{
         convert::{stamp_actor, summary},
     },
     middleware::CallContext,
+    paging::{cursor_bytes, cursor_from},
     wire,
 };
 use okno_domain::{

@@ -23,7 +23,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::{collections::BTreeSet, sync::Arc};
-use tonic::{Request, Response, Status};
 
 /// The maximum size in bytes of a pasted address, which may include a display name.
 const TYPED_MAX: usize = 1_024;
@@ -57,7 +56,7 @@ async fn choose_notices(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::ChooseNoticesRequest,
+    message: v1::ChooseNoticesRequest,
 ) -> Result<v1::ChooseNoticesResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     for (field, text) in [("email", &message.email), ("phone", &message.phone), ("call", &message.call)] {
@@ -98,7 +97,7 @@ async fn load_notice_rules(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::LoadNoticeRulesRequest,
+    message: v1::LoadNoticeRulesRequest,
 ) -> Result<v1::LoadNoticeRulesResponse, Failure> {
     backend.read_point(&context, None).await?;
     backend.keeps_forms(&context)?;

@@ -4,19 +4,15 @@
 
 use super::servers::Machines;
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
-    rpc::Routes,
+    backend::WriteRequest, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
     sessions::now_ms,
 };
-use okno_domain::refusal::{OFFICE_MACHINE_FENCED, OFFICE_TELLING_WAITS};
 use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::sha256,
     level,
     outpost::{Command, Verdict},
+    refusal::{OFFICE_MACHINE_FENCED, OFFICE_TELLING_WAITS},
     registry::AnyCommand,
 };
 use okno_infra::security_log::{Event, EventKind};
@@ -31,7 +27,6 @@ use tokio::{
     },
     time::Instant,
 };
-use tonic::{Request, Response, Status};
 
 /// The maximum request size in bytes, regardless of the settings for other messages. Any sync batch fits,
 /// even if it does not compress.

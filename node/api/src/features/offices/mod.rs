@@ -24,7 +24,6 @@ use okno_domain::{
 use okno_infra::identity;
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// The default and maximum number of tasks on a page.
 const PAGE: (u32, u32) = (50, 200);
@@ -103,7 +102,7 @@ async fn give_up_machine(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::GiveUpMachineRequest,
+    message: v1::GiveUpMachineRequest,
 ) -> Result<v1::GiveUpMachineResponse, Failure> {
     let (_, meta) = give(&backend, &context, request, &message.office, Command::GiveUp).await?;
     Ok(v1::GiveUpMachineResponse { meta })
@@ -113,7 +112,7 @@ async fn admit_machine(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AdmitMachineRequest,
+    message: v1::AdmitMachineRequest,
 ) -> Result<v1::AdmitMachineResponse, Failure> {
     let command = Command::Admit { generation: message.generation };
     let (_, meta) = give(&backend, &context, request, &message.office, command).await?;
@@ -185,7 +184,7 @@ async fn close_office_task(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::CloseOfficeTaskRequest,
+    message: v1::CloseOfficeTaskRequest,
 ) -> Result<v1::CloseOfficeTaskResponse, Failure> {
     let command = Command::CloseTask { number: message.number, note: message.note };
     let (_, meta) = give(&backend, &context, request, &message.office, command).await?;

@@ -3,7 +3,6 @@
 //! accident.
 
 use crate::{
-    backend::Backend,
     failure::Failure,
     features::{catalogue, queue},
     middleware::CallContext,
@@ -20,7 +19,6 @@ use okno_domain::{
 use okno_proto::v1::{self, PublicationPart};
 use okno_reports::{FactKind, Period, compute::figures_by_office, figure};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// The report measures that are published: the code, and Russian and English labels that are clear without
 /// the report.

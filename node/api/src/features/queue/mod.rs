@@ -26,7 +26,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (100, 500);
 
@@ -481,7 +480,7 @@ async fn book_slot(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::BookSlotRequest,
+    message: v1::BookSlotRequest,
 ) -> Result<v1::BookSlotResponse, Failure> {
     let office = backend.office_typed(&message.office);
     let command = Command::Book {
@@ -577,7 +576,7 @@ async fn tell_outside_event(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::TellOutsideEventRequest,
+    message: v1::TellOutsideEventRequest,
 ) -> Result<v1::TellOutsideEventResponse, Failure> {
     let office = backend.office_typed(&message.office);
     let command = Command::Outside(external::event_from(message.event)?);

@@ -26,7 +26,6 @@ use okno_domain::{
 use okno_infra::identity;
 use okno_proto::v1::{self};
 use std::{collections::BTreeMap, sync::Arc};
-use tonic::{Request, Response, Status};
 
 /// The maximum number of days in a summary.
 const DAYS_MAX: i32 = 366;
@@ -191,7 +190,7 @@ async fn give_mark(
     (backend, tries): (Arc<NodeBackend>, ReceiptTries),
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::GiveMarkRequest,
+    message: v1::GiveMarkRequest,
 ) -> Result<v1::GiveMarkResponse, Failure> {
     short("phone", &message.phone)?;
     backend.read_point(&context, None).await?;
@@ -207,7 +206,7 @@ async fn bring_mark(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::BringMarkRequest,
+    message: v1::BringMarkRequest,
 ) -> Result<v1::BringMarkResponse, Failure> {
     short("phone", &message.phone)?;
     if message.answers.len() > QUESTIONS_MAX {
@@ -269,7 +268,7 @@ async fn load_mark_rules(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::LoadMarkRulesRequest,
+    message: v1::LoadMarkRulesRequest,
 ) -> Result<v1::LoadMarkRulesResponse, Failure> {
     backend.read_point(&context, None).await?;
     backend.keeps_forms(&context)?;

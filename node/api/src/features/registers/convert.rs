@@ -1,15 +1,8 @@
 //! Converts registers and their entries between protobuf and domain types.
 
-use crate::{
-    failure::Failure,
-    wire::{Converted, actor, date_opt, date_text, deadline, from_wire, one_of, timestamp, to_wire},
-};
+use crate::wire::{Converted, from_wire, timestamp, to_wire};
 use okno_domain::{
-    case::ways::{Means, Way},
-    catalogue::Deadline,
-    complaint::{Complaint, Ground, Outcome, Standing},
     entry::{Entry, Value},
-    guide::{Article, ArticleKind, Guide},
     register::{Column, Definition, Source, ValueKind},
     typed,
 };

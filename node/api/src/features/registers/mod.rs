@@ -3,13 +3,13 @@
 
 pub(crate) mod convert;
 
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest},
     failure::Failure,
     middleware::CallContext,
     node_backend::NodeBackend,
+    paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{actor, required, timestamp},
 };
@@ -31,7 +31,6 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::Semaphore;
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 200);
 /// The longest wait for an entry's number, which takes two more commits. After that, the caller gets a
@@ -232,7 +231,7 @@ async fn put_register(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PutRegisterRequest,
+    message: v1::PutRegisterRequest,
 ) -> Result<v1::PutRegisterResponse, Failure> {
     let definition = convert::definition_from(message.register.unwrap_or_default())?;
     let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
@@ -262,7 +261,7 @@ async fn add_register_entry(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AddRegisterEntryRequest,
+    message: v1::AddRegisterEntryRequest,
 ) -> Result<v1::AddRegisterEntryResponse, Failure> {
     backend.needs_level(&context, level::PAPERS).await?;
     if backend.register(&message.register, false).is_err() {
@@ -283,7 +282,7 @@ async fn correct_register_entry(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::CorrectRegisterEntryRequest,
+    message: v1::CorrectRegisterEntryRequest,
 ) -> Result<v1::CorrectRegisterEntryResponse, Failure> {
     let target = backend.entry_named(&context, &message.register, message.number).await?;
     let v1::CorrectRegisterEntryRequest { values, reason, revision, .. } = message;
@@ -296,7 +295,7 @@ async fn strike_register_entry(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::StrikeRegisterEntryRequest,
+    message: v1::StrikeRegisterEntryRequest,
 ) -> Result<v1::StrikeRegisterEntryResponse, Failure> {
     let target = backend.entry_named(&context, &message.register, message.number).await?;
     let command = Command::Strike { reason: message.reason };

@@ -2,7 +2,7 @@
 //! and exporting it.
 
 use super::{facts::Journal, position, query};
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
 use okno_domain::time::{DAY_MS, local_hour_ms};
 use okno_proto::v1;

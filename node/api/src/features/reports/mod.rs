@@ -9,7 +9,6 @@ pub(crate) mod settings;
 
 use crate::{
     access::scope::Scope,
-    backend::Backend,
     failure::{Failure, Language},
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -32,7 +31,6 @@ use okno_reports::{
 use okno_runtime::world::World;
 use prost::Message;
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 const PAGE: (u32, u32) = (50, 500);
 

@@ -2,9 +2,11 @@
 
 use crate::wire::{actor, timestamp};
 use okno_client::state::{self, Answer, Charge};
-use okno_domain::case::charges::{Balance, ChargeStatus};
 use okno_domain::{
-    case::{Case, CaseLetter, Exchange, ExchangeState, Step},
+    case::{
+        Case, CaseLetter, Exchange, ExchangeState, Step,
+        charges::{Balance, ChargeStatus},
+    },
     catalogue::Catalogue,
     kinds::{DataKind, Holds, KindsModule, Request, payer_shown},
 };

@@ -16,10 +16,7 @@ use crate::{
     rpc::Routes,
 };
 use okno_domain::{
-    case::{
-        Case, Command, Exchange, ExchangeState, Reply,
-        kinds::{DESK_ASK, KindsAsk},
-    },
+    case::{Case, Command, Exchange, ExchangeState, Reply, kinds::KindsAsk},
     catalogue::{AskOrder, Catalogue, process::REQUESTS_MAX},
     directory::Directory,
     entity::Refusal,
@@ -31,7 +28,6 @@ use okno_domain::{
 use okno_proto::v1::{self};
 use serde_json::{Map, Value, json};
 use std::{collections::BTreeMap, sync::Arc};
-use tonic::{Request, Response, Status};
 
 fn english(context: &CallContext) -> bool {
     context.language != Language::Russian
@@ -238,7 +234,7 @@ async fn ask(
     backend: Arc<Backend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::AskKindsRequest,
+    message: v1::AskKindsRequest,
 ) -> Result<v1::AskKindsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     if message.requests.len() > REQUESTS_MAX {

@@ -5,7 +5,6 @@
 
 use super::{convert::balance, unknown};
 use crate::{
-    access::scope::Scope,
     backend::{Backend, WriteRequest},
     failure::Failure,
     features::{
@@ -16,16 +15,14 @@ use crate::{
     node_backend::NodeBackend,
 };
 use okno_client::{money::roubles, state::Charge};
-use okno_domain::case::charges::ChargeHistory;
 use okno_domain::{
-    case::{Case, Command, Exchange, ExchangeState, prints::Sheet},
+    case::{Case, Command, charges::ChargeHistory, prints::Sheet},
     exchange::sha256,
-    refusal::{ACCESS_DENIED, refuse},
-    typed, validators,
+    typed,
 };
 use okno_proto::v1;
 use okno_templates::{Form, data, payment};
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 /// Pairs of a QR code key and the attribute of a charge's `BudgetIndex` that supplies its value.
 const BUDGET: [(&str, &str); 5] = [
@@ -109,7 +106,7 @@ pub(crate) async fn print(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::PrintPaymentDocumentRequest,
+    message: v1::PrintPaymentDocumentRequest,
 ) -> Result<v1::PrintPaymentDocumentResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     backend.read_point(&context, None).await?;

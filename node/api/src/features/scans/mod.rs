@@ -27,7 +27,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self};
 use std::sync::Arc;
-use tonic::{Request, Response, Status};
 
 /// The document that a call changes, and the revision of its scan that the caller saw.
 struct Place {

@@ -23,7 +23,6 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tonic::{Request, Response, Status};
 
 /// The maximum number of jobs running at once. The scan worker's other slots are for uploads.
 const RUNNING_MAX: usize = 2;

@@ -42,7 +42,6 @@ use okno_infra::identity::Kind as Caller;
 use okno_proto::v1::{self};
 use okno_runtime::call::CallResult;
 use std::{sync::Arc, time::Instant};
-use tonic::{Request, Response, Status};
 
 fn unknown(subject: Subject) -> Failure {
     let (kind, number) = subject.parts();

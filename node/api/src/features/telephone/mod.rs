@@ -26,7 +26,6 @@ use okno_domain::{
 use okno_proto::v1::{self};
 use okno_runtime::CaseFilter;
 use std::{cmp::Reverse, sync::Arc, time::Instant};
-use tonic::{Request, Response, Status};
 
 /// The maximum number of invalid receipts per caller, hour and node.
 const TRIES_OF_CALLER: u32 = 5;

@@ -10,8 +10,7 @@
 //! Each change becomes a command to the queue, with the node as its principal and the ledger's term. The
 //! command is retried until it is settled. It is idempotent, and the queue refuses one from another term.
 
-use crate::backend::Backend;
-use crate::platform::Platform;
+use crate::{backend::Backend, platform::Platform};
 use bytes::Bytes;
 use futures::{StreamExt, future::OptionFuture, stream::FuturesUnordered};
 use okno_cluster::api::{Proposer, Role};

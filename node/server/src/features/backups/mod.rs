@@ -7,8 +7,7 @@ use self::restored_files::Returns;
 use crate::tasks::backups::Backups;
 use futures::Stream;
 use okno_api::{
-    backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
-    wire::timestamp,
+    failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes, wire::timestamp,
 };
 use okno_domain::entity::RefusalClass;
 use okno_ops::backup::{BackupError, Phase, Watch, manifest::Manifest, retention::State};
@@ -21,7 +20,7 @@ use std::{
 };
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 /// The maximum number of progress updates queued for the caller. A slow caller misses some.
 const QUEUE_MAX: usize = 16;

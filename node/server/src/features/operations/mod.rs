@@ -6,9 +6,7 @@ pub mod support;
 
 use self::http::{Checks, Ops};
 use futures::{Stream, stream};
-use okno_api::{
-    backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
-};
+use okno_api::{failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes};
 use okno_cluster::MemberAlarms;
 use okno_infra::{
     alarms::{Severity, kinds},
@@ -21,7 +19,7 @@ use std::{
     sync::Arc,
     time::{Duration, SystemTime},
 };
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 /// The size of one chunk of a support bundle's part, well below the message size limit.
 const PIECE_BYTES: usize = 256 * 1024;

@@ -34,7 +34,6 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::Semaphore;
-use tonic::{Request, Response, Status};
 
 const CODE_BYTES_MAX: usize = 4_096;
 /// The maximum number of signatures that one IP address may trigger per hour. A sign-in needs two, and a
@@ -251,7 +250,7 @@ async fn set_esia_link(
     backend: Arc<NodeBackend>,
     context: CallContext,
     request: WriteRequest,
-    mut message: v1::SetEsiaLinkRequest,
+    message: v1::SetEsiaLinkRequest,
 ) -> Result<v1::SetEsiaLinkResponse, Failure> {
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
     let id = known(&backend, Holder::Operator, message.id);

@@ -1,10 +1,9 @@
 //! File metadata from the replicated state, and read access to files. Knowing a file's id neither grants
 //! access to the file nor reveals whether it exists.
 
-use crate::node_backend::NodeBackend;
 use crate::{
     backend::Backend, failure::Failure, features::channels, middleware::CallContext,
-    platform::line_needed_for,
+    node_backend::NodeBackend, platform::line_needed_for,
 };
 use okno_domain::{
     case::Case,

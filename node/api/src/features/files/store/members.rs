@@ -4,7 +4,7 @@
 //! could never be repaired.
 
 use super::peers;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use okno_domain::entity::RefusalClass;
 use okno_storage::members::MemberChange;
 use std::{

@@ -20,8 +20,7 @@ mod repair;
 mod sweep;
 mod upload;
 
-use crate::node_backend::NodeBackend;
-use crate::{backend::Backend, failure::Failure};
+use crate::{failure::Failure, node_backend::NodeBackend};
 pub use known::{Known, ON_ITS_WAY, id_of, on_its_way};
 pub use office::keep_in_office;
 use okno_infra::{
@@ -34,7 +33,7 @@ pub use upload::scan_failure;
 
 use okno_runtime::{call::Cause, intake::Intake};
 use okno_settings::{ByteSize, at_least, between, section};
-use okno_storage::files::{FileError, Files, Id, KEY_NAME};
+use okno_storage::files::{FileError, Files, Id};
 use parking_lot::Mutex;
 use std::{
     collections::HashMap,
@@ -262,7 +261,7 @@ impl Shelf {
 
     /// Fails if the disk is too full. `new` work is rejected at `DISK_FULL`, and work already begun only at
     /// `DISK_STOPPED`.
-    pub(crate) fn room(&self, new: bool) -> Result<(), Failure> {
+    pub fn room(&self, new: bool) -> Result<(), Failure> {
         if self.alarms.stands(kinds::DISK_STOPPED) || (new && self.alarms.stands(kinds::DISK_FULL)) {
             return Err(shut(Cause::DiskFull));
         }

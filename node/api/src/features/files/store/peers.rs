@@ -2,7 +2,7 @@
 //! a connection used only for files. An interrupted transfer resumes at its last offset, from any member.
 
 use super::{READS_MAX, disk_failure, locks::Turn, read::next_piece, unavailable};
-use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
+use crate::{failure::Failure, node_backend::NodeBackend};
 use futures::{
     StreamExt,
     stream::{self, BoxStream, FuturesUnordered},

@@ -2,8 +2,7 @@
 //! the caller only sees a delay.
 
 use super::{Shelf, disk_failure, known::Known, peers};
-use crate::node_backend::NodeBackend;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use bytes::Bytes;
 use okno_domain::file::{FileId, FileRef};
 use okno_storage::files::{FileError, PIECE_BYTES, Reader};

@@ -7,7 +7,7 @@ use super::{
     known::Known,
     peers::{self, Unfetched},
 };
-use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
+use crate::{failure::Failure, node_backend::NodeBackend};
 use futures::{StreamExt, stream};
 use okno_domain::entity::Kind;
 use okno_infra::alarms::kinds;

@@ -1,7 +1,7 @@
 //! Background passes over the files on disk. The scrub rereads every replica to detect corruption. The sweep
 //! removes abandoned uploads, and replicas of files that the state does not know.
 
-use crate::{backend::Backend, failure::Failure, node_backend::NodeBackend};
+use crate::{failure::Failure, node_backend::NodeBackend};
 use okno_runtime::files::Standing;
 use okno_storage::files::{FOLDER, FileError, Id};
 use std::{

@@ -3,8 +3,7 @@
 //! can be retried.
 
 use super::{FilesSection, Shelf, disk_failure, known::id_of, peers, shut, unavailable};
-use crate::node_backend::NodeBackend;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use okno_domain::{
     command::Class,
     entity::{Refusal, RefusalClass},
