@@ -12,7 +12,7 @@ use crate::{
     features::operations::http::{Checks, Ops, router},
     metrics::population::Population,
     pages, quarantine,
-    settings::{Settings, doubts},
+    settings::{Settings, warnings::doubts},
     stores::{Claim, Started},
     tasks::{
         backups, case_migration, connectors, disk, feeds, office_alarms, office_leases, power, power_notes,
