@@ -6,7 +6,7 @@
 //! [`WARNED_FOR`]. The marker file [`WARNED`] preserves the alarm's start time across restarts.
 
 use super::{SecurityLogError, SecuritySection, chain::closed_files};
-use crate::chain as words;
+use crate::chain;
 use parking_lot::Mutex;
 use std::{
     fs::{self, File, OpenOptions},
@@ -48,7 +48,7 @@ impl Closed {
     /// Calls [`Self::tidy`] after each rotation and every [`RETRY`], until the log's writer exits.
     pub fn run(self, closed: &Receiver<()>) {
         loop {
-            let concern = self.tidy().unwrap_or_else(|error| Some(words(&error)));
+            let concern = self.tidy().unwrap_or_else(|error| Some(chain(&error)));
             *self.concern.lock() = concern;
             if closed.recv_timeout(RETRY) == Err(RecvTimeoutError::Disconnected) {
                 return;

@@ -398,13 +398,21 @@ mod tests {
     async fn one_that_does_not_listen_is_killed() {
         let folder = tempfile::tempdir().expect("a folder");
         let ready = folder.path().join("ready");
-        let script = format!("trap '' TERM; touch {}; while :; do sleep 0.05; done", ready.display());
+        let script = format!(
+            "trap '' TERM; echo $$ >{0}.part; mv {0}.part {0}; while :; do sleep 0.05; done",
+            ready.display()
+        );
         let stop = CancellationToken::new();
         let keeper = tokio::spawn(keep("deaf".into(), shell(&script), connectors(), stop.clone()));
         until("it runs", || ready.exists()).await;
+        let pid = std::fs::read_to_string(&ready).expect("its process id");
+        let process = std::path::Path::new("/proc").join(pid.trim());
+        assert!(process.exists());
         stop.cancel();
-        tokio::time::timeout(END_WITHIN * 3, keeper).await.expect("in time").expect("the keeper ends");
+        tokio::time::timeout(END_WITHIN * 3, keeper).await.expect("in time").expect("the task ends");
+        until("the process is gone", || !process.exists()).await;
     }
+
     #[test]
     fn pauses_double_up_to_a_minute_and_begin_anew_after_a_steady_run() {
         let mut pauses = Pauses(PAUSE_MIN);

@@ -19,7 +19,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Origin},
     registry::AnyEvent,
 };
-use okno_proto::v1::{self, watch_cases_response::Change as Told};
+use okno_proto::v1::{self, watch_cases_response::Change as WireChange};
 use std::{collections::HashMap, pin::Pin, sync::Arc, time::Duration};
 use tonic::Status;
 
@@ -188,7 +188,7 @@ impl Watch {
             // Only a commit's last event advances the resume token. A client that resumes earlier gets the
             // whole commit again, so events may repeat but are never lost.
             let told_through = if number + 1 == count { moved.index } else { moved.index - 1 };
-            self.send(told_through, Told::Changed(changed)).await?;
+            self.send(told_through, WireChange::Changed(changed)).await?;
         }
         if self.known.len() >= KNOWN_MAX {
             self.known.clear();
@@ -214,7 +214,7 @@ impl Watch {
     }
 
     async fn send_progress(&mut self) -> Result<(), Option<Failure>> {
-        self.send(self.after, Told::Progress(v1::WatchProgress { applied_index: self.after })).await
+        self.send(self.after, WireChange::Progress(v1::WatchProgress { applied_index: self.after })).await
     }
 
     async fn send(&mut self, through: u64, change: Told) -> Result<(), Option<Failure>> {

@@ -327,8 +327,8 @@ fn expected(backend: &Backend) -> BTreeSet<String> {
                 continue;
             }
         };
-        let leased = queue.value.desks().filter(|backend| backend.leased);
-        let windows = leased.filter_map(|backend| world.directory.window(&office.code, &backend.window));
+        let leased = queue.value.desks().filter(|desk| desk.leased);
+        let windows = leased.filter_map(|desk| world.directory.window(&office.code, &desk.window));
         expected.extend(windows.map(|window| window.workstation.clone()).filter(|name| !name.is_empty()));
     }
     expected

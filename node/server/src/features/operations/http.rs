@@ -34,10 +34,6 @@ impl Checks {
     pub fn run(&self) -> Vec<(&'static str, Result<(), String>)> {
         self.0.iter().map(|(name, check)| (*name, check())).collect()
     }
-
-    pub fn pass(&self) -> bool {
-        self.0.iter().all(|(_, check)| check().is_ok())
-    }
 }
 
 /// The node state that the HTTP endpoints and `OperationsService` report.
